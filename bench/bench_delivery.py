@@ -19,7 +19,7 @@ from momlint.analysers.simulation.outcomes import DeliveryOutcome
 from momlint.analysers.simulation.running import run
 from momlint.analysers.simulation.steps import ScriptNames, Step, read_script
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 
 REPORT = Path(__file__).parents[1] / "examples" / "sites" / "report"
 SCRIPTS = ("one-publisher", "two-publishers", "three-publishers")

@@ -22,7 +22,7 @@ from momlint.analysers.clients.read import read
 from momlint.analysers.clients.states import ClientQuery
 from momlint.analysers.solving.limits import GaveUp, SolverLimits
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 
 #: (clients of the property, notify, messages, workers, states).
 SMALL = [

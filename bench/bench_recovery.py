@@ -43,7 +43,7 @@ from momlint.analysers.simulation.recovering import PROTOCOLS, RecoveryOutcome, 
 from momlint.analysers.simulation.rrl import layers_of
 from momlint.base.access import Access
 from momlint.model.topology.sections.simulation_model import CablesEntry, OspfEntry, PcrtEntry, RrlEntry
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 
 EXAMPLES = Path(__file__).parents[1] / "examples" / "simulation"
 BROKERS = 32

@@ -14,9 +14,9 @@ import time
 from momlint.analysers.interface import Request
 from momlint.analysers.registry import analysers_of
 from momlint.base.access import Access
-from momlint.readers.inputs.model import Workspace
-from momlint.readers.inputs.opening import open_bytes, open_unit
-from momlint.readers.inputs.units import units_of
+from momlint.source.workspace import Workspace
+from momlint.units.listing import units_of
+from momlint.units.opening import open_bytes, open_unit
 
 HUBS, LINES, CLUSTERS = 5, 20, 20
 

@@ -26,8 +26,8 @@ from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.overlay.superpaths import super_paths
 from momlint.findings import Report
 from momlint.lint import Options, report_on
+from momlint.model.opened import Opened
 from momlint.model.topology import LoadedTopology, load_source
-from momlint.readers.inputs.opened import Opened
 from momlint.report import render
 from momlint.source import Source, read_source
 

@@ -25,10 +25,10 @@ from collections.abc import Iterator
 from pathlib import Path, PurePosixPath
 
 from momlint.base.old_files import is_old
-from momlint.comparison.revisions.affected import is_terraform, may_supply_values
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
 from momlint.lint.selection import CHANGE_RULES
+from momlint.revisions.affected import is_terraform, may_supply_values
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from bench.mistakes.making import TOPOLOGY
 from momlint.lint import Options
-from momlint.readers.inputs.opening import open_unit
+from momlint.units.opening import open_unit
 
 FOLDER = Path(__file__).parent / "estates"
 

@@ -194,7 +194,7 @@ class Access:
         self.contents: Mapping[str, bytes] = {}
         #: Whether the user has excluded a file. A search skips such a file, but another input may still name it.
         self.excludes: Callable[[str], bool] = _NO_FILES.__contains__
-        #: Parsed values that a reader uses instead of those in the files. See `momlint.comparison.effects.resulting`.
+        #: Parsed values that a reader uses instead of those in the files. See `Workspace.kept`.
         self.kept: Mapping[tuple[str, ...], object] = {}
 
     @classmethod

@@ -1,7 +1,7 @@
 """Identifies the findings that one line repeats for many hosts.
 
-A check may state a finding's `wrong_value`, and `momlint.lint.shared_causes` derives its `cause`. The report keeps the
-first finding of each cause, with the others as its `repeats`.
+A check may state a finding's `wrong_value`, and `momlint.deployments.shared_causes` derives its `cause`.
+The report keeps the first finding of each cause, with the others as its `repeats`.
 """
 
 from __future__ import annotations

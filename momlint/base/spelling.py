@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 
 WORD: Final = re.compile(r"[^\W_]+")
 _DIGITS: Final = re.compile(r"[0-9]+")
@@ -178,3 +178,21 @@ def only_misspelt(written: str, names: Iterable[str]) -> str | None:
         case [meant] if len(meant) >= _SHORTEST_NAME and is_misspelling(written, meant):
             return meant
     return None
+
+
+class SuggestedEdit(NamedTuple):
+    """A small edit to a setting that may deliver a missing message (MOM803), such as reversing its direction.
+
+    `setting` is a multi-line regular expression. `changes` maps old text to new text in its match, or in its group
+    ``at``. Both may refer to groups. If the edit `reverses` a link, `wider` may give the changes for both directions.
+    """
+
+    setting: str
+    changes: Mapping[str, str]
+    wider: Mapping[str, str] = {}
+    reverses: bool = True
+
+
+def swap(first: str, second: str) -> dict[str, str]:
+    """Return the changes of a `SuggestedEdit` that exchanges two words."""
+    return {first: second, second: first}

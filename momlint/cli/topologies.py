@@ -10,8 +10,8 @@ from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
 from momlint.cli.console import Output, complain, read_stdin, refuse_input
 from momlint.compat.part_names import current_part_name, is_kafka_part
+from momlint.model.opened import Opened
 from momlint.readers.inputs.discovery import discover
-from momlint.readers.inputs.opened import Opened
 from momlint.run import config
 from momlint.run.arguments import Arguments
 from momlint.run.config import did_you_mean

@@ -23,35 +23,33 @@ from momlint.base.phrasing import Phrase
 from momlint.base.read_cache import real_path
 from momlint.base.recording import paused
 from momlint.base.shell_words import shell_word
-from momlint.comparison.arguments import ComparisonArguments
 from momlint.comparison.causes.subjects import subjects_of
-from momlint.comparison.connections.check import ConnectionCheck
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs
 from momlint.comparison.proofs.former import FormerProofs, topology_file_of
-from momlint.comparison.renames.check import RenameCheck
-from momlint.comparison.revisions.affected import is_grouped, is_within, may_supply_values, names_in
-from momlint.comparison.revisions.base_copy import BaseCopy, text_of
-from momlint.comparison.revisions.changed_texts import ChangedTexts
-from momlint.comparison.revisions.edited_files import EditedFiles, edited_files, relative_name
-from momlint.comparison.revisions.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry
-from momlint.comparison.revisions.moves import files_at, former_paths, moved_files
-from momlint.comparison.revisions.revision import blob_reader, copy_of_entries
 from momlint.comparison.uncompared import changed_submodules, moved_part
 from momlint.comparison.versions import FileVersions
-from momlint.findings import Finding, Problem, Proof, Report
-from momlint.findings.verdict import BASE_RUNS
+from momlint.deployments.changes.comparison import DeploymentChanges
+from momlint.findings import Finding, Problem, Report
 from momlint.lint import FileResult, Options, merge
 from momlint.lint.failures import guarded
 from momlint.lint.results import add_problem
 from momlint.lint.units import lint_unit
+from momlint.model.units import Unit
 from momlint.readers.inputs.discovery.discover import STDIN
-from momlint.readers.inputs.discovery.ignored import IGNORED
-from momlint.readers.inputs.model import Unit, Workspace
-from momlint.readers.inputs.units import files_of
+from momlint.readers.inputs.kinds import IGNORED
+from momlint.revisions.affected import is_grouped, is_within, may_supply_values, names_in
+from momlint.revisions.arguments import ComparisonArguments
+from momlint.revisions.base_copy import BaseCopy, text_of
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.revisions.edited_files import EditedFiles, edited_files, relative_name
+from momlint.revisions.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry
+from momlint.revisions.moves import files_at, former_paths, moved_files
+from momlint.revisions.revision import blob_reader, copy_of_entries
 from momlint.source.decoding import Text, decode
+from momlint.source.workspace import Workspace
+from momlint.units.listing import files_of
 
 if TYPE_CHECKING:
-    from momlint.comparison.effects.check import ChangeEffects
     from momlint.comparison.promises.check import WeakerPromises
 
 #: The time limit allows for this many readings of each input.
@@ -75,7 +73,7 @@ class BaseComparison:
         self.arguments = arguments._replace(paths=[*map(self._relative, paths)])
         self._ref, self._note = ref, note
         self._copy: BaseCopy | None = None
-        self._effects: ChangeEffects | None = None
+        self._changes: DeploymentChanges
         self._result = FileResult()
         self._units: Sequence[Unit] = ()
         self._kinds: Mapping[str, str] = {}
@@ -83,7 +81,6 @@ class BaseComparison:
         #: The paths of the run that have inputs in the base.
         self._former_paths: set[str] = set()
         self._files: EditedFiles | None = None
-        self._renames: RenameCheck | None = None
         self._promises: WeakerPromises | None = None
         #: Reads a file of the base that the copy may lack.
         self._read_blob: Callable[[TreeEntry], bytes]
@@ -95,8 +92,7 @@ class BaseComparison:
         if named_inputs or any(map(may_supply_values, self.arguments.paths)):
             return True
         with paused(), blob_reader(self._repository, self._ref, options.max_bytes) as self._read_blob:
-            renames = self._rename_check(set(), options)
-            return bool(renames.replacements) or ConnectionCheck(renames, {}, options).edits_address
+            return self._deployment_changes({}, (), set(), options).edits_name_or_address()
 
     def explains(self, failure: str) -> bool:
         """Return whether a failure only says that a path has lost its inputs."""
@@ -108,7 +104,7 @@ class BaseComparison:
     def comparing(self, kinds: Mapping[str, str], units: Sequence[Unit], options: Options) -> Iterator[None]:
         """Find the effects on the run's inputs and units. Call `merge` inside the block, while the base is on disk."""
         workspace = options.workspace()
-        self._copy, self._effects, self._result = None, None, FileResult()
+        self._copy, self._result = None, FileResult()
         used = {relative_name(file) for unit in units for file in files_of(unit, workspace)}
         used.update(map(relative_name, (*self.arguments.var_file, *self.arguments.values)))
         with ExitStack() as stack:
@@ -116,7 +112,7 @@ class BaseComparison:
                 edited = self._edited_files(options.max_bytes)
                 self._units, self._kinds, self._edited = units, kinds, {*edited.paths}
                 self._read_blob = stack.enter_context(blob_reader(self._repository, self._ref, options.max_bytes))
-                self._renames = self._rename_check(used, options)
+                self._changes = self._deployment_changes(kinds, units, used, options)
                 uncompared = [*changed_submodules(self._repository, edited, self.arguments.paths, used, workspace)]
                 relevant = self._relevant(edited, used.union(kinds))
                 former: list[str] = []
@@ -126,7 +122,7 @@ class BaseComparison:
                     uncompared += parts
                     self._copy = self._copied()
             if self._copy is not None:
-                compare = partial(self._compare, self._copy, relevant, kinds, units, options)
+                compare = partial(self._changes.find_effects, self._copy, relevant)
                 self._result = guarded(
                     partial(workspace.in_time, compare, len(kinds) * _READINGS), min(relevant), options
                 )
@@ -150,33 +146,25 @@ class BaseComparison:
         results += self._check_shrunken(results, options)
         versions = FileVersions(partial(self._text_of, options.workspace()))
         with paused():
-            renamed = guarded(partial(self._find_renames, results, options), self.arguments.paths[0], options)
-            assert self._renames is not None
-            connections = ConnectionCheck(self._renames, self._kinds, options)
-            broken = guarded(partial(connections.check, self._copy), self.arguments.paths[0], options)
-            weaker = guarded(partial(self._find_weaker_promises, options), self.arguments.paths[0], options)
-        for found in (renamed, broken, weaker):
-            own.findings += found.findings
-            results.append(replace(found, findings=[]))
-        if self._effects is not None and self._effects.old_units:
-            lost = guarded(partial(self._find_regressions, results, options), min(self._edited), options)
+            found = self._changes.find_breaks(self._copy, results)
+            found.append(guarded(partial(self._find_weaker_promises, options), self.arguments.paths[0], options))
+        for part in found:
+            own.findings += part.findings
+            results.append(replace(part, findings=[]))
+        if self._changes.old_units:
+            find = partial(self._changes.find_regressions, results, own.findings)
+            lost = guarded(find, min(self._edited), options)
             own.findings += lost.findings
             own.suppressions |= lost.suppressions
             results.append(replace(lost, findings=[], suppressions={}))
         own.findings = _unaccepted(own.findings, versions, options)
-        own.findings = connections.without_repeats(own.findings, results)
+        own.findings = self._changes.without_repeats(own.findings, results)
         counted = {file for result in results if result.summary.files for file in result.sources}
         own.inputs = tuple({finding.file for finding in own.findings} - counted)
-        own.proof = Proof(
-            assumed={BASE_RUNS: 0},
-            judged_edits=self._effects.judged_edits if self._effects else 0,
-            unchecked_edits=_count_unchecked(own.findings),
-            lost_clients=sum(map(_is_lost_client, own.findings)),
-        )
+        own.proof = self._changes.proof(own.findings)
         own.sources |= _missing_sources(own, versions)
-        if self._effects is not None:
-            self._effects.apply_new_ignores(own)
-            results = self._effects.with_resulting_state(results, own.findings, options)
+        self._changes.apply_new_ignores(own)
+        results = self._changes.with_resulting_state(results, own.findings)
         for result in results:
             result.findings = [_selected(finding, versions, options) for finding in result.findings]
             own.sources |= _missing_sources(result, versions)
@@ -197,10 +185,10 @@ class BaseComparison:
 
     def _check_shrunken(self, results: Sequence[FileResult], options: Options) -> list[FileResult]:
         """Check the described deployments that ``--changed`` has skipped, because only the base reads a named file."""
-        if not self.arguments.changed or self._effects is None:
+        if not (self.arguments.changed and self._changes.old_units):
             return []
         named = self._relevant(self._edited_files(options.max_bytes), self._edited)
-        olds = (unit for unit in self._effects.old_units if not isinstance(unit, str))
+        olds = (unit for unit in self._changes.old_units if not isinstance(unit, str))
         files = {topology_file_of(unit) for unit in olds if not named.isdisjoint(unit.files)} - {None}
         checked = [entry.unit for entry in _with_units(results, self._units)]
         skipped = (unit for unit in self._units if topology_file_of(unit) in files and unit not in checked)
@@ -217,7 +205,7 @@ class BaseComparison:
         """Give root causes to the findings of the units. Those of the comparison, in `own`, may share them."""
         if not options.finds_root_causes:
             return FileResult()
-        old_units = self._effects.old_units if self._effects else ()
+        old_units = self._changes.old_units
         if subjects := [*subjects_of(checked, proofs.former_results, old_units, texts, options.workspace())]:
             from momlint.comparison.causes.check import ChangedLines
 
@@ -231,16 +219,14 @@ class BaseComparison:
         deletes_one = any(os.path.basename(file) in CONFIGURATIONS for file in edited.deleted)
         return deletes_one or not edited.paths.isdisjoint(map(relative_name, named))
 
-    def _rename_check(self, used: set[str], options: Options) -> RenameCheck:
-        read = partial(self._text_of, options.workspace())
-        return RenameCheck(self._edited_files(options.max_bytes), self.arguments, used, read, options)
-
-    def _find_renames(self, results: Sequence[FileResult], options: Options) -> FileResult:
-        assert self._renames is not None
-        return self._renames.check(self._units, results)
+    def _deployment_changes(
+        self, kinds: Mapping[str, str], units: Sequence[Unit], used: set[str], options: Options
+    ) -> DeploymentChanges:
+        edited, read = self._edited_files(options.max_bytes), partial(self._text_of, options.workspace())
+        return DeploymentChanges(edited, self.arguments, read, options, kinds=kinds, units=units, used=used)
 
     def _find_weaker_promises(self, options: Options) -> FileResult:
-        if self._copy is None or self._effects is None:
+        if self._copy is None:
             return FileResult()
         ungrouped: dict[str, list[Unit]] = {}
         for unit in self._units:
@@ -248,11 +234,11 @@ class BaseComparison:
                 continue
             if not self._edited.isdisjoint(unit.files):
                 ungrouped.setdefault(unit.described_by.file, []).append(unit)
-        if not ungrouped and not any(isinstance(unit, str) or unit.described_by for unit in self._effects.old_units):
+        if not ungrouped and not any(isinstance(unit, str) or unit.described_by for unit in self._changes.old_units):
             return FileResult()
         from momlint.comparison.promises.check import WeakerPromises
 
-        old_units, new_units = self._effects.old_units, self._effects.new_units
+        old_units, new_units = self._changes.old_units, self._changes.new_units
         self._promises = WeakerPromises(self._copy, old_units, new_units, ungrouped, options)
         return self._promises.notes()
 
@@ -260,35 +246,13 @@ class BaseComparison:
         self, own: FileResult, versions: FileVersions, texts: ChangedTexts, options: Options
     ) -> FileResult:
         """Move the notes that nothing accepts at their entries to the edited lines, where they can be accepted too."""
-        if self._effects is not None and self._promises is not None:
+        if self._promises is not None:
             moved = self._promises.at_edits(own.findings, texts)
             located = FileResult(_unaccepted(moved.values(), versions, options), sources=own.sources)
             own.sources |= _missing_sources(located, versions)
-            self._effects.apply_new_ignores(located)
+            self._changes.apply_new_ignores(located)
             own.findings = [finding for finding in own.findings if finding not in moved] + located.findings
         return FileResult()
-
-    def _find_regressions(self, results: Sequence[FileResult], options: Options) -> FileResult:
-        from momlint.comparison.regressions import Revisions, TouchedDeployments, find_regressions
-
-        assert self._copy is not None
-        assert self._effects is not None
-        new = TouchedDeployments(self._effects.new_units, self._kinds, options.workspace())
-        revisions = Revisions(self._copy, self._effects.old_units, new, self._edited, options)
-        return find_regressions(revisions, results, self._result.findings, options)
-
-    def _compare(
-        self, copy: BaseCopy, edited: set[str], kinds: Mapping[str, str], units: Sequence[Unit], options: Options
-    ) -> FileResult:
-        from momlint.comparison.effects import check as effects
-
-        result = FileResult()
-        if copy.workspace.variables != options.variables:  # Any input may use a value of ``--var-file``.
-            edited = edited.union(kinds)
-        self._effects = effects.ChangeEffects(copy, edited, kinds, units, options.workspace())
-        for problem in self._effects.problems():
-            add_problem(result, problem, min(edited), options)
-        return result
 
     def _edited_files(self, max_bytes: int) -> EditedFiles:
         self._files = self._files or self._list_edits(max_bytes)
@@ -392,17 +356,6 @@ def _unaccepted(findings: Iterable[Finding], versions: FileVersions, options: Op
     """Move the findings of a change to the work tree, and drop those that the change suppresses with a comment."""
     moved = (_selected(finding, versions, options) for finding in findings)
     return [finding for finding in moved if not versions.has_new_comment(finding)]
-
-
-def _count_unchecked(findings: Iterable[Finding]) -> int:
-    """Count the edits that notes name as not compared. A note without fields is about one object or input."""
-    notes = (finding for finding in findings if finding.code == "MOM848" and not _is_lost_client(finding))
-    named = (finding.data.get("fields") for finding in notes)
-    return sum(len(fields) if isinstance(fields, tuple) else 1 for fields in named)
-
-
-def _is_lost_client(finding: Finding) -> bool:
-    return finding.reason == "client-no-longer-checked"
 
 
 def _selected(finding: Finding, versions: FileVersions, options: Options) -> Finding:

@@ -7,12 +7,12 @@ from collections.abc import Collection, Iterator
 
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import real_path
-from momlint.comparison.revisions.affected import is_within
-from momlint.comparison.revisions.base_copy import text_of
-from momlint.comparison.revisions.edited_files import EditedFiles, relative_name
-from momlint.comparison.revisions.git import SUBMODULE, GitRepository
 from momlint.findings import Position, Problem, Span
-from momlint.readers.inputs.model import Workspace
+from momlint.revisions.affected import is_within
+from momlint.revisions.base_copy import text_of
+from momlint.revisions.edited_files import EditedFiles, relative_name
+from momlint.revisions.git import SUBMODULE, GitRepository
+from momlint.source.workspace import Workspace
 
 _START = Span(Position(1, 1), Position(1, 1))
 

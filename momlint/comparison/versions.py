@@ -7,11 +7,11 @@ from dataclasses import replace
 from functools import cache
 
 from momlint.base.old_files import is_old, old_name, plain_name
-from momlint.comparison.revisions.edited_lines import LineBlock, line_blocks
 from momlint.findings import Finding, Position, Related, Span
 from momlint.lint.options import covers
 from momlint.lint.selection import CHANGE_RULES
 from momlint.model.network.comments import suppressions_of
+from momlint.revisions.edited_lines import LineBlock, line_blocks
 from momlint.source.decoding import Text
 from momlint.source.suppressions import Suppression
 

@@ -389,6 +389,11 @@ class Problem:
     blame: tuple[str, Span] | None = field(default=None, hash=False, compare=False)
     shared_entry: SharedEntry | None = field(default=None, hash=False, compare=False)
 
+    @property
+    def may_be_error(self) -> bool:
+        """Return whether it is an error, or would be one without its doubts."""
+        return bool(self.doubts) or self.severity in (None, Severity.ERROR)
+
 
 class ProvedStatement(NamedTuple):
     """The singular and plural wording of a proved statement, printed after its count."""

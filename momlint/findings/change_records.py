@@ -292,7 +292,7 @@ class FactChange(NamedTuple):
 class AppliedEffect(NamedTuple):
     """What applying the new version does to one object of a running system.
 
-    `momlint.comparison.effects` defines the terms.
+    `momlint.deployments.changes.effects` defines the terms.
     """
 
     effect: str

@@ -13,7 +13,7 @@ from momlint.lint.options import STDIN, Options
 from momlint.lint.pipeline import check_opened, report_on
 from momlint.lint.results import FileResult
 from momlint.lint.units import lint_bytes, lint_stdin, lint_unit, lint_units
-from momlint.readers.inputs.model import Unit
+from momlint.model.units import Unit
 
 __all__ = [
     "STDIN",

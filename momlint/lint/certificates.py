@@ -14,8 +14,8 @@ from momlint.lint.certificate_files.bridged import write_record
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, refutes
 from momlint.lint.verdict import decide, why_uncertifiable
-from momlint.readers.inputs.model import first_file
-from momlint.readers.inputs.opened import Opened
+from momlint.model.opened import Opened
+from momlint.model.units import first_file
 
 #: A record covers at most this many required routes.
 MAX_ROUTES = 200_000

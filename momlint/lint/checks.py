@@ -28,7 +28,6 @@ from momlint.findings import (
 )
 from momlint.findings.citations import citation
 from momlint.findings.verdict import Property
-from momlint.lint.assumptions import assumed_for_delivery
 from momlint.lint.errors import ReportedErrors
 from momlint.lint.options import Options
 from momlint.lint.precedence import CandidateFinding, settle
@@ -36,10 +35,9 @@ from momlint.lint.results import FileResult, TopologyFindings, add_counts, add_p
 from momlint.lint.selection import FindingFilter, collect_suppressions
 
 if TYPE_CHECKING:
-    from momlint.model.network.network import Network
+    from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
-    from momlint.readers.inputs.opened import Opened
 
 
 def run_checks(
@@ -47,7 +45,9 @@ def run_checks(
 ) -> FileResult:
     """Run the enabled checks on an input, and fill the result's `by_topology`. See `Request` for `only_delivery`."""
     source = opened.source
-    result = FileResult(summary=Summary(files=1), file=source.file, wanted=opened.wanted)
+    result = FileResult(
+        summary=Summary(files=1, deployments=opened.deployment_count), file=source.file, wanted=opened.wanted
+    )
     result.sources[source.file] = source.lines
     collect_suppressions(result, source, options)
     for problem in source.problems:
@@ -66,9 +66,7 @@ def run_checks(
             _mark_last(result, problem.shared_entry)
             if problem.code == "MOM901":
                 result.summary.undecided += 1
-        network = opened.joined[loaded.index].network if loaded.index in opened.joined else None
-        if network is not None:
-            _add_network_claims(result.proof, network, loaded.topology)
+        checked: list[frozenset[Property]] = []
         if loaded.topology is not None:
             add_proof(result.proof, _counted_nodes(loaded.topology))
             topics = loaded.topology.topics
@@ -79,16 +77,15 @@ def run_checks(
                 has_input_error=errors.first_of_input([*of_source, *result.findings[first_finding:]]) is not None,
                 fails_run=errors.includes_draft,
             )
-            _check_topology(result, loaded, network, options, request)
+            checked = _check_topology(result, loaded, options, request)
             # The analysers find further input errors, in specifications and in the network of a product.
             if error := errors.first_of_input([*of_source, *result.findings[first_finding:]]):
                 _leave_unchecked(result.proof, first_requirement, error)
         elif options.certificate_folder is not None and (opened.deployment is None or loaded.index in opened.joined):
             result.uncertified.append(f"{source.file}: there is no topology to certify")
         findings, requirements = result.findings[first_finding:], result.proof.requirements[first_requirement:]
-        result.by_topology.append(TopologyFindings(findings, requirements, only_delivery is not None))
+        result.by_topology.append(TopologyFindings(findings, requirements, only_delivery is not None, checked))
         del result.findings[first_finding:]
-    _add_client_claims(result.proof, opened)
     return result
 
 
@@ -110,26 +107,6 @@ def _leave_unchecked(proof: Proof, first_requirement: int, error: Finding) -> No
     proof.requirements = (*proof.requirements[:first_requirement], *unchecked)
 
 
-def _add_network_claims(proof: Proof, network: Network, topology: Topology | None) -> None:
-    """Add what the checks of brokers have established without an analyser."""
-    from momlint.lint.client_claims import counted_servers  # Topology files load no products.
-
-    for broker in network.brokers.values():
-        if broker.checked:
-            add_proof(proof, Proof(inside=dict(broker.checked), assumed_objects=broker.assumed_objects))
-    if topology is not None:
-        add_proof(proof, counted_servers(network, sum(not broker.external for broker in topology.brokers)))
-
-
-def _add_client_claims(proof: Proof, opened: Opened) -> None:
-    """Add what the checks of clients have established. A service that uses several products counts once."""
-    parts = (opened.joined[loaded.index] for loaded in opened.topologies if loaded.index in opened.joined)
-    if hops := [hop for part in parts for hop in part.network.client_hops]:
-        from momlint.lint.client_claims import proof_of_clients
-
-        add_proof(proof, proof_of_clients(hops))
-
-
 def _counted_nodes(topology: Topology) -> Proof:
     """Return the external brokers of a topology, the unprotected ones, and the nodes that have another noun."""
     names, proof = topology.names, Proof()
@@ -149,24 +126,21 @@ def _counted_nodes(topology: Topology) -> Proof:
 
 
 def _check_topology(
-    result: FileResult, loaded: LoadedTopology, network: Network | None, options: Options, request: Request
-) -> None:
+    result: FileResult, loaded: LoadedTopology, options: Options, request: Request
+) -> list[frozenset[Property]]:
+    """Run the analysers of a topology, and return the properties that each has checked."""
     analysers = analysers_of(loaded)
     if not analysers:
         raise InternalError("no analyser accepts this topology")
     _add_empty_promises(result, loaded, options)
-    content = loaded.content
+    checked = []
     with listening():
         for analyser in analysers:
             outcome = _add_analysis(result, loaded, analyser.analyse(loaded, request), options)
-            if content is not None:
-                from momlint.lint.link_claims import proof_of_links
-
-                add_proof(result.proof, proof_of_links(content, has_other_claims=bool(outcome.proof.checked)))
-            elif network is not None and Property.DELIVERY in outcome.proof.checked:
-                add_proof(result.proof, Proof(assumed=assumed_for_delivery(loaded, network)))
-            elif loaded.designed is not None and Property.DELIVERY in outcome.proof.checked:
+            checked.append(outcome.proof.checked)
+            if loaded.configuration is None and loaded.designed and Property.DELIVERY in outcome.proof.checked:
                 add_proof(result.proof, Proof(assumed=loaded.designed.assumed))
+    return checked
 
 
 def _add_empty_promises(result: FileResult, loaded: LoadedTopology, options: Options) -> None:

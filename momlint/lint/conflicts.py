@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
-    from momlint.readers.inputs.opened import Opened
+    from momlint.model.opened import Opened
 
 
 def lead_to_conflict_markers(

@@ -24,13 +24,13 @@ from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.comparison import UNDELIVERED, Route, routes_of, undelivered_routes
 from momlint.lint.trials.outcome import Outcome
 from momlint.lint.trials.running import Trials, trial_options, unit_of
-from momlint.readers.inputs.overview import real_location
-from momlint.readers.products.registry import PRODUCTS
+from momlint.model.opened import real_location
+from momlint.readers.interface import suggested_edits
 
 if TYPE_CHECKING:
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
-    from momlint.readers.inputs.opened import Opened
+    from momlint.model.opened import Opened
 
 #: The trials of one input read at most this many characters in all.
 _MAX_CHARACTERS = 1_500_000
@@ -174,9 +174,7 @@ class Corrector:
     @cached_property
     def near_misses(self) -> NearMisses:
         """Return the source of the edits."""
-        joined = self._opened.joined.values()
-        kinds = sorted({broker.kind for part in joined for broker in part.network.brokers.values()})
-        switches = [switch for kind in kinds if kind in PRODUCTS for switch in PRODUCTS[kind].switches]
+        switches = suggested_edits(self._opened)
         if self._opened.deployment is None or self._opened.description is not None:
             switches += TOPOLOGY_SWITCHES
         return NearMisses(self._texts, {switch.setting: switch for switch in switches}.values(), self.required)

@@ -18,7 +18,7 @@ from momlint.findings import (
 )
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, make_finding
-from momlint.readers.inputs.model import ReadTimeout
+from momlint.source.workspace import ReadTimeout
 
 _REPORT_IT = (
     "this is a bug in momlint: please report it with this file and this message; "

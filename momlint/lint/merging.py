@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import os
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from typing import Final
 
 from momlint.base.credentials import SourceLines, credentials_of
 from momlint.findings import (
     Finding,
     Problem,
+    Proof,
     Report,
     Severity,
     Summary,
@@ -18,8 +21,7 @@ from momlint.findings import (
 from momlint.findings.census import in_order
 from momlint.findings.masking import mask, mask_lines, mask_report
 from momlint.findings.meaning import FindingRole
-from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, Property, Status, Verdict
-from momlint.lint.assumptions import assumed_for_run
+from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, Assumption, Property, Status, Verdict
 from momlint.lint.consequences import with_merged_evidence
 from momlint.lint.environments import (
     count_services_once,
@@ -34,6 +36,8 @@ from momlint.lint.results import FileResult, FormerNames, Suppression, add_count
 from momlint.lint.selection import FindingFilter, apply_suppressions, is_kept, with_severity, without_hidden_causes
 from momlint.lint.supplements import with_supplements_reduced
 from momlint.lint.verdict import as_reported, combine, decide
+
+_IP_ADDRESS: Final = r"(?:\S+://)?(?:\d+(?:\.\d+){3}|\[[\da-fA-F:]+\])(?:[:/]|$)"
 
 
 def merge(results: Iterable[FileResult], options: Options) -> Report:
@@ -96,7 +100,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     report.proof.accepted = tuple(sorted({mask(finding.message) for finding in exemptions}))
     verdicts = [_verdict_of(result, accepted, has_links=bool(report.summary.links)) for result in checked]
     named = named_results(checked, verdicts, report.findings)
-    verdicts.append(Verdict(assumptions=assumed_for_run(report.proof, report.summary)))
+    verdicts.append(Verdict(assumptions=_assumed_for_run(report.proof, report.summary)))
     census = in_order(entry for result in checked for entry in result.census)
     report.verdict = as_reported(combine(verdicts), report.findings)._replace(
         census=census, deployments=deployment_states(named)
@@ -195,3 +199,11 @@ def _included_files(result: FileResult) -> set[str]:
     if result.file is None:
         return set()
     return {os.path.normpath(file) for file in result.sources if file != result.file}
+
+
+def _assumed_for_run(proof: Proof, summary: Summary) -> tuple[Assumption, ...]:
+    """Return what the totals of a run assume. A config file rarely states its own IP address, which a peer may use."""
+    has_peers = summary.brokers - len(proof.external) > 1
+    if has_peers and any(re.match(_IP_ADDRESS, name) for name in proof.external):
+        return (Assumption("external-addresses"),)
+    return ()

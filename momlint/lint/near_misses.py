@@ -13,10 +13,9 @@ from functools import cached_property, lru_cache
 from itertools import accumulate
 from typing import Final, Literal, NamedTuple, TypeAlias
 
-from momlint.base.spelling import WORD, differ_in_number, is_near
+from momlint.base.spelling import WORD, SuggestedEdit, differ_in_number, is_near
 from momlint.findings import Position, Span
 from momlint.findings.masking import mask_lines
-from momlint.readers.products.product import SuggestedEdit
 
 #: A file and a line number.
 Line: TypeAlias = tuple[str, int]

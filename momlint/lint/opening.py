@@ -12,16 +12,16 @@ from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import phrase
 from momlint.lint.failures import UnreadableInput
 from momlint.lint.options import Options
-from momlint.readers.inputs.model import Unit, file_count, first_file
+from momlint.model.units import Unit, file_count, first_file
 
 if TYPE_CHECKING:
+    from momlint.model.opened import Opened
     from momlint.model.topology import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
 
 
 def open_input(unit: Unit, options: Options, services: FleetServices) -> Opened:
     """Open a topology file or a deployment. Raise `UnreadableInput` or `ReadTimeout` if that fails."""
-    from momlint.readers.inputs.opening import open_unit  # The hook loads no parser if no changed file matters.
+    from momlint.units.opening import open_unit  # The hook loads no parser if no changed file matters.
 
     try:
         if not isinstance(unit, str):
@@ -35,7 +35,7 @@ def open_input(unit: Unit, options: Options, services: FleetServices) -> Opened:
 
 def open_content(data: bytes, file: str, options: Options, services: FleetServices) -> Opened:
     """Open the content of a file with its includes and recovery tables. Raise `ReadTimeout` if that takes too long."""
-    from momlint.readers.inputs.opening import open_bytes
+    from momlint.units.opening import open_bytes
 
     workspace = options.workspace()
     read_tables = partial(_read_tables, options=options, services=services)

@@ -16,8 +16,7 @@ from momlint.findings import (
     RENAMED_RULES,
 )
 from momlint.findings.baseline import Baseline
-from momlint.readers.formats.render_settings import RenderSettings
-from momlint.readers.inputs.model import Workspace
+from momlint.source.workspace import RenderSettings, Workspace
 
 if TYPE_CHECKING:
     from momlint.analysers.catalogue import Rule

@@ -2,8 +2,8 @@
 
 1. Read: `open_input` parses the files, and keeps the location of each value.
 2. Validate: it then calls pydantic's models, and resolves the names to a topology.
-3. Analyse: `run_checks` calls the analysers, which use the graph search, the Jinja2 templates and z3.
-4. Adjust: each of the `PASSES` corrects the result, or moves its findings to the lines that need the edit.
+3. Analyse: `check_input` calls the analysers, which use the graph search, the Jinja2 templates and z3.
+4. Adjust: it then accounts for incomplete input. The later passes move findings to the lines that need the edit.
 5. Decide: `merge` applies suppressions and the baseline, and decides one verdict for all units.
 
 Error handling and the cache (`momlint.lint.units`) and the workers (`momlint.run.workers`) wrap these stages.
@@ -16,18 +16,16 @@ from typing import Final
 
 from momlint.analysers.interface import FleetServices
 from momlint.findings import Report
-from momlint.lint import searches
-from momlint.lint.checks import run_checks
-from momlint.lint.conflicts import lead_to_conflict_markers
-from momlint.lint.input_passes import INPUT_PASSES, add_concealed_findings
+from momlint.lint.deployment_passes import apply, deployment_passes
 from momlint.lint.merging import merge
 from momlint.lint.opening import open_input
 from momlint.lint.options import Options
+from momlint.lint.passes import check_input
 from momlint.lint.results import FileResult
-from momlint.lint.topology_passes import Pass
+from momlint.lint.searches import find_root_causes, lead_to_conflict_markers, lead_to_corrections
 from momlint.lint.undeployed import as_undeployed, is_undeployed
-from momlint.readers.inputs.model import Unit
-from momlint.readers.inputs.opened import Opened
+from momlint.model.opened import Opened
+from momlint.model.units import Unit
 
 #: The services of a check that runs without workers.
 ALONE: Final = FleetServices()
@@ -42,25 +40,15 @@ def check_unit(unit: Unit, options: Options, services: FleetServices = ALONE) ->
 
 def check_opened(opened: Opened, options: Options, services: FleetServices = ALONE) -> FileResult:
     """Analyse and adjust a validated unit. The result's `wanted` lists recovery tables to fetch first."""
-    result = run_checks(opened, options, services)
-    for adjust in PASSES:
-        result = adjust(result, opened, options, services)
-    return result
+    result = check_input(opened, options, services)
+    deployment = deployment_passes(opened)
+    # The search for corrections skips the findings that have a cause. An unfinished merge outranks every other cause.
+    passes = find_root_causes, deployment.find_causes, lead_to_corrections, lead_to_conflict_markers
+    result = apply(passes, result, opened, options, services)
+    # A finding is new only if no final location has it.
+    return deployment.add_concealed_findings(result, opened, partial(check_opened, options=options, services=services))
 
 
 def report_on(opened: Opened, options: Options) -> Report:
     """Analyse and adjust a validated unit, and decide the verdict for it alone."""
     return merge([check_opened(opened, options)], options)
-
-
-PASSES: Final[tuple[Pass, ...]] = (
-    *INPUT_PASSES,
-    # The search for corrections skips the findings that a root cause or an ACL line already explains.
-    searches.find_root_causes,
-    searches.lead_to_refusing_rules,
-    searches.lead_to_corrections,
-    # An unfinished merge explains a file's input errors better than any other cause.
-    lead_to_conflict_markers,
-    # A finding is new only if no final location has it.
-    partial(add_concealed_findings, check=check_opened),
-)

@@ -29,7 +29,7 @@ _IP_ADDRESS: Final = re.compile(r"\d+(?:\.\d+){3}")
 def with_repeats_merged(findings: Sequence[Finding], gaps: Iterable[Problem]) -> list[Finding]:
     """Return the first finding of each cause. Its `repeats` holds the others."""
     if any(finding.mistake for finding in findings):
-        from momlint.lint.designs.merging import with_mistakes_merged
+        from momlint.lint.mistakes import with_mistakes_merged
 
         findings = with_mistakes_merged(findings)
     return _with_notes_merged(with_consequences_merged(_with_hosts_merged(findings)), gaps)

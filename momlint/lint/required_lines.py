@@ -8,7 +8,7 @@ from momlint.model.topology.load import section_place
 from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
 
 if TYPE_CHECKING:
-    from momlint.readers.inputs.opened import Opened
+    from momlint.model.opened import Opened
 
 _SECTIONS: Final = (
     "topics",

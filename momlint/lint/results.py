@@ -55,6 +55,8 @@ class TopologyFindings:
     findings: list[Finding]
     requirements: Sequence[CheckedRequirement]
     is_only_delivery: bool
+    #: The properties that each of its analysers has checked.
+    checked: Sequence[frozenset[Property]]
 
 
 @dataclass(slots=True)
@@ -85,7 +87,7 @@ class FileResult:
     matched_rules: list[str] = field(default_factory=list)
     #: One entry for each topology of the input. The first passes move them into `findings`.
     by_topology: list[TopologyFindings] = field(default_factory=list)
-    #: See `momlint.readers.inputs.model.Deployment.is_supplement`.
+    #: See `momlint.model.units.Deployment.is_supplement`.
     is_supplement: bool = False
     census: Sequence[CensusEntry] = ()
     #: The name of a deployment.

@@ -1,13 +1,12 @@
-"""Loads the passes that try edits, only for the inputs that need them."""
+"""Loads the passes that search for causes, only for the inputs that need them."""
 
 from __future__ import annotations
 
+from momlint.analysers.interface import FleetServices
 from momlint.findings import Severity
-from momlint.lint.conditions import only_if
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, suppresses_undelivered
-from momlint.lint.topology_passes import Pass
-from momlint.readers.inputs.opened import Opened
+from momlint.model.opened import Opened
 
 
 def has_root_causes(opened: Opened) -> bool:
@@ -36,22 +35,30 @@ def needs_corrections(result: FileResult, opened: Opened, options: Options) -> b
     return options.finds_corrections and is_blocked
 
 
-@only_if(needs_root_causes)
-def find_root_causes() -> Pass:
+def find_root_causes(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+    """Find the entries of a topology file that cause its findings."""
+    if not needs_root_causes(result, opened, options):
+        return result
     from momlint.lint.causes import search
 
-    return search.find_root_causes
+    return search.find_root_causes(result, opened, options, services)
 
 
-@only_if(needs_corrections)
-def lead_to_refusing_rules() -> Pass:
-    from momlint.lint import refusing_rules
-
-    return refusing_rules.lead_to_refusing_rules
-
-
-@only_if(needs_corrections)
-def lead_to_corrections() -> Pass:
+def lead_to_corrections(result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+    """Move each undelivered message to the smallest edit that delivers it."""
+    if not needs_corrections(result, opened, options):
+        return result
     from momlint.lint import corrections
 
-    return corrections.lead_to_corrections
+    return corrections.lead_to_corrections(result, opened, options, services)
+
+
+def lead_to_conflict_markers(
+    result: FileResult, opened: Opened, options: Options, services: FleetServices
+) -> FileResult:
+    """Name an unfinished merge as the cause of the findings that it explains."""
+    if not result.findings:
+        return result
+    from momlint.lint import conflicts
+
+    return conflicts.lead_to_conflict_markers(result, opened, options, services)

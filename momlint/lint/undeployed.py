@@ -7,7 +7,8 @@ from dataclasses import replace
 from momlint.findings import Finding, Proof, Severity, Summary
 from momlint.findings.meaning import FindingRole, Meaning
 from momlint.lint.results import FileResult
-from momlint.readers.inputs.model import Unit, Workspace
+from momlint.model.units import Unit
+from momlint.source.workspace import Workspace
 
 _ADVICE = "this is test data, so name its folder to check it as a deployment"
 

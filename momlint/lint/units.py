@@ -8,6 +8,7 @@ from functools import partial
 from typing import Protocol
 
 from momlint.analysers.interface import FleetServices
+from momlint.base.fingerprints import traced
 from momlint.base.phrasing import counted, phrase
 from momlint.base.spreading import spread
 from momlint.base.tracing import Query
@@ -18,8 +19,7 @@ from momlint.lint.opening import open_content
 from momlint.lint.options import Options
 from momlint.lint.pipeline import ALONE, check_opened, check_unit
 from momlint.lint.results import FileResult
-from momlint.readers.inputs.model import Unit, first_file
-from momlint.readers.inputs.reading.fingerprints import traced
+from momlint.model.units import Unit, first_file
 
 
 class StoredResults(Protocol):

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 from momlint.analysers.catalogue import rule_name
 from momlint.base.phrasing import reason_of
 from momlint.findings.meaning import LinkEffect
+from momlint.model.network.broker import stops_broker
 from momlint.model.network.faulty_links import BrokerPart, FaultyLinks, LinkPart, Part
 from momlint.model.network.lowering import Lowered
-from momlint.readers.checks.certainty import stops_broker
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Problem, Span

@@ -22,12 +22,9 @@ from momlint.base.tracing import STORE
 from momlint.findings import OWN_FAULT
 from momlint.findings.baseline import NEVER
 from momlint.findings.verdict import Status
-from momlint.readers.formats.registry import FORMATS
+from momlint.model.units import Deployment, Unit, has_brokers
 from momlint.readers.inputs.discovery import discover
-from momlint.readers.inputs.discovery.ignored import IGNORED, is_closed_link, skipped_note
-from momlint.readers.inputs.kinds import classify
-from momlint.readers.inputs.model import Deployment, ReadTimeout, Unit, has_brokers
-from momlint.readers.inputs.units import changed_paths, files_of, units_of
+from momlint.readers.inputs.kinds import IGNORED, is_closed_link, packaging_kind
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.options import (
     baseline_path,
@@ -37,6 +34,8 @@ from momlint.run.options import (
     exclusion,
     runner_options_of,
 )
+from momlint.source.workspace import ReadTimeout
+from momlint.units.listing import changed_paths, files_of, units_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -130,7 +129,7 @@ class Run:
             [stdin_name] if self.arguments.stdin_filename else [stdin_name + suffix for suffix in _suffixes_for(data)]
         )
         for name in names:
-            if (kind := classify(name, data)) in FORMATS:
+            if kind := packaging_kind(name, data):
                 self.files = sorted(name if file == discover.STDIN else file for file in self.files)
                 self._kinds[name] = kind
                 self.options = replace(self.options, piped={name: data})
@@ -310,7 +309,7 @@ class Run:
         if ignored := [file for file in self.options.ignored if not is_closed_link(file)]:
             read = {file for unit in units for file in files_of(unit, self.options.workspace())}
             if skipped := [file for file in ignored if os.path.realpath(file) not in read]:
-                self._note(skipped_note(skipped))
+                self._note(discover.skipped_note(skipped))
 
     def _discover(self) -> discover.DiscoveredFiles:
         """Search the paths for inputs. With ``--changed``, add the other inputs of the current folder."""

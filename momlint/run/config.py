@@ -434,18 +434,17 @@ class _Reader(NamedTuple):
         table = self.table.get("images")
         if table is None:
             return ()
-        from momlint.readers.formats.distributions import APPLICATION, repository_of
-        from momlint.readers.products.distributions import DISTRIBUTIONS
+        from momlint.readers.interface import unknown_image
 
         if not isinstance(table, dict) or not all(isinstance(meant, str) for meant in table.values()):
             raise self._fault("images", "a table of strings, with each image's name in quotes")
         self._check_lengths("images", table)
         for pattern, meant in table.items():
-            if meant != APPLICATION and not DISTRIBUTIONS.is_stock(meant):
-                known = [APPLICATION, *(image for entry in DISTRIBUTIONS for image in entry.images)]
+            if unknown := unknown_image(meant):
+                repository, known = unknown
                 raise UsageError(
-                    f"{self.file}: images: `{pattern}` must be `{APPLICATION}` or a stock image such as "
-                    f"`apache/kafka:3.9`, not {_brief(meant)}{did_you_mean(repository_of(meant), known)}"
+                    f"{self.file}: images: `{pattern}` must be `{known[0]}` or a stock image such as "
+                    f"`apache/kafka:3.9`, not {_brief(meant)}{did_you_mean(repository, known)}"
                 )
         return tuple(table.items())
 

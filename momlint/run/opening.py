@@ -7,11 +7,12 @@ from functools import partial
 
 from momlint.base.access import reason
 from momlint.base.phrasing import phrase
+from momlint.model.opened import Opened, without_included
+from momlint.model.units import file_count, first_file
 from momlint.readers.inputs.discovery.discover import STDIN
-from momlint.readers.inputs.model import ReadTimeout, file_count, first_file
-from momlint.readers.inputs.opened import Opened, without_included
-from momlint.readers.inputs.opening import open_unit
 from momlint.run.checking import Run
+from momlint.source.workspace import ReadTimeout
+from momlint.units.opening import open_unit
 
 
 def open_units(run: Run, read_stdin: Callable[[], bytes], *, remainders: bool = False) -> list[Opened]:

@@ -12,21 +12,20 @@ from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.jobs import parse_jobs
 from momlint.base.variable_scopes import MARK
-from momlint.readers.formats.render_settings import DEFAULT_SECONDS, RenderSettings
 from momlint.readers.inputs.discovery import discover
-from momlint.readers.inputs.model import Workspace
 from momlint.run import config
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.reading import ReadingOptions
+from momlint.source.workspace import RENDER_SECONDS, RenderSettings, Workspace
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from momlint.analysers.catalogue import RuleName
     from momlint.analysers.custom_rules.form import CustomRule
-    from momlint.comparison.arguments import ComparisonArguments, ReadingSettings
     from momlint.findings.baseline import Baseline
     from momlint.lint import Options
+    from momlint.revisions.arguments import ComparisonArguments, ReadingSettings
     from momlint.run.config import Config, EngineName
     from momlint.run.workers.choose import RunnerOptions
 
@@ -140,7 +139,7 @@ def _named_beside_folders(arguments: Arguments) -> tuple[str, ...]:
 
 def comparison_arguments_of(arguments: Arguments) -> ComparisonArguments:
     """Return the arguments that a comparison with another revision uses."""
-    from momlint.comparison.arguments import ComparisonArguments
+    from momlint.revisions.arguments import ComparisonArguments
 
     return ComparisonArguments(
         paths=paths_of(arguments),
@@ -158,7 +157,7 @@ def comparison_arguments_of(arguments: Arguments) -> ComparisonArguments:
 
 
 def _reading_settings(arguments: Arguments, paths: Sequence[str], path_of: Callable[[str], str]) -> ReadingSettings:
-    from momlint.comparison.arguments import ReadingSettings
+    from momlint.revisions.arguments import ReadingSettings
 
     settings = config_of(arguments._replace(paths=paths, config=arguments.config and path_of(arguments.config)))
     variables = variables_of(settings, [*map(path_of, arguments.var_file)], arguments.var)
@@ -314,7 +313,7 @@ def _render_settings(arguments: Arguments, settings: Config, timeout: float | No
     if not (settings.render if arguments.render is None else arguments.render):
         return None
     untrusted = () if arguments.render else _checked_folders(arguments, settings)
-    return RenderSettings(untrusted, timeout or DEFAULT_SECONDS)
+    return RenderSettings(untrusted, timeout or RENDER_SECONDS)
 
 
 def _checked_folders(arguments: Arguments, settings: Config) -> tuple[str, ...]:
@@ -340,7 +339,7 @@ def variables_of(settings: Config, files: Sequence[str], assignments: Sequence[s
     where = f"{settings.file}: vars"
     values = {_variable_key(name, settings.base, where): value for name, value in settings.vars}
     for file in files:
-        from momlint.readers.formats.env_variables import parse_env
+        from momlint.source.env_variables import parse_env
 
         try:
             parsed, invalid = parse_env(read_regular(file))

@@ -102,6 +102,10 @@ class Text:
         """Return the line with this 0-based number, or an empty string past the end of the file."""
         return self.lines[number] if number < len(self.lines) else ""
 
+    def fingerprinted(self) -> tuple[object, ...]:
+        """Return what counts for the cache."""
+        return (self.text,)
+
 
 @once_per_run
 def _credentials(_length: int, _hash: int) -> FileCredentials:

@@ -9,7 +9,7 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.search.classes import Classes
 from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.analysers.bridged.engines import holds
 from tests.brokers.nats import on_loopback
 from tests.brokers.nats_accounts import deliveries

@@ -11,7 +11,7 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.search.classes import Classes, TopicClass
 from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import Opened, open_bytes
+from momlint.units.opening import Opened, open_bytes
 from tests.readers.products.loading import load_files
 from tests.tools.flow.traced import traced
 

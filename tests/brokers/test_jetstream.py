@@ -20,7 +20,7 @@ import pytest
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.base.access import Access
 from momlint.base.versions import parse_version
-from momlint.readers.inputs.opening import open_file
+from momlint.units.opening import open_file
 from tests.brokers.processes import program, running
 from tests.readers.products.nats.jetstream import FORMS, deployment, server, source, stream
 from tests.readers.products.nats.jetstream_sources import (

@@ -10,8 +10,8 @@ import pytest
 
 from momlint.analysers.stores.outages import placement_of
 from momlint.model.facts.stores import Cluster
-from momlint.readers.inputs.model import Workspace
-from momlint.readers.inputs.opening import open_unit
+from momlint.source.workspace import Workspace
+from momlint.units.opening import open_unit
 from tests.analysers.stores.oracle import subsets
 from tests.analysers.stores.racks import groups_of, hosts_of, servers, tolerating, with_topics
 from tests.brokers.java import JavaProgram, output_of

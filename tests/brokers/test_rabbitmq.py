@@ -18,7 +18,7 @@ import pytest
 
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.brokers.mosquitto import on_loopback
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit

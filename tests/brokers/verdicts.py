@@ -8,7 +8,7 @@ import momlint
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.scenarios import scenario_in
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.tools.flow.traced import traced
 
 

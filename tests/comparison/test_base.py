@@ -420,7 +420,7 @@ def test_the_passwords_of_embedded_json_are_masked_in_the_base(run: Run, tmp_pat
 def test_a_failure_in_the_resulting_state_keeps_the_other_findings(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     commit(rabbitmq_with("pull"))
     write(rabbitmq_with())
-    monkeypatch.delattr("momlint.comparison.effects.resulting_findings.units_of")
+    monkeypatch.delattr("momlint.deployments.changes.effects.resulting_findings.units_of")
     ran = run("check", "--base", "HEAD")
     assert ran.code == 2
     assert "MOM846" in ran.out

@@ -152,7 +152,7 @@ def test_a_renamed_definition_warns_at_the_importing_line() -> None:
         ("from momlint.secrets import mask as old", "from momlint.findings.masking import mask as new"),
         ("from momlint.inputs import formats as old", "from momlint.readers import formats as new"),
         ("from momlint.flow import review as old", "from momlint.tools.diff import review as new"),
-        ("from momlint.run import effects as old", "from momlint.comparison.effects import check as new"),
+        ("from momlint.run import effects as old", "from momlint.deployments.changes.effects import check as new"),
         ("from momlint.estate import slots as old", "from momlint.model.topology.validation import slots as new"),
         ("from momlint.routed import discipline as old", "from momlint.analysers.routed import analyser as new"),
     ],

@@ -7,11 +7,11 @@ from collections.abc import Callable, Sequence
 from momlint.base.read_cache import caching
 from momlint.findings import Report
 from momlint.lint import Options, lint_units
-from momlint.readers.inputs.units import units_of
 from momlint.run.workers import Serial, ShardLimits
 from momlint.run.workers.check import LARGE, check_units, read_on_workers
 from momlint.run.workers.shards import FROM
 from momlint.run.workers.work import Fetch, Runner
+from momlint.units.listing import units_of
 
 
 def lint_files(

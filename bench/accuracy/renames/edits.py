@@ -25,7 +25,7 @@ from unittest.mock import patch
 
 from bench.accuracy.renames.replay import check_out
 from bench.accuracy.replay_changes import git, in_temporary_clone
-from momlint.comparison.renames.check import RenameCheck
+from momlint.deployments.changes.renames.check import RenameCheck
 from momlint.findings import OWN_FAULT
 from momlint.lint import FileResult
 from momlint.run.arguments import Arguments

@@ -21,15 +21,15 @@ from bench.accuracy.replay_changes import git, in_temporary_clone
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE
 from momlint.base.errors import UsageError
 from momlint.base.old_files import is_old, old_name, plain_name
-from momlint.comparison.renames.check import RenameCheck
-from momlint.comparison.renames.files import is_scanned
-from momlint.comparison.renames.mentions import replacements_in
-from momlint.comparison.revisions.base_copy import text_of
-from momlint.comparison.revisions.edited_files import edited_files
-from momlint.comparison.revisions.git import SUBMODULE, GitRepository, TreeEntry
-from momlint.comparison.revisions.moves import moved_files
-from momlint.comparison.revisions.revision import blob_reader
+from momlint.deployments.changes.renames.check import RenameCheck
+from momlint.deployments.changes.renames.files import is_scanned
+from momlint.deployments.changes.renames.mentions import replacements_in
 from momlint.findings import Finding
+from momlint.revisions.base_copy import text_of
+from momlint.revisions.edited_files import edited_files
+from momlint.revisions.git import SUBMODULE, GitRepository, TreeEntry
+from momlint.revisions.moves import moved_files
+from momlint.revisions.revision import blob_reader
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 from momlint.run.options import comparison_arguments_of

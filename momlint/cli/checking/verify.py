@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import Relay
     from momlint.analysers.routed.certificate.form import ProvedCounts
     from momlint.lint.certificate_files.routed import VerifiedRecord
-    from momlint.readers.inputs.opened import Opened
+    from momlint.model.opened import Opened
 
 #: The solver's resource limit per property. Unlike a timeout, it gives the same result on every machine.
 _RLIMIT: Final = 2_000_000_000

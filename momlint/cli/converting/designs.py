@@ -15,12 +15,12 @@ from momlint.cli.converting.importing import document_name
 from momlint.cli.converting.link_kinds import kind_lines
 from momlint.cli.converting.references import deployment_key
 from momlint.model.network.export import design_lines
+from momlint.model.units import Deployment
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.lookup import deployments_at
-from momlint.readers.inputs.model import Deployment
-from momlint.readers.inputs.opening import open_unit
 from momlint.run.reading import ReadingOptions
 from momlint.tools.flow.topology import topologies_of, unread_input
+from momlint.units.opening import open_unit
 
 
 def import_designs(

@@ -13,16 +13,17 @@ from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
 from momlint.findings.masking import mask_lines, mask_problem
+from momlint.model.opened import real_location
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import classify
-from momlint.readers.inputs.overview import real_location
+from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.readers.products.registry import kind_of
 from momlint.run.reading import ReadingOptions
 from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
 
 if TYPE_CHECKING:
     from momlint.findings import Problem
-    from momlint.readers.inputs.opened import Opened
+    from momlint.model.opened import Opened
 
 
 #: The maximum number of problems printed to standard error.
@@ -98,9 +99,10 @@ def deployments(units: Sequence[Opened], paths: Sequence[str], name: str | None)
         if os.path.normpath(file) in named:
             raise UsageError(f"{file}: not a supported broker configuration file")
         complain(f"momlint: note: {file}: skipped: it is already a topology file")
-    for file in dict.fromkeys(unit.source.file for unit in units if unit.undescribed is not None):
+    deployments = [unit for unit in units if isinstance(unit, OpenedDeployment) and unit.deployment is not None]
+    for file in dict.fromkeys(unit.source.file for unit in deployments if unit.undescribed is not None):
         complain(f"momlint: note: {file}: its requirements are not part of the output")
-    units = [unit.undescribed() if unit.undescribed else unit for unit in units if unit.deployment is not None]
+    units = [unit.undescribed() if unit.undescribed else unit for unit in deployments]
     everything = topologies_of(units)
     convertible = [topology for topology in everything if not topology.loaded.content]
     for skipped in (topology.topology.name for topology in everything if topology not in convertible):

@@ -7,10 +7,11 @@ from collections.abc import Sequence
 
 from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.drives import relative_path
+from momlint.model.units import Deployment
 from momlint.readers.inputs.grouping import deployments_named
 from momlint.readers.inputs.lookup import deployments_at
-from momlint.readers.inputs.model import Deployment, Workspace
 from momlint.readers.products.naming import stem_of
+from momlint.source.workspace import Workspace
 
 
 def deployment_key(

@@ -17,11 +17,11 @@ from momlint.findings import Report
 from momlint.findings.baseline import Baseline
 from momlint.lint import report_on
 from momlint.lint.working_links import without_broken_links
+from momlint.model.opened import Opened
 from momlint.model.topology import LoadedTopology
-from momlint.readers.inputs.opened import Opened
-from momlint.readers.inputs.opening import open_unit
 from momlint.run.checking import Run
 from momlint.tools.flow.topology import OpenedTopology, topologies_of
+from momlint.units.opening import open_unit
 
 _REQUEST = Request(selects=lambda _: True, engine="graph")
 #: A name with a list of brokers.

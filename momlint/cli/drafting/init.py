@@ -16,10 +16,10 @@ from momlint.base.writing import Rewrite, current_content, rewrite_files, write_
 from momlint.cli import topologies
 from momlint.cli.console import complain, write
 from momlint.cli.information.schema import schema_of
+from momlint.model.opened import Opened
 from momlint.readers.inputs.kinds import has_topology_name
-from momlint.readers.inputs.model import Workspace, attempt
-from momlint.readers.inputs.opened import Opened
 from momlint.run.reading import ReadingOptions
+from momlint.source.workspace import Workspace, attempt
 
 #: The JSON Schema file that is written next to the topology, for editors without ``momlint lsp``.
 SCHEMA = "momlint.schema.json"
@@ -144,10 +144,10 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
 
 def _open(kind: str, paths: Sequence[str], reading: ReadingOptions) -> list[Opened]:
     """Open the deployments and topologies at `paths`. Read a named file as `kind` if its product cannot be detected."""
+    from momlint.model.opened import gaps
     from momlint.readers.inputs.discovery.discover import kind_on_disk
-    from momlint.readers.inputs.opening import open_unit
-    from momlint.readers.inputs.overview import gaps
-    from momlint.readers.inputs.units import units_of
+    from momlint.units.listing import units_of
+    from momlint.units.opening import open_unit
 
     run = topologies.run_of(paths, reading)
     if run.failures:

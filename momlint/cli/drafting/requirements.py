@@ -28,6 +28,7 @@ from momlint.cli.drafting.outages import with_outage_remarks
 from momlint.cli.drafting.queue_entries import with_bound_queues, with_forwarded_queues
 from momlint.cli.drafting.standbys import with_failover
 from momlint.cli.drafting.survivors import with_durability, with_remaining_durability, with_survivors
+from momlint.deployments.counts import census_of
 from momlint.findings import Report
 from momlint.findings.census import CensusEntry, WorkloadRole
 from momlint.findings.masking import mask
@@ -35,14 +36,12 @@ from momlint.findings.verdict import Status
 from momlint.lint.working_links import without_broken_links
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.publishing import ReservedTopics
+from momlint.model.opened import Opened
 from momlint.model.topology import Topology
+from momlint.model.units import Deployment
 from momlint.readers.inputs.grouping import deployments_named
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.readers.inputs.lookup import deployments_at, named_by
-from momlint.readers.inputs.model import Deployment
-from momlint.readers.inputs.opened import Opened
-from momlint.readers.inputs.opening import open_unit
-from momlint.readers.inputs.overview import census_of
 from momlint.readers.inputs.topology_files.description import documents_of
 from momlint.readers.inputs.topology_files.facts import is_design
 from momlint.readers.products.mqtt.samples import SAMPLE
@@ -51,6 +50,7 @@ from momlint.run.checking import Run
 from momlint.run.reading import ReadingOptions
 from momlint.source.placeholders import find_placeholders
 from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
+from momlint.units.opening import open_unit
 
 #: The key for a router network, which delivers every address in the same way.
 _ANY_ADDRESS = "any-address"

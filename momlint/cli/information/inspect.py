@@ -15,12 +15,12 @@ from momlint.cli.console import complain, read_stdin, write
 from momlint.cli.information.inspected_entries import EntrySummary
 from momlint.cli.information.inspected_resources import ManagedResources
 from momlint.cli.outputs import note_printer
+from momlint.deployments.counts import census_of
 from momlint.findings.census import CensusEntry, in_order
 from momlint.findings.masking import mask, mask_data
 from momlint.findings.verdict import Standing
+from momlint.model.opened import Opened
 from momlint.model.topology import LoadedTopology
-from momlint.readers.inputs.opened import Opened
-from momlint.readers.inputs.overview import BrokerInfo, InputInfo, LinkInfo, Overview, census_of, overviews
 from momlint.report.census import entry_object
 from momlint.run import config
 from momlint.run.arguments import Arguments
@@ -29,6 +29,7 @@ from momlint.run.opening import open_units
 from momlint.tools.flow.clients import ClientInfo, client_infos
 from momlint.tools.flow.clusters import ClusterInfo, cluster_infos
 from momlint.tools.flow.conditions import CheckedCondition, LinkConditions
+from momlint.units.overview import BrokerInfo, InputInfo, LinkInfo, Overview, overviews
 
 VERSION = 1
 

@@ -12,13 +12,14 @@ from momlint.base.nouns import BROKER, Noun
 from momlint.findings.verdict import Coverage, total_coverage
 from momlint.model.network.content import passage_of
 from momlint.model.network.declared import coverage_of, self_links
-from momlint.readers.inputs.overview import LinkInfo, real_location
+from momlint.model.opened import real_location
 from momlint.report.link_coverage import OMISSIONS
+from momlint.units.overview import LinkInfo
 
 if TYPE_CHECKING:
     from momlint.model.network.model import Passage
+    from momlint.model.opened import Opened
     from momlint.model.topology import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
     from momlint.source.node_names import NodeNames
 
 

@@ -42,9 +42,9 @@ from momlint.cli.queries.failures import selected_scenario
 from momlint.cli.queries.query import FlowQuery
 from momlint.cli.queries.replaying import requirement_report
 from momlint.model.facts.clients import Filters
+from momlint.model.opened import located_gaps, real_location
 from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS
 from momlint.model.topology.takeover import ROLES
-from momlint.readers.inputs.overview import located_gaps, real_location
 from momlint.report.review import brokers_phrase, topics_phrase
 from momlint.tools.flow.causes import DeliveryCause, Explanation, explain
 from momlint.tools.flow.message import REASONS, BrokerDelivery, TracedHop, TracedMessage, TracedStop

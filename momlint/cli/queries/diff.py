@@ -22,14 +22,14 @@ from momlint.findings import Report
 from momlint.findings.change_records import AppliedEffect, ChangedLine, Comparison, Review
 from momlint.findings.verdict import State
 from momlint.model.network.facts import reading_all_grants
+from momlint.model.opened import Opened
 from momlint.model.topology import Topology as ResolvedTopology
 from momlint.readers.inputs.discovery.discover import STDIN
-from momlint.readers.inputs.model import ReadTimeout
-from momlint.readers.inputs.opened import Opened
 from momlint.report import changes as routed_report
 from momlint.report import review as review_report
 from momlint.run import config
 from momlint.run.reading import ReadingOptions
+from momlint.source.workspace import ReadTimeout
 from momlint.tools.diff.fact_lines import FactLines
 from momlint.tools.diff.fact_review import FactReview
 from momlint.tools.diff.matching import RepositoryVersion, match
@@ -149,7 +149,7 @@ def _with_effects(new: _Input, find: Callable[[], list[AppliedEffect]]) -> _Inpu
 
 def _open_revision(arguments: DiffArguments, ref: str) -> tuple[_Input, _Input]:
     """Open the paths in a Git revision and in the work tree. A path may be missing from one of them."""
-    from momlint.comparison.revisions.revision import copy_of
+    from momlint.revisions.revision import copy_of
 
     paths, reading = arguments.paths or [os.curdir], arguments.reading
     if STDIN in paths:

@@ -12,7 +12,6 @@ from momlint.comparison.causes.quoting import Quoter
 from momlint.comparison.causes.search import Change, Explanation, Search
 from momlint.comparison.causes.subjects import Subject
 from momlint.comparison.causes.wording import cause_of
-from momlint.comparison.revisions.changed_texts import ChangedTexts
 from momlint.compat.wording import without_lines
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
@@ -28,7 +27,8 @@ from momlint.lint.selection import CHANGE_RULES
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.comparison import Comparison, is_fault
 from momlint.lint.trials.running import Trials, trial_options
-from momlint.readers.inputs.reopening import open_regrouped
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.units.reopening import open_regrouped
 
 #: The rules of a comparison whose findings say that one side of a connection or a name has changed alone.
 _ABOUT_BOTH_SIDES: Final = ("MOM808", "MOM850", "MOM854")

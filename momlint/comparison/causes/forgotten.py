@@ -11,8 +11,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from momlint.comparison.causes.suspects import is_comment
-from momlint.comparison.revisions.changed_texts import ChangedTexts
-from momlint.comparison.revisions.hunks import Hunk, WordEdit, word_edits
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.revisions.hunks import Hunk, WordEdit, word_edits
 
 _WORD: Final = re.compile(r"[\w-]+")
 _PART: Final = re.compile(r"[^\W_]+|.")

@@ -7,11 +7,11 @@ from typing import Final
 
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.comparison.causes.search import Explanation, contents_with
-from momlint.comparison.revisions.changed_texts import ChangedTexts
-from momlint.comparison.revisions.hunks import Hunk, WordEdit, word_edits
 from momlint.findings import Position, Related, Span
 from momlint.findings.masking import mask_lines
 from momlint.lint.results import FileResult
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.revisions.hunks import Hunk, WordEdit, word_edits
 from momlint.source.decoding import decode
 
 #: An instruction quotes at most this many characters of each version.

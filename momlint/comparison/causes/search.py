@@ -12,13 +12,13 @@ from typing import Final, NamedTuple
 from momlint.base.spelling import differ_in_number, is_slip
 from momlint.comparison.causes.forgotten import Rename, missed_lines
 from momlint.comparison.causes.suspects import Clues, Suspect
-from momlint.comparison.revisions.changed_texts import ChangedTexts
-from momlint.comparison.revisions.hunks import Hunk, applied, parts_of
 from momlint.findings import Finding
 from momlint.lint.results import FileResult
 from momlint.lint.trials.comparison import Comparison, is_fault
 from momlint.lint.trials.outcome import Outcome
 from momlint.lint.trials.running import Depth, Trials
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.revisions.hunks import Hunk, applied, parts_of
 
 #: The search completes this many renames. It tries this many of the missed lines of each alone.
 _MAX_RENAMES, _MAX_MISSED = 2, 3

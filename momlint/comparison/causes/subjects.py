@@ -8,11 +8,12 @@ from typing import NamedTuple
 
 from momlint.comparison.proofs.check import CheckedUnit
 from momlint.comparison.proofs.former import topology_file_of
-from momlint.comparison.revisions.affected import names_in
-from momlint.comparison.revisions.changed_texts import ChangedTexts
 from momlint.findings import Severity
 from momlint.lint.results import FileResult
-from momlint.readers.inputs.model import Deployment, Unit, Workspace
+from momlint.model.units import Deployment, Unit
+from momlint.revisions.affected import names_in
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.source.workspace import Workspace
 
 
 class Subject(NamedTuple):

@@ -8,9 +8,9 @@ from collections.abc import Iterable, Sequence
 from typing import Final, TypeAlias
 
 from momlint.base.spelling import is_slip
-from momlint.comparison.revisions.changed_texts import ChangedTexts
-from momlint.comparison.revisions.hunks import Hunk, word_edits
 from momlint.findings import Finding
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.revisions.hunks import Hunk, word_edits
 
 #: Hunks that a trial undoes together.
 Suspect: TypeAlias = tuple[Hunk, ...]

@@ -8,10 +8,10 @@ from typing import Final
 from momlint.base.phrasing import counted
 from momlint.comparison.causes.quoting import Quoter
 from momlint.comparison.causes.search import Explanation, Remedy
-from momlint.comparison.revisions.hunks import Hunk
 from momlint.findings import Finding, Related, plainest_first
 from momlint.findings.meaning import FindingRole
 from momlint.findings.root_causes import RootCause
+from momlint.revisions.hunks import Hunk
 
 #: A cause locates this many further lines.
 _MAX_OTHERS: Final = 3

@@ -14,21 +14,22 @@ from momlint.comparison.causes.search import contents_with
 from momlint.comparison.promises.locating import EditSearch, at_edit
 from momlint.comparison.promises.records import Weakening
 from momlint.comparison.promises.weakening import weaker_promises
-from momlint.comparison.revisions.affected import names_in
-from momlint.comparison.revisions.base_copy import BaseCopy
-from momlint.comparison.revisions.changed_texts import ChangedTexts
-from momlint.comparison.revisions.hunks import Hunk
 from momlint.findings import Finding, Problem, Span
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.running import Trials, trial_options
+from momlint.model.opened import Opened, without_included
 from momlint.model.topology import LoadedTopology
-from momlint.readers.inputs.model import Unit, Workspace, file_count
-from momlint.readers.inputs.opened import Opened, without_included
-from momlint.readers.inputs.opening import open_unit
-from momlint.readers.inputs.reopening import open_regrouped
-from momlint.readers.inputs.units import units_of
+from momlint.model.units import Unit, file_count
+from momlint.revisions.affected import names_in
+from momlint.revisions.base_copy import BaseCopy
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.revisions.hunks import Hunk
+from momlint.source.workspace import Workspace
+from momlint.units.listing import units_of
+from momlint.units.opening import open_unit
+from momlint.units.reopening import open_regrouped
 
 _CODE: Final = "MOM857"
 _HELP: Final = "restore it, unless the change means to promise less"

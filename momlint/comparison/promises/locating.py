@@ -10,10 +10,10 @@ from typing import Final, TypeAlias
 
 from momlint.comparison.causes.suspects import Clues, Suspect, is_comment
 from momlint.comparison.promises.records import Weakening
-from momlint.comparison.revisions.changed_texts import ChangedTexts
-from momlint.comparison.revisions.hunks import Hunk, parts_of, word_edits
 from momlint.findings import Finding, Position, Span
 from momlint.lint.moving import moved
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.revisions.hunks import Hunk, parts_of, word_edits
 
 #: Returns the weaker promises that remain without some hunks, or None if it cannot tell.
 Undo: TypeAlias = Callable[[frozenset[Hunk]], Sequence[Weakening] | None]

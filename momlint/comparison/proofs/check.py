@@ -12,9 +12,6 @@ from momlint.base.phrasing import phrase
 from momlint.comparison.proofs.former import FormerProof, FormerProofs, predecessor, topology_file_of
 from momlint.comparison.proofs.gaps import GapsInProof
 from momlint.comparison.proofs.losses import Losses, losses_between, may_have_lost
-from momlint.comparison.revisions.affected import names_in
-from momlint.comparison.revisions.changed_texts import ChangedTexts
-from momlint.comparison.revisions.edited_files import relative_name
 from momlint.findings import Finding, Position, Problem, Severity, Span
 from momlint.findings.root_causes import LostProof
 from momlint.findings.verdict import Evidence, State, Verdict
@@ -22,7 +19,10 @@ from momlint.lint.merging import reported_alone, verdict_alone
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
 from momlint.lint.selection import configured_severity, selectors_of
-from momlint.readers.inputs.model import Unit
+from momlint.model.units import Unit
+from momlint.revisions.affected import names_in
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.revisions.edited_files import relative_name
 
 PROOF_LOST: Final = "MOM858"
 _FIRST_LINE: Final = Span(Position(1, 1), Position(1, 1))

@@ -8,8 +8,6 @@ from functools import cache, cached_property, partial
 from typing import NamedTuple
 
 from momlint.base.errors import UsageError
-from momlint.comparison.revisions.affected import names_in
-from momlint.comparison.revisions.base_copy import BaseCopy
 from momlint.findings import Severity
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import Status, Verdict
@@ -19,9 +17,11 @@ from momlint.lint.opening import open_input
 from momlint.lint.options import Options
 from momlint.lint.pipeline import ALONE, check_opened
 from momlint.lint.results import FileResult
+from momlint.model.units import Deployment, Unit, first_file
 from momlint.readers.inputs.kinds import TOPOLOGY
-from momlint.readers.inputs.model import Deployment, Unit, first_file
-from momlint.readers.inputs.units import units_of
+from momlint.revisions.affected import names_in
+from momlint.revisions.base_copy import BaseCopy
+from momlint.units.listing import units_of
 
 
 class FormerProof(NamedTuple):

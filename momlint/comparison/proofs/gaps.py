@@ -11,16 +11,16 @@ from collections.abc import Collection
 from functools import cached_property
 
 from momlint.comparison.proofs.former import FormerProof
-from momlint.comparison.revisions.changed_texts import ChangedTexts
-from momlint.comparison.revisions.edited_files import relative_name
 from momlint.findings import Problem, Span
 from momlint.findings.census import WorkloadOutcome
 from momlint.lint.opening import open_input
 from momlint.lint.options import Options
 from momlint.lint.pipeline import ALONE
 from momlint.lint.results import FileResult
-from momlint.readers.inputs.model import Unit
-from momlint.readers.inputs.overview import real_location
+from momlint.model.opened import real_location
+from momlint.model.units import Unit
+from momlint.revisions.changed_texts import ChangedTexts
+from momlint.revisions.edited_files import relative_name
 
 _FULLY_READ = (WorkloadOutcome.CHECKED, WorkloadOutcome.EXTERNAL)
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from momlint.lint.causes.symptoms import Estate, Symptoms
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
-    from momlint.readers.inputs.opened import Opened
+    from momlint.model.opened import Opened
 
 #: The steps of all replays, which take about as long as momlint's start.
 _REPLAY_STEPS: Final = 300_000

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
-    from momlint.readers.inputs.opened import Opened
+    from momlint.model.opened import Opened
 
 #: The search looks for this many causes in one file.
 _MAX_CAUSES: Final = 3

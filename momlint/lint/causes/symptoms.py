@@ -20,7 +20,7 @@ from momlint.source.patching import comments
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
-    from momlint.readers.inputs.opened import Opened
+    from momlint.model.opened import Opened
 
 
 class Fault(enum.Enum):

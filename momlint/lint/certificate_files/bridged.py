@@ -21,16 +21,15 @@ from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.model.picks import before_failures, with_every_end
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.digests import digest, seen_from
+from momlint.model.opened import Opened, gaps, real_location
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolved import Topology
 from momlint.readers.inputs.discovery.discover import discover
-from momlint.readers.inputs.model import Workspace
-from momlint.readers.inputs.opened import Opened
-from momlint.readers.inputs.opening import open_unit
-from momlint.readers.inputs.overview import gaps, real_location
-from momlint.readers.inputs.units import files_of, units_of
-from momlint.readers.products.registry import is_cluster_server
+from momlint.readers.interface import has_unmirrored_cluster
 from momlint.source.values import join
+from momlint.source.workspace import Workspace
+from momlint.units.listing import files_of, units_of
+from momlint.units.opening import open_unit
 
 #: Suggests the paths of each requirement. They are checked before they are written.
 FindPaths: TypeAlias = Callable[[Relay], Mapping[str, object]]
@@ -181,13 +180,7 @@ def _numbered(record: Mapping[str, Any], opened: Opened) -> list[LoadedTopology]
     if opened.deployment is None or not isinstance(model, int) or model >= _WITH_ONE_KAFKA:
         return topologies
     for index, joined in opened.joined.items():
-        peers, brokers = joined.network.peers, joined.network.brokers.values()
-        mirrored = {
-            peers.name(broker.id, node.key) for broker in brokers if broker.shares_nodes for node in broker.nodes
-        }
-        if mirrored and any(
-            peers.name(broker.id) not in mirrored for broker in brokers if is_cluster_server(broker.kind)
-        ):
+        if has_unmirrored_cluster(joined):
             topologies.insert(len(opened.joined), topologies[index])
     return topologies
 

@@ -23,7 +23,7 @@ from momlint.base.access import Access, read_regular
 from momlint.base.errors import UsageError
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.topology.uplinks import hub_routed, needs_each_uplink
-from momlint.readers.inputs.opening import open_file
+from momlint.units.opening import open_file
 
 if TYPE_CHECKING:
     from momlint.model.topology import LoadedTopology, Topology

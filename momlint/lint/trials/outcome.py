@@ -9,7 +9,7 @@ from momlint.lint.trials.comparison import Comparison, is_fault
 
 if TYPE_CHECKING:
     from momlint.lint.results import FileResult
-    from momlint.readers.inputs.opened import Opened
+    from momlint.model.opened import Opened
 
 
 class Outcome(NamedTuple):

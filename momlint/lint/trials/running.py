@@ -16,19 +16,19 @@ from momlint.base.errors import UsageError
 from momlint.base.read_cache import ReadCache
 from momlint.base.steps import Meter
 from momlint.findings.baseline import Baseline
-from momlint.lint.input_passes import check_without_search
-from momlint.lint.topology_passes import check_variant
+from momlint.lint.passes import check_variant, check_without_search
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.outcome import Outcome
-from momlint.readers.inputs.model import ReadTimeout
-from momlint.readers.inputs.reopening import open_edited
 from momlint.source.readers import Reader, read_any
+from momlint.source.workspace import ReadTimeout
+from momlint.units.reopening import open_edited
 
 if TYPE_CHECKING:
     from momlint.lint.options import Options
-    from momlint.readers.inputs.model import Unit, Workspace
-    from momlint.readers.inputs.opened import Opened
-    from momlint.readers.inputs.opening import Complete
+    from momlint.model.opened import Opened
+    from momlint.model.units import Unit
+    from momlint.source.workspace import Workspace
+    from momlint.units.opening import Complete
 
     Reopen: TypeAlias = Callable[[Unit, Workspace, Complete], Opened]
 

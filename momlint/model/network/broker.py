@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
+from momlint.base.faults import Stops, fault_of
 from momlint.findings import Problem, ProvedStatement, Related
 from momlint.model.facts.choices import SeparateReplicas
 from momlint.model.facts.stores import PlacedPods
@@ -169,3 +170,8 @@ class Broker(BrokerView):
     def with_problems(self, *problems: Problem) -> Broker:
         """Return the broker with further problems."""
         return replace(self, problems=(*self.problems, *problems)) if problems else self
+
+
+def stops_broker(problem: Problem) -> bool:
+    """Return whether a reader's problem keeps the whole broker from starting, unless one of its doubts is true."""
+    return problem.may_be_error and fault_of(problem.message).stops is Stops.BROKER

@@ -10,7 +10,6 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import Final
 
-from momlint.base.faults import Stops, fault_of
 from momlint.findings import Finding, Problem, Severity
 from momlint.model.network.broker import Broker
 
@@ -39,7 +38,7 @@ def graded(problem: Problem, *doubts: str) -> Problem:
 
 def doubted(problem: Problem, *doubts: str) -> Problem:
     """Add the doubts of a record that a problem rests on. A problem that could never be an error stays as it is."""
-    return graded(problem, *doubts) if any(doubts) and _may_be_error(problem) else problem
+    return graded(problem, *doubts) if any(doubts) and problem.may_be_error else problem
 
 
 def confirmed(finding: Finding, evidence: str) -> Finding:
@@ -48,18 +47,9 @@ def confirmed(finding: Finding, evidence: str) -> Finding:
     return replace(finding, severity=Severity.ERROR, help=help_, doubts=())
 
 
-def _may_be_error(problem: Problem) -> bool:
-    return bool(problem.doubts) or problem.severity in (None, Severity.ERROR)
-
-
 def unless(doubt: str) -> str:
     """Return the clause with which a finding's help names its doubt."""
     return f"; this is a fault unless {doubt}"
-
-
-def stops_broker(problem: Problem) -> bool:
-    """Return whether a reader's problem keeps the whole broker from starting, unless one of its doubts is true."""
-    return _may_be_error(problem) and fault_of(problem.message).stops is Stops.BROKER
 
 
 def doubt_about(brokers: Iterable[Broker | None]) -> str:

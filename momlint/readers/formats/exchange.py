@@ -97,6 +97,10 @@ class Joinable(NamedTuple):
         """Return the member, which is read again if it is `Dropped`."""
         return self.member.read_again() if isinstance(self.member, Dropped) else self.member
 
+    def fingerprinted(self) -> tuple[object, ...]:
+        """Return what counts for the cache."""
+        return (self.service,)
+
 
 def summarised(joinable: Joinable) -> Joinable:
     """Return a record that has its summary. Call this after the format has finished the project."""

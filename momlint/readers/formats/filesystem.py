@@ -210,6 +210,10 @@ class ContainerFiles:
         folder = posixpath.dirname(self._read_at[parent]) if parent in self._read_at else self.working_dir
         return container_path(folder, path)
 
+    def fingerprinted(self) -> tuple[object, ...]:
+        """Return what counts for the cache."""
+        return self.mounts, self.working_dir, self.access
+
 
 class ContainerPaths(Sequence[str]):
     """Lists a container's files on first use, and adds to `problems` if a mounted folder is too large to list."""

@@ -1,7 +1,7 @@
 """Defines a *guess*: a value that a project needs, and that no file states.
 
-A reader records each guess in its project. If the project has a fault, `momlint.lint.guesses` reads it again with each
-alternative of the guess. That is a *trial*. A fault that is absent from a trial depends on the guess.
+A reader records each guess in its project. If the project has a fault, `momlint.deployments.guesses` reads it
+again with each alternative of the guess. That is a *trial*. A fault that is absent from a trial depends on the guess.
 """
 
 from __future__ import annotations

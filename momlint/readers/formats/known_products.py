@@ -93,3 +93,7 @@ class Products(Packaging):
     def generator_of(self, text: str) -> Generator | None:
         """Return the generator, such as ``artemis create``, whose simulated config file has this text."""
         return next((generator for generator in self.scripts.generators if generator.marker in text), None)
+
+    def fingerprinted(self) -> tuple[object, ...]:
+        """Return what counts for the cache."""
+        return ()

@@ -84,6 +84,10 @@ class ServiceDefinition(NamedTuple):
     #: The whole Compose model.
     root: Table | None = None
 
+    def fingerprinted(self) -> tuple[object, ...]:
+        """Return what counts for the cache."""
+        return ()
+
 
 @dataclass(slots=True)
 class Service(Placement):
@@ -201,6 +205,10 @@ class CustomResource(NamedTuple):
         """Return its key in `momlint.base.access.Access.kept`."""
         return project.file, project.variant, self.kind, self.namespace, self.name.value
 
+    def fingerprinted(self) -> tuple[object, ...]:
+        """Return what counts for the cache."""
+        return ()
+
 
 @dataclass(slots=True)
 class Project:
@@ -279,3 +287,10 @@ class Project:
         """
         self.has_links, self.covers = False, set()
         self.problems = [*map(without_links, self.problems)]
+
+
+def real_place(project: Project, file: str, span: Span) -> tuple[str, Span]:
+    """Map a location in a rendered or embedded text of a project to the file of the repository."""
+    while file in project.origins:
+        file, span = project.origins[file].locate(span)
+    return file, span

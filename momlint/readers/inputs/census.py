@@ -13,12 +13,13 @@ from functools import partial
 
 from momlint.findings import Span
 from momlint.findings.census import CensusEntry, WorkloadOutcome, WorkloadRole
-from momlint.readers.formats.model import EXCLUDE, NO_READER, Project, UnreadWorkload
+from momlint.model.units import Deployment, Package, remainder_of
+from momlint.readers.formats.model import EXCLUDE, NO_READER, Project, UnreadWorkload, real_place
 from momlint.readers.inputs.groups.candidates import CollectedBrokers
-from momlint.readers.inputs.model import Deployment, Package, Workspace, attempt, real_place, remainder_of
 from momlint.readers.inputs.reading.brokers import read_service
 from momlint.readers.products.identification import broker_distribution
 from momlint.readers.products.workloads import dialled_distribution
+from momlint.source.workspace import Workspace, attempt
 
 
 def without_remainders(deployments: Sequence[Deployment]) -> list[Deployment]:

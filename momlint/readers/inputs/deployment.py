@@ -27,13 +27,13 @@ from momlint.model.network.locations import TOP
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.protocols import RouterHooks
 from momlint.model.topology.load import LoadedTopology, load_configuration
+from momlint.model.units import Deployment, LooseFile, Package
 from momlint.readers.formats.filesystem import exists
 from momlint.readers.formats.model import Project
 from momlint.readers.inputs.addresses.cluster_aliases import with_aliases
 from momlint.readers.inputs.groups.idle_gaps import without_idle_gaps
 from momlint.readers.inputs.joining import DeploymentPart, Visitor
-from momlint.readers.inputs.model import Deployment, LooseFile, Package, Workspace
-from momlint.readers.inputs.opened import Opened
+from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.reading.brokers import BROKERS, PROJECTS, read_loose, read_projects, read_service
 from momlint.readers.inputs.reading.optional_fragments import has_optional_fragments, without_optional_fragments
@@ -45,6 +45,7 @@ from momlint.source.decoding import Text, decode
 from momlint.source.gaps import gap, hides_no_link, without_links
 from momlint.source.suppressions import find_suppressions
 from momlint.source.utf8 import as_utf8
+from momlint.source.workspace import Workspace
 
 if TYPE_CHECKING:
     from momlint.readers.inputs.topology_files.description import Description
@@ -61,7 +62,7 @@ class _Read(NamedTuple):
     client_projects: Collection[Project] = ()
 
 
-def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_optional: bool = False) -> Opened:
+def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_optional: bool = False) -> OpenedDeployment:
     """Open a deployment. Raise `OSError` if one of its main files cannot be read."""
     description: Description | None = None
     versions: Mapping[str, Version] = {}
@@ -95,7 +96,7 @@ def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_option
         if versions or redirects_clients:
             read, unchanged = read_again(versions, widen=False), None
 
-    def assuming(assumption: Assumption) -> Opened:
+    def assuming(assumption: Assumption) -> OpenedDeployment:
         # Only the readers know which filters are unknown. The other hypotheses link the same brokers again.
         brokers = read_again(versions, widen=True) if assumption in WIDENING else read
         return _open(deployment, workspace, brokers, description, _parts(deployment, brokers, assumption, description))
@@ -155,7 +156,7 @@ def _open(
     read: _Read,
     description: Description | None,
     plain: Sequence[DeploymentPart],
-) -> Opened:
+) -> OpenedDeployment:
     """Build a topology for each of the `plain` parts of a deployment.
 
     The entries for the packaging files and for the `description` follow these topologies.
@@ -184,7 +185,7 @@ def _open(
         for loaded in topologies:
             if loaded.topology is not None and loaded.topology.protocol != "relay":
                 loaded.topology.incomplete |= {"links"}  # Unread packaging may link the routers.
-    opened = Opened(
+    opened = OpenedDeployment(
         topologies[0].source,
         topologies,
         wanted=[],

@@ -10,9 +10,10 @@ from collections.abc import Collection, Sequence
 
 from momlint.model.topology.requirements.dividing import written_names
 from momlint.model.topology.validation.validate import ValidatedDocument
+from momlint.model.units import Deployment
 from momlint.readers.inputs.deployment import parts_of
-from momlint.readers.inputs.model import Deployment, Workspace
 from momlint.readers.inputs.topology_files.facts import broker_entries
+from momlint.source.workspace import Workspace
 
 
 def with_pieces(

@@ -12,9 +12,10 @@ from collections.abc import Sequence
 from momlint.model.network.peers import Resolution
 from momlint.model.topology.requirements.dividing import written_names
 from momlint.model.topology.validation.validate import ValidatedDocument
+from momlint.model.units import Deployment
 from momlint.readers.inputs.deployment import parts_of
 from momlint.readers.inputs.joining import DeploymentPart
-from momlint.readers.inputs.model import Deployment, Workspace
+from momlint.source.workspace import Workspace
 
 
 def described_together(

@@ -20,6 +20,7 @@ from momlint.base.drives import nearness, relative_path
 from momlint.base.labels import VARIANT_WORDS, reserve
 from momlint.base.read_cache import Parsed, real_path
 from momlint.model.network.peers import Resolution
+from momlint.model.units import DeclaredHosts, Deployment, LooseFile, Package
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.registry import FORMATS
@@ -34,22 +35,11 @@ from momlint.readers.inputs.census import (
     without_remainders,
     workload_names,
 )
-from momlint.readers.inputs.discovery.ignored import IGNORED, is_closed_link
 from momlint.readers.inputs.groups.candidates import CollectedBrokers, DeploymentCandidate, collect
 from momlint.readers.inputs.groups.dials import Dials
 from momlint.readers.inputs.groups.edges import Peers, joined_slots, own_folder, router_groups
 from momlint.readers.inputs.groups.leftovers import Leftovers
-from momlint.readers.inputs.kinds import UNREAD
-from momlint.readers.inputs.model import (
-    TIMED_OUT,
-    DeclaredHosts,
-    Deployment,
-    LooseFile,
-    Package,
-    Workspace,
-    attempt,
-    enclosing_folders,
-)
+from momlint.readers.inputs.kinds import IGNORED, UNREAD, is_closed_link
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.paths.ends import may_restrict_paths
 from momlint.readers.inputs.reading.brokers import read_loose
@@ -57,6 +47,7 @@ from momlint.readers.inputs.reading.outlines import BrokerOutline
 from momlint.readers.inputs.reading.sealing import with_clients_unsealed
 from momlint.readers.products.naming import COMMON_WORDS, host_names_of, stem_of, unique_names
 from momlint.readers.products.registry import LINKING_KINDS, PRODUCTS
+from momlint.source.workspace import TIMED_OUT, Workspace, attempt, enclosing_folders
 
 
 class _Grouping(NamedTuple):

@@ -11,11 +11,12 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from momlint.findings import Position, Span
+from momlint.model.units import Package
 from momlint.readers.formats.model import Project, UnreadWorkload
 from momlint.readers.inputs.clients.reading import applications_of
-from momlint.readers.inputs.model import Package, Workspace
 from momlint.readers.inputs.reading.launchers import with_syntax_error
 from momlint.readers.products.identification import broker_distribution
+from momlint.source.workspace import Workspace
 
 _KEY: Final = re.compile(r"""([ \t]+)["']?([\w.-]+)["']?[ \t]*:""")
 

@@ -26,7 +26,7 @@ from momlint.source.gaps import Effect, has_effect
 
 
 class Visitor(NamedTuple):
-    """An application of a deployment. `reaches` is as in `momlint.readers.inputs.model.DeployedClient`."""
+    """An application of a deployment. `reaches` is as in `momlint.model.units.DeployedClient`."""
 
     application: Application
     reaches: Sequence[tuple[int, PeerKey | None, Resolution]]

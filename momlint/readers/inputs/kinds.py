@@ -21,6 +21,8 @@ TOPOLOGY: Final = "topology"
 UNREAD: Final = "unread"
 #: The kind of a file that only starts a broker or a client, in a packaging that has no reader.
 LAUNCHER: Final = "launcher"
+#: The kind of a configuration or topology file that is not checked, because Git ignores it or `is_closed_link`.
+IGNORED: Final = "ignored"
 
 
 _YAML: Final = (".yaml", ".yml")
@@ -58,6 +60,11 @@ def has_topology_name(path: str) -> bool:
     return path.endswith(_YAML) and (path.endswith(TOPOLOGY_SUFFIXES) or os.path.basename(path) in _TOPOLOGY_NAMES)
 
 
+def is_closed_link(file: str) -> bool:
+    """Return whether an `IGNORED` file is a symbolic link whose target is missing or outside the root."""
+    return os.path.islink(file) and not has_topology_name(file)
+
+
 def classify(path: str, data: bytes) -> str | None:
     """Return `TOPOLOGY`, a product's kind, a key of `FORMATS`, `UNREAD`, `LAUNCHER`, or None for another file."""
     name, data = path.lower(), as_utf8(data)
@@ -78,6 +85,22 @@ def classify(path: str, data: bytes) -> str | None:
     if load(_FIND_UNREAD)(path, data, products):
         return UNREAD
     return LAUNCHER if load(_FIND_WORKLOADS)(path, data, products) else None
+
+
+def kind_of_named(path: str, data: bytes) -> str:
+    """Classify a file that is opened on its own. A file that is no other input counts as a topology."""
+    kind = classify(path, data)
+    if kind == TOPOLOGY:
+        return kind
+    from momlint.readers.products.registry import kind_of
+
+    return kind_of(path, data) or kind or TOPOLOGY
+
+
+def packaging_kind(path: str, data: bytes) -> str | None:
+    """Return the format of a packaging file, or None for any other file."""
+    kind = classify(path, data)
+    return kind if kind in FORMATS else None
 
 
 def _is_unmarked_topology(path: str, data: bytes) -> bool:

@@ -14,14 +14,15 @@ from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import Parsed, real_path
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.load import LoadedTopology, Reject, section_place
+from momlint.model.units import DeclaredHosts, DeployedClient, Deployment, DocumentRef, Package
 from momlint.readers.inputs.deployment import parts_of
 from momlint.readers.inputs.designed_pieces import named_pieces, with_pieces
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.environment import connects_to, described_together, named_leftovers
 from momlint.readers.inputs.grouping import deployments_named, deployments_to_describe
-from momlint.readers.inputs.model import DeclaredHosts, DeployedClient, Deployment, DocumentRef, Package, Workspace
 from momlint.readers.inputs.topology_files.description import documents_of, workspace_of
 from momlint.readers.inputs.topology_files.facts import declared_hosts, declared_name, hosts_for_clients, is_design
+from momlint.source.workspace import Workspace
 
 _RELATIVE = "the path is relative to this file"
 _MAX_LISTED = 30

@@ -1,6 +1,6 @@
 """How a product describes the objects that its operators and imports manage.
 
-`momlint.comparison.effects` compares them.
+`momlint.deployments.changes.effects` compares them.
 """
 
 from __future__ import annotations

@@ -3,33 +3,16 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from functools import cache
 from typing import NamedTuple
 
 from momlint.base.literals import may_match
+from momlint.base.spelling import SuggestedEdit
 from momlint.model.network.protocols import Family
 
 #: A smaller file is as quick to search as to filter.
 _LARGE = 10_000
-
-
-class SuggestedEdit(NamedTuple):
-    """A small edit to a setting that may deliver a missing message (MOM803), such as reversing its direction.
-
-    `setting` is a multi-line regular expression. `changes` maps old text to new text in its match, or in its group
-    ``at``. Both may refer to groups. If the edit `reverses` a link, `wider` may give the changes for both directions.
-    """
-
-    setting: str
-    changes: Mapping[str, str]
-    wider: Mapping[str, str] = {}
-    reverses: bool = True
-
-
-def swap(first: str, second: str) -> dict[str, str]:
-    """Return the changes of a `SuggestedEdit` that exchanges two words."""
-    return {first: second, second: first}
 
 
 class Product(NamedTuple):

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Final
 from momlint.base.phrasing import phrase
 from momlint.model.network.locations import At
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.template_tags import TAG, code_of, depth_change
 from momlint.source.decoding import Text
+from momlint.source.template_tags import TAG, code_of, depth_change
 from momlint.source.template_variables import MAY_BE_TEMPLATE, PLACEHOLDER, expand
 from momlint.source.values import Invalid, PackagingFile
 

@@ -10,7 +10,7 @@ import re
 from momlint.base.phrasing import phrase
 from momlint.model.network.locations import At
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.template_tags import TAG, code_of, depth_change
+from momlint.source.template_tags import TAG, code_of, depth_change
 
 RENDER = "render the template, and check the rendered file"
 

@@ -12,15 +12,15 @@ from hashlib import sha256
 from typing import Any
 
 from momlint.base.access import Access
+from momlint.base.fingerprints import fingerprint
 from momlint.base.installed import PROGRAM_QUERY, identity_of
-from momlint.base.loading import load
 from momlint.base.read_cache import compared_results, kept_content
 from momlint.base.recording import answer_to, listing_of, note_answer, paused
 from momlint.base.tracing import Query, untraced
-from momlint.readers.inputs.model import Workspace
-from momlint.readers.inputs.reading.fingerprints import fingerprint
+from momlint.readers import caching
 from momlint.run.cache.evidence import content_of
 from momlint.run.cache.store import digest_of
+from momlint.source.workspace import Workspace
 
 #: The errors that a malformed record can cause.
 MALFORMED = (ValueError, TypeError, LookupError, AttributeError, ImportError)
@@ -76,12 +76,8 @@ class Answers:
         return answer_to(name, *arguments)
 
     def _search(self, name: str, top: str, *arguments: str) -> str | None:
-        from momlint.readers.formats.callers import CachedSearch
-
         workspace = self._workspace
-        search = load(name) if name.startswith(("momlint.readers.formats.", "momlint.readers.products.")) else None
-        if not isinstance(search, CachedSearch):
-            raise TypeError(name)
+        search = caching.search_named(name)
         roots = [workspace.root_of(os.path.join(folder, os.curdir)) for folder in workspace.folders]
         access = Access(top, workspace.max_bytes).with_roots(roots)
         access.excludes = workspace.excludes

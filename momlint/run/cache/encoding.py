@@ -16,27 +16,21 @@ from typing import Any
 from momlint.base.loading import load
 from momlint.base.phrasing import Phrase
 from momlint.findings.masking import mask
+from momlint.readers import caching
 
 _MODULES = frozenset(
     (
+        *caching.STEP_MODULES,
         "momlint.base.causes",
         "momlint.base.nouns",
         "momlint.run.cache.units",
         "momlint.findings.census",
         "momlint.findings",
-        "momlint.readers.formats.distributions",
-        "momlint.readers.formats.exchange",
-        "momlint.readers.formats.model",
-        "momlint.readers.inputs.reading.outlines",
-        "momlint.readers.inputs.reading.sealing",
         "momlint.lint.results",
         "momlint.findings.locations",
         "momlint.findings.meaning",
         "momlint.findings.root_causes",
         "momlint.findings.summary",
-        "momlint.readers.products.aws.arns",
-        "momlint.readers.products.aws.identity",
-        "momlint.readers.products.aws.joining.summaries",
         "momlint.source.gaps",
         "momlint.findings.verdict",
     )

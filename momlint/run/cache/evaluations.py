@@ -13,9 +13,9 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from momlint.base.access import read_regular
+from momlint.base.fingerprints import Inventory, inventory_of, traced
 from momlint.base.read_cache import kept_content
 from momlint.base.tracing import Query, StepStore, note_queries
-from momlint.readers.inputs.reading.fingerprints import Inventory, inventory_of, traced
 from momlint.run.cache.answers import MALFORMED
 from momlint.run.cache.encoding import Unstorable
 from momlint.run.cache.store import MAX_BYTES, digest_of

@@ -187,7 +187,7 @@ def _was_unrelated(file: str, evidence: CacheEvidence) -> bool:
 
 
 def _repository(folder: str) -> Any:
-    from momlint.readers.inputs.discovery.gitignore import GitWorkTree
+    from momlint.base.gitignore import GitWorkTree
 
     return GitWorkTree(folder)
 

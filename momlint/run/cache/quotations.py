@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TypeAlias
 
 from momlint.findings.masking.text import find_secrets
-from momlint.readers.formats.scripts.runs import ROOT
+from momlint.readers import caching
 from momlint.run.cache.encoding import Unstorable
 
 #: The start and the end of a part of the sources, or a word that they lack.
@@ -30,7 +30,7 @@ class QuotedSources:
     """
 
     def __init__(self, texts: Iterable[str], deadline: float = math.inf) -> None:
-        joined = "\n".join(dict.fromkeys([ROOT, *texts]))
+        joined = "\n".join(dict.fromkeys([*caching.fixed_texts(), *texts]))
         if len(joined) > MAX_CHARACTERS:
             raise Unstorable("long sources")
         # A script can change the case of a value.

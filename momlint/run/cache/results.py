@@ -19,8 +19,8 @@ from momlint.run.cache.store import default_folder, digest_of, read_entry, remov
 from momlint.version import __version__
 
 if TYPE_CHECKING:
-    from momlint.readers.inputs.model import Workspace
     from momlint.run.cache.table import StepTable
+    from momlint.source.workspace import Workspace
 
 _MAX_VALIDATION_SECONDS = 60
 #: Fewer files are quick to search again. A run on a few named files must not replace the entry of a whole search.

@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any, TypeAlias
 
 from momlint.base.loading import load
-from momlint.readers.formats.setups import Api
+from momlint.readers import caching
 from momlint.run.cache.encoding import NUMBERS, Unstorable, plain_parts, plain_value
 from momlint.run.cache.quotations import QuotedSources
 from momlint.source.decoding import Text
@@ -24,17 +24,10 @@ Node: TypeAlias = tuple[Any, ...]
 #: A snapshot can name only the classes of these modules. Restoring an object sets its attributes, and calls nothing.
 _MODULES = frozenset(
     (
+        *caching.EVALUATION_MODULES,
         "momlint.base.causes",
         "momlint.findings",
         "momlint.findings.locations",
-        "momlint.readers.formats.containers",
-        "momlint.readers.formats.filesystem",
-        "momlint.readers.formats.kubernetes.commands.kubectl",
-        "momlint.readers.formats.kubernetes.model.objects",
-        "momlint.readers.formats.model",
-        "momlint.readers.formats.scripts.shell.strings",
-        "momlint.readers.formats.setups",
-        "momlint.readers.formats.storage",
         "momlint.source.gaps",
         "momlint.source.generated",
         "momlint.source.json_values",
@@ -104,8 +97,8 @@ def _parts(value: Any) -> tuple[str, Iterable[object]]:
         return "text", [value.text]
     if kind is partial and (function := f"{value.func.__module__}:{value.func.__qualname__}") in _FUNCTIONS:
         return function, value.args
-    if isinstance(value, Api):
-        return "api", [kind.__module__]
+    if module := caching.module_of_api(value):
+        return "api", [module]
     label = f"{kind.__module__}:{kind.__qualname__}"
     if kind.__module__ not in _MODULES:
         raise Unstorable(label)
@@ -129,8 +122,8 @@ def _built(label: str, parts: list[Any]) -> object:
         return Text(*parts)
     if label in _FUNCTIONS:
         return partial(load(label), *parts)
-    if label == "api" and parts[0].startswith("momlint.readers.products."):
-        return load(f"{parts[0]}:API")
+    if label == "api":
+        return caching.api_in(parts[0])
     kind: Any = load(label) if label.partition(":")[0] in _MODULES else None
     if not isinstance(kind, type) or kind.__module__ not in _MODULES:
         raise ValueError(label)

@@ -12,9 +12,9 @@ from itertools import islice
 from typing import Any, TypeVar
 
 from momlint.base.tracing import Query
-from momlint.readers.inputs.model import Workspace
 from momlint.run.cache.answers import MALFORMED, Answers, is_repeatable
 from momlint.run.cache.encoding import Unstorable, decode, encode
+from momlint.source.workspace import Workspace
 
 T = TypeVar("T")
 

@@ -8,14 +8,14 @@ from typing import NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
+from momlint.base.fingerprints import fingerprint
 from momlint.base.tracing import Query
 from momlint.findings import OWN_FAULT
 from momlint.findings.masking.reports import mask_finding, mask_problem
 from momlint.findings.masking.text import mask_lines
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
-from momlint.readers.inputs.model import Unit
-from momlint.readers.inputs.reading.fingerprints import fingerprint
+from momlint.model.units import Unit
 from momlint.run.cache.store import digest_of
 from momlint.run.cache.table import StepTable
 from momlint.source.decoding import decode

@@ -13,7 +13,7 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from momlint.lint import FileResult, FleetServices, Options, Tables, lint_stdin, merge
-from momlint.readers.inputs.model import Deployment, Unit, Workspace
+from momlint.model.units import Deployment, Unit
 from momlint.readers.inputs.reading.outlines import READ_STAGE, BrokerOutline
 from momlint.run.workers.divided import check_divided
 from momlint.run.workers.expected import FEW, expected_seconds, reading_seconds, size_of_unit
@@ -23,6 +23,7 @@ from momlint.run.workers.lead import StartCheck
 from momlint.run.workers.reading import read_files
 from momlint.run.workers.serial import Serial
 from momlint.run.workers.shards import FROM
+from momlint.source.workspace import Workspace
 
 if TYPE_CHECKING:
     from momlint.findings import Report

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 from momlint.analysers.interface import EngineChoice
 from momlint.base.cores import available_cores
 from momlint.base.phrasing import counted
-from momlint.readers.inputs.model import Unit, file_count
+from momlint.model.units import Unit, file_count
 from momlint.run.workers.expected import expected_seconds
 from momlint.run.workers.guard import DEADLINE, ShardLimits
 from momlint.run.workers.measured import SPARK_FROM, Measured

@@ -18,7 +18,7 @@ from dataclasses import replace
 from functools import partial
 
 from momlint.lint import FileResult
-from momlint.readers.inputs.model import first_file
+from momlint.model.units import first_file
 from momlint.run.workers.guard import ChildSupervisor, ShardLimits
 from momlint.run.workers.lead import LeadJob, LeadReply, ResumeCheck, RunShares, StartCheck
 from momlint.run.workers.shards import TARGET

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from momlint.analysers.interface import EngineChoice
 from momlint.base.access import Access
 from momlint.base.read_cache import once_per_run
-from momlint.readers.inputs.model import Unit, file_count, first_file
+from momlint.model.units import Unit, file_count, first_file
 from momlint.run.workers.guard import ChildSupervisor, ShardLimits
 from momlint.run.workers.work import UnitFault, Work
 

@@ -19,7 +19,7 @@ from momlint.lint import (
     lint_unit,
     undecided_file,
 )
-from momlint.readers.inputs.model import first_file
+from momlint.model.units import first_file
 from momlint.run.workers.work import JobInputs, UnitFault, Work
 
 

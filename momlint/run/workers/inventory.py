@@ -27,13 +27,12 @@ from momlint.lint import (
     open_input,
     undecided_file,
 )
+from momlint.model.opened import Opened, real_location
 from momlint.model.topology import LoadedTopology, Topology
 from momlint.model.topology.files import is_address
 from momlint.model.topology.masking import masked_topology
 from momlint.model.topology.resolved import LinkFilter
-from momlint.readers.inputs.model import Unit, first_file
-from momlint.readers.inputs.opened import Opened
-from momlint.readers.inputs.overview import broker_infos, overviews, real_location
+from momlint.model.units import Unit, first_file
 from momlint.run.workers.expected import expected_seconds
 from momlint.run.workers.inventory_rows import (
     TABLES,
@@ -50,6 +49,7 @@ from momlint.run.workers.inventory_rows import (
 )
 from momlint.run.workers.shards import cut
 from momlint.run.workers.work import JobInputs, UnitFault, Work
+from momlint.units.overview import broker_infos, overviews
 
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame

@@ -16,7 +16,7 @@ from momlint.base.access import MEGABYTE
 from momlint.base.clock import off_the_clock
 from momlint.base.errors import InternalError
 from momlint.lint import FileResult, FleetServices, Options, Tables, Unit, undecided_file
-from momlint.readers.inputs.model import first_file
+from momlint.model.units import first_file
 from momlint.run.workers.files import check_on_worker
 from momlint.run.workers.frames import packed, unpacked
 from momlint.run.workers.work import JobInputs, Process, TaskQueue, UnitFault, Work, new_key

@@ -12,11 +12,11 @@ from typing import Any, ClassVar
 
 from momlint.base.clock import with_timer_paused
 from momlint.base.read_cache import ReadCache
-from momlint.readers.inputs.model import ReadTimeout, Workspace
 from momlint.readers.inputs.reading.outlines import BrokerOutline, read_outline
 from momlint.run.workers.shards import cut
 from momlint.run.workers.work import Runner, UnitFault, Work
 from momlint.source.collector import collector_paused
+from momlint.source.workspace import ReadTimeout, Workspace
 
 
 @dataclass(frozen=True, slots=True)

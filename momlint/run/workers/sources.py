@@ -10,10 +10,10 @@ from momlint.base.access import MEGABYTE
 from momlint.base.read_cache import ReadCache
 from momlint.base.snapshots import Snapshot
 from momlint.lint import Options
-from momlint.readers.inputs.kinds import TOPOLOGY, classify
-from momlint.readers.inputs.model import attempt
+from momlint.readers.inputs.kinds import TOPOLOGY, kind_of_named
 from momlint.run.workers.work import JobInputs
 from momlint.source.utf8 import as_utf8
+from momlint.source.workspace import attempt
 
 #: Every task of a stage receives its text, so a stage takes no further topology once it has this many bytes.
 MAX_BYTES = 64 * MEGABYTE
@@ -52,11 +52,8 @@ def _read_topology(file: str, options: Options) -> bool:
         data = access.read(file)
     except OSError:
         return True  # The snapshot has the error, and the check reports it.
-    if (kind := classify(file, data)) != TOPOLOGY:
-        from momlint.readers.products.registry import kind_of
-
-        if kind or kind_of(file, data):
-            return False
+    if kind_of_named(file, data) != TOPOLOGY:
+        return False
     if not _NAMING_KEY.search(as_utf8(data)):
         return True
     from momlint.model.topology.named_files import read_named_files

@@ -64,7 +64,7 @@ def _routed_topologies(path: str, options: Options) -> dict[int, LoadedTopology]
     """Open a file without its recovery tables, and return the routed topologies that name such tables, by index."""
     from momlint.analysers.registry import analysers_of
     from momlint.analysers.routed.stages import has_blocks
-    from momlint.readers.inputs.opening import open_bytes
+    from momlint.units.opening import open_bytes
 
     access = options.access(path)
     opened = open_bytes(access.read(path), path, access, settings=options.workspace())

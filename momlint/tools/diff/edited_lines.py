@@ -14,7 +14,7 @@ from functools import cache, cached_property
 from momlint.findings import Position, Problem, Span
 from momlint.findings.change_records import ChangedLine
 from momlint.model.facts.stores import Location
-from momlint.readers.inputs.overview import located_gaps, real_location
+from momlint.model.opened import located_gaps, real_location
 from momlint.tools.flow.topology import OpenedTopology
 
 

@@ -11,8 +11,8 @@ import re
 from collections.abc import Iterator, Sequence
 from functools import cache
 
-from momlint.comparison.revisions.edited_lines import line_blocks
 from momlint.findings.change_records import FactChange
+from momlint.revisions.edited_lines import line_blocks
 from momlint.tools.diff.matching import RepositoryVersion
 
 _WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")

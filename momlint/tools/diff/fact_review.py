@@ -15,7 +15,7 @@ from functools import cache
 
 from momlint.findings.change_records import ChangedLine, DeploymentChanges, FactChange
 from momlint.model.network.facts import Fact, facts_of
-from momlint.readers.inputs.opened import Opened
+from momlint.model.opened import Opened
 from momlint.tools.diff.fact_changes import FactComparison
 from momlint.tools.diff.fact_lines import FactLines
 from momlint.tools.diff.fact_versions import BlindSpot, FactVersion, blind_spots, only_in

@@ -10,8 +10,8 @@ from typing import NamedTuple
 from momlint.findings.change_records import ChangedLine
 from momlint.model.facts.stores import Location
 from momlint.model.network.facts import Ability, DeclaredStore, Fact, NameRules, UnknownFacts
-from momlint.readers.inputs.opened import Opened
-from momlint.readers.inputs.overview import raw_gaps, real_location
+from momlint.model.opened import Opened, raw_gaps, real_location
+from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.source.gaps import Effect, has_effect
 from momlint.tools.diff.edited_lines import line_of
 from momlint.tools.flow.topology import OpenedTopology
@@ -34,7 +34,8 @@ class BlindSpot(NamedTuple):
 def blind_spots(unit: Opened) -> Iterator[BlindSpot]:
     """Yield the gaps of a deployment that may hide facts."""
     sources = {source.file: source for loaded in unit.topologies for source in loaded.sources}
-    for gap in raw_gaps(unit, unit.topologies, unit.linkless_gaps):
+    linkless = unit.linkless_gaps if isinstance(unit, OpenedDeployment) else ()
+    for gap in raw_gaps(unit, unit.topologies, linkless):
         if not has_effect(gap, _HARMLESS):
             name = gap.file or unit.source.file
             file, span = real_location(unit, name, gap.span)

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import product
 from typing import NamedTuple, TypeAlias
 
-from momlint.readers.inputs.overview import real_location
+from momlint.model.opened import real_location
 from momlint.tools.flow.topology import OpenedTopology
 
 

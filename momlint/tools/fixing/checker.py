@@ -12,12 +12,12 @@ from momlint.findings import Finding
 from momlint.lint import Options, merge, undecided_file
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.running import Depth, Trials
-from momlint.readers.inputs.model import first_file
-from momlint.readers.inputs.opened import Opened
-from momlint.readers.inputs.units import affected_by, units_of
+from momlint.model.opened import Opened
+from momlint.model.units import first_file
 from momlint.readers.products.registry import kind_of
 from momlint.tools.fixing.acceptance import first_regression, is_advisory
 from momlint.tools.fixing.deliveries import input_loses
+from momlint.units.listing import affected_by, units_of
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import EngineChoice

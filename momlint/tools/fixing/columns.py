@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from momlint.base.phrasing import counted
 from momlint.findings import Finding
+from momlint.model.opened import Opened
 from momlint.model.topology.rows import ColumnRepair
-from momlint.readers.inputs.opened import Opened
 from momlint.source.patching import Unpatchable
 from momlint.tools.fixing.value_edits import EditableText
 from momlint.tools.fixing.value_trials import ValueEdit

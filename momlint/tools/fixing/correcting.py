@@ -17,8 +17,7 @@ from momlint.lint.corrections import CorrectionSearchResult, Corrector
 from momlint.lint.near_misses import NearMiss
 from momlint.lint.trials.comparison import UNDELIVERED, key_of
 from momlint.model.network.facts import RECEIVE, Ability, NameRules, facts_of
-from momlint.readers.inputs.opened import Opened
-from momlint.readers.inputs.overview import gaps, real_location
+from momlint.model.opened import Opened, gaps, real_location
 from momlint.source.decoding import Text
 from momlint.source.patching import Patches, Unpatchable
 from momlint.source.template_variables import PLACEHOLDER

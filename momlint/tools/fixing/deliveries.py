@@ -23,8 +23,8 @@ from momlint.tools.flow.spread import classes_with
 
 if TYPE_CHECKING:
     from momlint.findings.change_records import RoutedChange
+    from momlint.model.opened import Opened
     from momlint.model.topology.resolved import Topology
-    from momlint.readers.inputs.opened import Opened
 
 
 def loses(before: Topology, after: Topology) -> bool:

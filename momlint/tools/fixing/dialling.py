@@ -19,13 +19,13 @@ from momlint.model.network.hop_facts import Connection
 from momlint.model.network.model import Listener
 from momlint.model.network.network import Network
 from momlint.model.network.outcomes import ConditionOutcome
+from momlint.model.opened import Opened, real_location
 from momlint.readers.checks.certainty import doubt_about
 from momlint.readers.checks.hops.advertising import path_to, with_advertised
 from momlint.readers.checks.hops.clients import judge_client
 from momlint.readers.checks.hops.connecting import offered_listeners
 from momlint.readers.checks.hops.remote import Remote, Remotes
-from momlint.readers.inputs.opened import Opened
-from momlint.readers.inputs.overview import real_location
+from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.source.patching import Unpatchable
 
 #: The registered ports of AMQP and MQTT over TLS.
@@ -189,8 +189,9 @@ def _hosts(opened: Opened, dialled: DialledAddress) -> dict[str, Broker]:
     _, dot, domain = ("" if is_loopback(host) else host).partition(".")
     near: dict[str, Broker] = {}
     usual: dict[str, Broker] = {}
+    workloads = opened.workloads if isinstance(opened, OpenedDeployment) else {}
     for broker in (broker for part in opened.joined.values() for broker in part.network.brokers.values()):
-        service = opened.workloads.get(broker.id)
+        service = workloads.get(broker.id)
         may_serve = not broker.ports_known or any(_may_serve(listener, dialled) for listener in broker.listeners)
         if service is None or not may_serve:
             continue

@@ -16,8 +16,7 @@ from momlint.findings import Finding
 from momlint.findings.masking import unmasked
 from momlint.lint import Options
 from momlint.lint.trials.comparison import Comparison
-from momlint.readers.inputs.model import first_file
-from momlint.readers.inputs.units import units_of
+from momlint.model.units import first_file
 from momlint.tools.fixing.acceptance import is_better
 from momlint.tools.fixing.bridged import BridgedFixer
 from momlint.tools.fixing.checker import Checker, Snapshot
@@ -27,6 +26,7 @@ from momlint.tools.fixing.routed import fix_routed
 from momlint.tools.fixing.trials import FixTrials
 from momlint.tools.fixing.value_trials import ValueFix, key_and_line
 from momlint.tools.fixing.values import ValueFixer
+from momlint.units.listing import units_of
 
 if TYPE_CHECKING:
     from momlint.lint import Unit

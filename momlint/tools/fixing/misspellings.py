@@ -8,7 +8,7 @@ from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.phrasing import fields_of, phrases_in
 from momlint.base.spelling import WORD, is_misspelling, only_misspelt
 from momlint.findings import Finding
-from momlint.readers.inputs.opened import Opened
+from momlint.model.opened import Opened
 
 
 def misspelt_client_name(finding: Finding) -> tuple[str, str] | None:

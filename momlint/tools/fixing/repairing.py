@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from momlint.findings import Finding, Place, Repair, RepairEdit
 from momlint.lint.trials.comparison import key_of
 from momlint.model.topology.rewriting import route_of
-from momlint.readers.inputs.model import first_file
+from momlint.model.units import first_file
 from momlint.source.patching import Unpatchable
 from momlint.source.writer import EditSite
 from momlint.tools.fixing.acceptance import UNUSED_SUPPRESSIONS, first_regression, is_better

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections import Counter
 
-from momlint.readers.products.template_tags import TAG, code_of
 from momlint.source.patching import Unpatchable
+from momlint.source.template_tags import TAG, code_of
 from momlint.source.template_variables import PLACEHOLDER, unknown_names
 
 #: A placeholder in one of these settings does not affect routing, and may be removed with its connection.

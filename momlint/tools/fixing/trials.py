@@ -10,7 +10,7 @@ from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.findings import Finding
 from momlint.lint.trials.comparison import FindingKey
 from momlint.model.topology.rewriting import Rewriting
-from momlint.readers.inputs.model import first_file
+from momlint.model.units import first_file
 from momlint.report.changes import describe_loss
 from momlint.source.patching import Unpatchable, comments
 from momlint.tools.fixing.acceptance import first_regression, is_better

@@ -15,7 +15,7 @@ from momlint.base.phrasing import listed
 from momlint.findings import Finding
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.comparison import Comparison, key_of
-from momlint.readers.inputs.model import Unit
+from momlint.model.units import Unit
 from momlint.source.patching import Patch, Unpatchable
 from momlint.tools.fixing.acceptance import UNUSED_SUPPRESSIONS, first_regression, is_better
 from momlint.tools.fixing.checker import Checker, Snapshot

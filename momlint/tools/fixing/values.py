@@ -14,10 +14,10 @@ from typing import Final, TypeAlias
 from momlint.base.faults import FaultTrait, traits_in
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import listed, reason_of
-from momlint.comparison.effects.table import kinds
+from momlint.deployments.changes.effects.table import kinds
 from momlint.findings import Finding, Fix, Span
 from momlint.findings.masking import unmasked
-from momlint.readers.inputs.model import Unit
+from momlint.model.units import Unit
 from momlint.source.patching import Patch, Unpatchable
 from momlint.tools.fixing.checker import Checker, Snapshot
 from momlint.tools.fixing.columns import column_edit, column_repair

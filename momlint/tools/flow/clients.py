@@ -6,13 +6,13 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.findings.verdict import Condition, Standing
-from momlint.readers.inputs.overview import real_location
+from momlint.model.opened import real_location
 from momlint.tools.flow.conditions import CheckedCondition
 
 if TYPE_CHECKING:
     from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName
+    from momlint.model.opened import Opened
     from momlint.model.topology import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
 
 _BEST_FIRST = (Standing.MET, Standing.ASSUMED, Standing.BROKEN)
 

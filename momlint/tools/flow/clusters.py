@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.stores.strength import product_stores, strength_of
 from momlint.base.phrasing import counted
-from momlint.readers.inputs.overview import real_location
+from momlint.model.opened import real_location
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster, Store
+    from momlint.model.opened import Opened
     from momlint.model.topology import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
 
 _RESTARTS = {"kept": "survives a restart", "lost": "lost in a restart"}
 

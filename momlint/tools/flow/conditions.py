@@ -16,13 +16,13 @@ from momlint.findings.verdict import Condition, Standing
 from momlint.model.network.faulty_links import FaultyLinks
 from momlint.model.network.hops import HopOutcomes, worst
 from momlint.model.network.outcomes import ConditionOutcome
-from momlint.readers.inputs.overview import located_gaps, real_location
+from momlint.model.opened import located_gaps, real_location
 
 if TYPE_CHECKING:
     from momlint.findings import Place
     from momlint.model.network.network import Network
+    from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
 
 
 class Crossing(NamedTuple):

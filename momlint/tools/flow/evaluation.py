@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.readers.inputs.overview import real_location
+from momlint.model.opened import real_location
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.compat.part_names import current_part_name
 from momlint.findings.masking import mask_lines
 from momlint.findings.masking.variables import excerpt
+from momlint.model.opened import gaps, real_location
 from momlint.model.topology.spellings import SCENARIO_KEYS
-from momlint.readers.inputs.overview import gaps, real_location
 
 if TYPE_CHECKING:
     from momlint.findings import Place, Span
+    from momlint.model.opened import Opened
     from momlint.model.topology import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
 
 
 class SourceLine(NamedTuple):

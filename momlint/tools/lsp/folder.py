@@ -18,22 +18,22 @@ from momlint.base.drives import nearness
 from momlint.base.errors import UsageError
 from momlint.findings import Report
 from momlint.lint import Options, check_opened, guarded, merge
+from momlint.model.units import first_file
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import TOPOLOGY, classify
-from momlint.readers.inputs.model import first_file
-from momlint.readers.inputs.opening import open_unit
-from momlint.readers.inputs.units import affected_by, units_of
 from momlint.run.arguments import Arguments
 from momlint.run.config import Config
 from momlint.run.options import config_of, exclusion
 from momlint.source.readers import Readings, read_any
 from momlint.tools.fixing.refactor.names import NameOccurrence, uses
 from momlint.tools.lsp.texts import EditorText
+from momlint.units.listing import affected_by, units_of
+from momlint.units.opening import open_unit
 
 if TYPE_CHECKING:
     from momlint.lint import Unit
+    from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
 
 #: The maximum number of topologies to search for a file's includer, nearest first.
 _MAX_TOPOLOGIES = 200

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from momlint.model.opened import Opened
 from momlint.model.topology.load import read_documents
 from momlint.model.topology.short_forms.products import expand_product
-from momlint.readers.inputs.opened import Opened
 from momlint.source.readers import read_any
 
 if TYPE_CHECKING:
-    from momlint.readers.inputs.model import Workspace
+    from momlint.source.workspace import Workspace
 
 
 def open_design(file: str, workspace: Workspace) -> Opened:

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any
 
 from momlint.base.phrasing import joined
 from momlint.base.writing import FileChanged, Rewrite, rewrite_files
-from momlint.readers.inputs.units import units_of
 from momlint.source.patching import Unpatchable
 from momlint.tools.fixing.refactor.names import uses
 from momlint.tools.fixing.refactor.renaming import RenameRefused, applied, rename
@@ -32,13 +31,14 @@ from momlint.tools.studio.requests import (
 )
 from momlint.tools.view.gathering import PageContent, PageOptions, SimulatedFailure, gather, open_unit, redraw
 from momlint.tools.view.page import data_of
+from momlint.units.listing import units_of
 
 if TYPE_CHECKING:
     from momlint.base.access import Access
     from momlint.lint import Options
+    from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Link
-    from momlint.readers.inputs.opened import Opened
 
 #: The maximum number of undo steps.
 _MAX_UNDONE = 200

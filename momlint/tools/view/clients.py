@@ -13,10 +13,10 @@ from momlint.tools.view.form import ClientLink, DrawnClient, NameUse
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
+    from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topic
     from momlint.model.topology.resolved_clients import ClientEnd
-    from momlint.readers.inputs.opened import Opened
     from momlint.tools.flow.clients import ClientInfo, NameInfo
     from momlint.tools.view.form import Picture
 

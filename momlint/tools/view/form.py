@@ -18,14 +18,14 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 from momlint.base.nouns import BROKER, Noun
-from momlint.readers.inputs.overview import real_location
+from momlint.model.opened import real_location
 from momlint.source.node_names import NO_NAMES, NodeNames
 from momlint.tools.view.results import RequirementSummary  # noqa: F401  the target of the old name `Summary`
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Place, Position, Witness
+    from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
     from momlint.tools.view.results import DrawnRequirement, LostMessage
 
 #: The outcome for a message: delivered, rerouted, lost, no path left, duplicated, looping, or exempt in the scenario.

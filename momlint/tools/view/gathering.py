@@ -15,10 +15,8 @@ from momlint.base.read_cache import caching
 from momlint.compat.part_names import current_part_name
 from momlint.findings.masking import mask_finding
 from momlint.lint import FileResult, Options, Unit, check_opened, merge
-from momlint.readers.inputs import opening
-from momlint.readers.inputs.model import first_file
-from momlint.readers.inputs.opened import without_included
-from momlint.readers.inputs.units import units_of
+from momlint.model.opened import without_included
+from momlint.model.units import first_file
 from momlint.report.causes import by_cause
 from momlint.source.collector import collector_paused
 from momlint.tools.view.broker_sets import add_broker_sets
@@ -31,11 +29,13 @@ from momlint.tools.view.merging import merged
 from momlint.tools.view.parts import add_parts
 from momlint.tools.view.requirements import records_of
 from momlint.tools.view.showing import Index, mark_faults
+from momlint.units import opening
+from momlint.units.listing import units_of
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report
+    from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
 
 #: The maximum number of topologies on one page.
 MAX_TOPOLOGIES = 30

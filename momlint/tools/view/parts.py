@@ -10,7 +10,7 @@ from momlint.base.loading import load
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
 from momlint.model.network.inner_parts import InnerLink, InnerPart
-from momlint.readers.inputs.overview import real_location
+from momlint.model.opened import real_location
 from momlint.readers.products.registry import PRODUCTS
 from momlint.tools.flow.clusters import StoreInfo, cluster_infos
 from momlint.tools.view.form import DrawnPart, LinkKind, PartLink, Picture, Shape, Zone
@@ -19,8 +19,8 @@ from momlint.tools.view.zones import zones_of
 if TYPE_CHECKING:
     from momlint.findings import Finding
     from momlint.model.facts.stores import Cluster, Location
+    from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
 
 
 def add_parts(

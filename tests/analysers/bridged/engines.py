@@ -13,7 +13,7 @@ from momlint.analysers.bridged.solver.smt import decide
 from momlint.base.access import Access
 from momlint.findings import Draft
 from momlint.model.topology import Topology
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 
 
 def topology_of(text: str) -> Topology:

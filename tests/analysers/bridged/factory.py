@@ -6,7 +6,7 @@ import yaml
 
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.analysers.bridged import brute
 
 FACTORY = """\

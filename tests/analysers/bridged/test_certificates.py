@@ -14,7 +14,7 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.digests import digest
 from momlint.base.access import Access
 from momlint.lint import Options, lint_bytes
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.analysers.bridged import brute
 from tests.analysers.bridged.certifying import certify, edit_record
 from tests.support.budget import ALL

@@ -15,7 +15,7 @@ from momlint.analysers.registry import analysers_of
 from momlint.base.access import Access
 from momlint.findings import Draft
 from momlint.lint import Options, lint_bytes
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.support.checking import lint_files
 from tests.support.paths import CHECKOUT
 

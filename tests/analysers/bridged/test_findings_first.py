@@ -7,7 +7,7 @@ from momlint.analysers.bridged.deliveries import delivery, mistyped, repairs
 from momlint.base import clock
 from momlint.lint import corrections
 from momlint.lint.trials import running
-from momlint.readers.inputs.model import ReadTimeout
+from momlint.source.workspace import ReadTimeout
 from tests.lint.deployments import OPEN, TO_HUB, topology
 from tests.support.repositories import check, codes, run, write
 

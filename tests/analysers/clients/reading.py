@@ -5,7 +5,7 @@ from __future__ import annotations
 from momlint.analysers.clients.form import PubsubModel
 from momlint.analysers.clients.read import read
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 
 
 def form_of(text: str) -> PubsubModel:

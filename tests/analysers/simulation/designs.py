@@ -7,7 +7,7 @@ from dataclasses import replace
 from momlint.analysers.simulation.designs import Costs, SimulatedDesign, setting_of
 from momlint.analysers.simulation.steps import DeliveryScript, ScriptNames, read_script
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 
 #: Deterministic timings: every hop takes exactly its latency.
 EVEN = Costs(jitter=0.0)

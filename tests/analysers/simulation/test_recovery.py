@@ -20,7 +20,7 @@ from momlint.analysers.simulation.recovering import PROTOCOLS, RecoveryOutcome, 
 from momlint.analysers.simulation.rrl import layers_of
 from momlint.base.access import Access
 from momlint.cli import main
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT
 

@@ -18,7 +18,7 @@ from momlint.analysers.sites.explore import explore
 from momlint.analysers.sites.queries import FailoverViolation
 from momlint.analysers.sites.replay import replay
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.analysers.simulation.designs import setting
 from tests.analysers.simulation.random_failures import run_with_failures, seen_in, unsettled
 from tests.analysers.simulation.trace_driver import follow

@@ -7,7 +7,7 @@ import pytest
 from momlint.analysers.sites.form import Design
 from momlint.analysers.sites.read import read
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.analysers.sites.reading import findings_of, report_of
 
 TOPOLOGY = """\

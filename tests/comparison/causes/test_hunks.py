@@ -5,7 +5,7 @@ import random
 import pytest
 
 from momlint.comparison.causes.forgotten import Rename
-from momlint.comparison.revisions.hunks import Hunk, applied, hunks_of, parts_of
+from momlint.revisions.hunks import Hunk, applied, hunks_of, parts_of
 
 LINES = [
     "listener 1883",

@@ -4,10 +4,10 @@ import os
 import subprocess
 from pathlib import Path
 
-from momlint.comparison.effects.matching import compare
-from momlint.comparison.effects.terraform.roots import read_objects
-from momlint.readers.inputs.model import Workspace
+from momlint.deployments.changes.effects.matching import compare
+from momlint.deployments.changes.effects.terraform.roots import read_objects
 from momlint.readers.inputs.packagings import known_products
+from momlint.source.workspace import Workspace
 from tests.support.repositories import check, write
 
 

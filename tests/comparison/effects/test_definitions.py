@@ -2,7 +2,7 @@
 
 import pytest
 
-from momlint.comparison.effects.records import Persistence
+from momlint.deployments.changes.effects.records import Persistence
 from tests.comparison.effects.revisions import (
     COMPOSE,
     binding_entry,

@@ -4,8 +4,8 @@ import shutil
 
 import pytest
 
-from momlint.comparison.effects.records import Persistence
-from momlint.readers.formats.render_settings import RenderSettings
+from momlint.deployments.changes.effects.records import Persistence
+from momlint.source.workspace import RenderSettings
 from tests.comparison.effects.custom_resources import (
     CLAIM,
     EPHEMERAL,

@@ -4,7 +4,7 @@ import pickle
 
 import pytest
 
-from momlint.comparison.effects.findings import problems_of
+from momlint.deployments.changes.effects.findings import problems_of
 from tests.comparison.effects.histories import call, moved, removed, terraform_changes, topic
 
 A, B = "kafka_topic.a", "kafka_topic.b"

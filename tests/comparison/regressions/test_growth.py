@@ -41,7 +41,7 @@ def test_no_function_is_called_for_each_pair_of_services(shape):
 
 
 def test_only_the_touched_deployment_of_the_base_is_checked_and_only_once(monkeypatch):
-    from momlint.comparison.regressions import revisions
+    from momlint.deployments.changes.regressions import revisions
 
     checked, check_opened = [], revisions.check_opened
 

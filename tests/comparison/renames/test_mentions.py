@@ -2,9 +2,9 @@
 
 import pytest
 
-from momlint.comparison.renames.files import is_scanned
-from momlint.comparison.renames.mentions import mentions_in, replacements_in
-from momlint.comparison.renames.rule import may_mention, names_meet
+from momlint.deployments.changes.renames.files import is_scanned
+from momlint.deployments.changes.renames.mentions import mentions_in, replacements_in
+from momlint.deployments.changes.renames.rule import may_mention, names_meet
 
 pytestmark = pytest.mark.every_case
 

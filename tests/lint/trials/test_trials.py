@@ -8,7 +8,7 @@ from momlint.base.steps import Meter, add_steps
 from momlint.lint import Options
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.running import Depth, Trials, trial_options
-from momlint.readers.inputs.units import units_of
+from momlint.units.listing import units_of
 from tests.support.repositories import write
 
 CHAIN = """\

@@ -3,10 +3,10 @@
 import pytest
 
 from momlint.model.topology.validation.quick import to_plain
-from momlint.readers.inputs.model import Workspace
-from momlint.readers.inputs.opening import open_unit
-from momlint.readers.inputs.units import units_of
 from momlint.source.nodes import GeneratedMapping
+from momlint.source.workspace import Workspace
+from momlint.units.listing import units_of
+from momlint.units.opening import open_unit
 from tests.findings.masking.deployments import BROKERS, deployment
 
 

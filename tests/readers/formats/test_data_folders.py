@@ -6,9 +6,9 @@ import pytest
 
 from momlint.findings import Position, Span
 from momlint.model.facts.stores import StoreSetting
-from momlint.readers.inputs.model import Workspace
 from momlint.readers.inputs.reading.brokers import read_projects
 from momlint.readers.products.data_folders import FolderLayout, changing_host_name, data_folder
+from momlint.source.workspace import Workspace
 from tests.readers.formats.kubernetes.app_template_releases import flux, values
 from tests.readers.formats.kubernetes.manifests import config_map, dump, resource, service, workload
 from tests.support.repositories import mosquitto, write

@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from momlint.readers.formats.kubernetes import projects
-from momlint.readers.inputs.model import ReadTimeout
+from momlint.source.workspace import ReadTimeout
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, codes, mosquitto, write
 

@@ -4,10 +4,9 @@ import json
 import pickle
 
 from bench import bench_clients
-from momlint.readers.formats.render_settings import RenderSettings
 from momlint.readers.inputs.deployment import open_deployment
 from momlint.readers.inputs.lookup import deployments_at
-from momlint.readers.inputs.model import Workspace
+from momlint.source.workspace import RenderSettings, Workspace
 from tests.support.repositories import check
 
 KAFKA = bench_clients.KAFKA + bench_clients.GRANT.format(number=1)

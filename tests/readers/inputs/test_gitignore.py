@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.base.git_index import tracked_files
 from momlint.readers.inputs.discovery.discover import discover
-from momlint.readers.inputs.discovery.git_index import tracked_files
 from tests.support.budget import examples
 from tests.support.repositories import check, codes, mosquitto, run, write
 

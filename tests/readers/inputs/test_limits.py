@@ -8,8 +8,8 @@ import pytest
 
 from momlint.readers.formats import unread
 from momlint.readers.formats.kubernetes import without_blobs
-from momlint.readers.inputs.model import ReadTimeout
 from momlint.readers.inputs.packagings import known_products
+from momlint.source.workspace import ReadTimeout
 from tests.support.repositories import check, codes, mosquitto, run, verdict, write
 from tests.support.timing import scaled, spin
 
@@ -32,8 +32,8 @@ BROKER = "services:\n  hub:\n    image: eclipse-mosquitto:2\n"
 def test_the_timeout_bounds_each_step(step, files, has_option, monkeypatch):
     write(RING)
     check()  # An import is never interrupted, so load the readers first.
-    monkeypatch.setattr("momlint.readers.inputs.model._MIN_READ_SECONDS", 0)
-    monkeypatch.setattr("momlint.readers.inputs.model._DEFAULT_SECONDS", scaled(0.2))
+    monkeypatch.setattr("momlint.source.workspace._MIN_READ_SECONDS", 0)
+    monkeypatch.setattr("momlint.source.workspace._DEFAULT_SECONDS", scaled(0.2))
     calls = []
     monkeypatch.setattr(f"momlint.readers.inputs.{step}", lambda *_: (calls.append(step), spin()))
     report = check(timeout=scaled(0.2) if has_option else None)
@@ -69,8 +69,8 @@ def test_a_slow_deployment_does_not_lose_the_results_of_the_others(reader, name,
 @pytest.mark.slow
 def test_a_timeout_while_grouping_stops_other_commands(monkeypatch, capsys):
     write(RING)
-    monkeypatch.setattr("momlint.readers.inputs.model._MIN_READ_SECONDS", 0)
-    monkeypatch.setattr("momlint.readers.inputs.model._DEFAULT_SECONDS", scaled(0.2))
+    monkeypatch.setattr("momlint.source.workspace._MIN_READ_SECONDS", 0)
+    monkeypatch.setattr("momlint.source.workspace._DEFAULT_SECONDS", scaled(0.2))
     monkeypatch.setattr("momlint.readers.inputs.reading.brokers.read_config", lambda *_: spin())
     assert run("inspect")[0] == 2
     assert f"takes longer than {scaled(0.2):g} s" in capsys.readouterr().err

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from momlint.readers.inputs.model import Workspace
 from momlint.readers.inputs.reading.brokers import read_projects
+from momlint.source.workspace import Workspace
 from tests.readers.inputs.attached_clients import BOOTSTRAP, KAFKA, RABBITMQ, attached, located, manifest, workload
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, codes, inspect, run, write

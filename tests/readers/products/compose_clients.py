@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from momlint.base.access import Access
 from momlint.model.facts.clients import ClientHop
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.support.repositories import check
 
 

@@ -12,9 +12,9 @@ from momlint.model.topology.load import LoadedTopology, load_configuration
 from momlint.readers.inputs.addresses.endpoints import endpoint_of
 from momlint.readers.inputs.addresses.resolving import resolve_among
 from momlint.readers.inputs.joining import join
-from momlint.readers.inputs.model import Workspace
 from momlint.readers.inputs.reading.brokers import read_loose
 from momlint.readers.products.registry import kind_of
+from momlint.source.workspace import Workspace
 
 
 def read_files(files: Mapping[str, bytes], kind: str | None = None) -> list[Broker]:

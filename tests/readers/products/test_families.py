@@ -13,7 +13,7 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.base.access import Access
 from momlint.findings import Severity
 from momlint.lint import Options
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.readers.products.judging import copies
 from tests.support.checking import lint_files
 

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from momlint.base.fingerprints import fingerprint
 from momlint.base.recording import Recording
 from momlint.lint import units
-from momlint.readers.inputs.model import first_file
+from momlint.model.units import first_file
 from momlint.readers.inputs.reading import packages
-from momlint.readers.inputs.reading.fingerprints import fingerprint
 from momlint.run.cache import store
 from momlint.run.cache.encoding import Unstorable, decode, encode
 from tests.cli.mixed_repository import VERSIONS

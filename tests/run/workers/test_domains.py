@@ -9,10 +9,10 @@ import pytest
 
 from momlint.lint import Options
 from momlint.readers.inputs.discovery.discover import discover
-from momlint.readers.inputs.units import units_of
 from momlint.run.workers import Processes, Serial, ShardLimits
 from momlint.run.workers.check import check_units
 from momlint.run.workers.work import Runner
+from momlint.units.listing import units_of
 from tests.support.paths import TESTS
 
 pytestmark = pytest.mark.slow

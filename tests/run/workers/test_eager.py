@@ -6,10 +6,10 @@ import pytest
 
 from momlint.base.read_cache import caching
 from momlint.lint import Options
-from momlint.readers.inputs.units import units_of
 from momlint.run.workers import Serial
 from momlint.run.workers.check import check_units, division_note
 from momlint.run.workers.shards import cut
+from momlint.units.listing import units_of
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.support.checking import lint_files

@@ -13,9 +13,9 @@ import pytest
 from momlint.base.errors import UsageError
 from momlint.lint import Options
 from momlint.readers.inputs.discovery.discover import discover
-from momlint.readers.inputs.units import units_of
 from momlint.run.workers.inventory import check_output, tables_of, write_inventory
 from momlint.run.workers.inventory_rows import TABLES
+from momlint.units.listing import units_of
 from tests.run.workers.topologies import write_many
 from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT

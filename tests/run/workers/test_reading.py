@@ -16,13 +16,13 @@ from momlint.base.read_cache import ReadCache
 from momlint.lint import Options
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.reading import outlines
-from momlint.readers.inputs.units import units_of
 from momlint.readers.products.registry import PRODUCTS
 from momlint.run.workers import Processes, ShardLimits, columns
 from momlint.run.workers.check import read_on_workers
 from momlint.run.workers.lead import StartCheck
 from momlint.run.workers.reading import ReadFiles
 from momlint.run.workers.work import UnitFault
+from momlint.units.listing import units_of
 from tests.findings.masking.evaluated_inputs import FIRST, INPUTS, SECOND
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered

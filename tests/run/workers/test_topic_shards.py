@@ -23,14 +23,14 @@ from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
 from momlint.analysers.interface import EngineChoice, FleetServices
 from momlint.base.access import Access
 from momlint.lint import Options
+from momlint.lint.passes import check_variant
 from momlint.lint.results import FileResult
-from momlint.lint.topology_passes import check_variant
-from momlint.readers.inputs.opening import open_bytes
 from momlint.run.workers import ShardLimits
 from momlint.run.workers.processes import Processes
 from momlint.run.workers.spread import Parts
 from momlint.run.workers.topics import ScreenFailures
 from momlint.run.workers.work import Runner, UnitFault, Work
+from momlint.units.opening import open_bytes
 from tests.analysers.bridged.estates import random_estate
 from tests.analysers.bridged.requirements.comparison import disagreements
 from tests.analysers.bridged.requirements.expected import expected_of

@@ -7,10 +7,10 @@ from pathlib import Path
 from momlint.analysers.registry import complete
 from momlint.base.access import Access
 from momlint.lint import FleetServices
-from momlint.readers.inputs.opening import Opened, open_bytes
 from momlint.source.patching import Patches
 from momlint.tools.fixing.refactor.names import uses
 from momlint.tools.fixing.refactor.renaming import rename
+from momlint.units.opening import Opened, open_bytes
 
 
 def opened_of(text: str, file: str, instead: dict[str, bytes] | None = None) -> Opened:

@@ -16,9 +16,9 @@ from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.discovery.discover import kind_on_disk
-from momlint.readers.inputs.opening import Opened
 from momlint.tools.fixing.refactor.names import uses
 from momlint.tools.fixing.refactor.renaming import RenameRefused
+from momlint.units.opening import Opened
 from tests.support.paths import CHECKOUT
 from tests.tools.lsp.renaming import opened_of, renamed
 

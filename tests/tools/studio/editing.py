@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
 from momlint.tools.studio.editing import Editing
+from momlint.units.opening import open_bytes
 
 
 def edited(text: str, change: Callable[[Editing], None]) -> str:

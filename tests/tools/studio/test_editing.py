@@ -8,9 +8,9 @@ import pytest
 
 from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
 from momlint.source.patching import Unpatchable
 from momlint.tools.studio.editing import Editing
+from momlint.units.opening import open_bytes
 from tests.tools.studio.editing import edited
 
 BLOCK = """\

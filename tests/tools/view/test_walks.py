@@ -11,10 +11,10 @@ from momlint.analysers.routed.overlay.build import build
 from momlint.base.access import Access
 from momlint.lint import Options
 from momlint.model.topology.load import LoadedTopology
-from momlint.readers.inputs.opening import open_bytes
 from momlint.tools.view import routed
 from momlint.tools.view.form import DrawnPath, DrawOptions, PairDelivery, Picture, SourceLocations
 from momlint.tools.view.gathering import gather
+from momlint.units.opening import open_bytes
 from tests.support.budget import examples
 from tests.support.oracles import Oracle
 from tests.support.paths import CHECKOUT

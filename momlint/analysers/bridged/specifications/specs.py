@@ -136,7 +136,7 @@ def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
     trace = SpecTrace(tuple({**constant_variables, "loc": names[broker]} for broker in walk), loop)
     closing = [walk[loop]] if loop is not None and loop < len(walk) - 1 else []
     in_colour = phrase("in-spec-colour", colour=scenario.colour.name) if scenario.colour and scenario.failed else ""
-    # `momlint.lint.incomplete` reads the reason, to decide which unread input could undo the violation.
+    # `momlint.deployments.incomplete` reads the reason, to decide which unread input could undo the violation.
     if _is_monotone(formula, rising=False):
         text = phrase("copy-violates-spec", title=title(spec), topic=topic, source=source, where=in_colour)
     elif spec.logic == "ctl" and _is_monotone(formula, rising=True):

@@ -7,12 +7,12 @@ from typing import Final
 
 from momlint.findings import Problem
 from momlint.findings.verdict import Condition, Standing
-from momlint.model.network.broker import UNKNOWN_START, Broker
+from momlint.model.network.broker import UNKNOWN_START, Broker, stops_broker
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At
 from momlint.model.network.outcomes import ConditionOutcome, Outcomes, Subject
 from momlint.model.network.peers import Peers
-from momlint.readers.checks.certainty import doubt_about, graded, stops_broker
+from momlint.readers.checks.certainty import doubt_about, graded
 
 _WORST_FIRST: Final = (Standing.BROKEN, Standing.ASSUMED, Standing.MET)
 

@@ -38,9 +38,9 @@ from momlint.readers.formats.kubernetes.parsing.screening import may_describe_wo
 from momlint.readers.formats.kubernetes.rendering.programs import Renderer
 from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.model import Project, UnreadWorkload
-from momlint.readers.formats.render_settings import RenderSettings
 from momlint.source.gaps import Effect, with_effect
 from momlint.source.values import Invalid, Scalar, Table, join, walk
+from momlint.source.workspace import RenderSettings
 
 
 def read(

@@ -31,9 +31,9 @@ from momlint.readers.formats.kubernetes.parsing.screening import (
 )
 from momlint.readers.formats.kubernetes.policies.neighbours import PolicyFiles
 from momlint.readers.formats.model import Project, UnreadWorkload
-from momlint.readers.formats.render_settings import RenderSettings
 from momlint.source.decoding import Text
 from momlint.source.values import PackagingFile, Scalar, folder_of
+from momlint.source.workspace import RenderSettings
 
 if TYPE_CHECKING:
     from momlint.readers.formats.kubernetes.commands.evaluation import DeploymentScripts

@@ -17,10 +17,10 @@ from momlint.readers.formats.claims import MACHINE, AddressClaim, patterns_for
 from momlint.readers.formats.kubernetes import BUILT_IN, document_ranges, known_kind, without_blobs
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
-from momlint.readers.inputs.model import Workspace
 from momlint.readers.inputs.packagings import known_products
 from momlint.source.decoding import Text, decode
 from momlint.source.values import PackagingFile, folder_of
+from momlint.source.workspace import Workspace
 
 #: A literal ``metadata.name`` in block style.
 _OWN_NAME = re.compile(

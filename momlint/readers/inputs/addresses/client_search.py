@@ -14,6 +14,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from momlint.base.environments import are_apart
 from momlint.base.hosts import CLUSTER_NETWORK, DEFAULT_NAMESPACE, DOCKER_HOST, is_loopback, is_private, service_of
 from momlint.model.network.peers import EXTERNAL, Resolution
+from momlint.model.units import DeclaredHosts
 from momlint.readers.inputs.addresses.broker_choice import ids_of
 from momlint.readers.inputs.addresses.claims import Claims
 from momlint.readers.inputs.addresses.dials import Answer, Dial
@@ -21,7 +22,6 @@ from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd
 from momlint.readers.inputs.addresses.host_keys import first_label, keys_of
 from momlint.readers.inputs.addresses.places import fitting, place_of
 from momlint.readers.inputs.addresses.searching import HostKind, Match, Search, resolution_of, unaliased
-from momlint.readers.inputs.model import DeclaredHosts
 
 _INFRASTRUCTURE = frozenset(("deploy", "deployment", "infra", "infrastructure", "k8s", "kubernetes", "manifests"))
 

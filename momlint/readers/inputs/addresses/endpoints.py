@@ -12,10 +12,10 @@ from momlint.base.phrasing import reason_of
 from momlint.model.network.addresses import Address
 from momlint.model.network.applications import Application
 from momlint.model.network.broker import Broker
+from momlint.model.units import Package
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.reachability import Placement
 from momlint.readers.inputs.addresses.places import ProjectLocation
-from momlint.readers.inputs.model import Package
 from momlint.readers.inputs.reading.outlines import BrokerOutline, outline_of
 from momlint.readers.products.naming import host_names_of
 from momlint.source.gaps import Aspect, Extent, Gap

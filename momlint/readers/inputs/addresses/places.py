@@ -13,7 +13,7 @@ from typing import NamedTuple
 from momlint.base.environments import environments_in
 from momlint.base.read_cache import once_per_run
 from momlint.base.spelling import WORD
-from momlint.readers.inputs.model import enclosing_folders
+from momlint.source.workspace import enclosing_folders
 
 
 class ProjectLocation(NamedTuple):

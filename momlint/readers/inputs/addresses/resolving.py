@@ -11,12 +11,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from momlint.model.network.peers import PeerKey, Resolution
+from momlint.model.units import DeclaredHosts
 from momlint.readers.inputs.addresses.claims import Claims
 from momlint.readers.inputs.addresses.dials import Answer, Dial, Purpose
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, NetworkEnd
 from momlint.readers.inputs.addresses.link_search import LinkSearch
 from momlint.readers.inputs.addresses.searching import Search
-from momlint.readers.inputs.model import DeclaredHosts
 
 
 @dataclass

@@ -13,6 +13,7 @@ from dataclasses import replace
 
 from momlint.base.hosts import CLUSTER_NETWORK
 from momlint.findings.census import CensusEntry
+from momlint.model.units import DeclaredHosts, DeployedClient, Deployment, Package, remainder_of
 from momlint.readers.formats.kubernetes import KUSTOMIZATIONS
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.reachability import Placement
@@ -30,10 +31,10 @@ from momlint.readers.inputs.clients.reaches import Reach, advertised_by, adverti
 from momlint.readers.inputs.clients.reading import applications_of, client_projects, containers_of
 from momlint.readers.inputs.clients.surroundings import Neighbourhoods
 from momlint.readers.inputs.groups.candidates import CollectedBrokers, DeploymentCandidate
-from momlint.readers.inputs.model import DeclaredHosts, DeployedClient, Deployment, Package, Workspace, remainder_of
 from momlint.readers.inputs.paths.refining import NetworkPaths
 from momlint.readers.inputs.paths.repository import Repository
 from momlint.readers.products.identification import broker_distribution
+from momlint.source.workspace import Workspace
 
 _Reaches = dict[ClientEnd, list[Reach]]
 

@@ -22,10 +22,10 @@ from momlint.readers.inputs.addresses.dials import Dial, Purpose
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, runs_in_container
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.clients.reaches import Reach, advertised_by, advertised_reaches, reaches_of
-from momlint.readers.inputs.model import Workspace
 from momlint.readers.inputs.paths.ends import client_end
 from momlint.readers.inputs.paths.refining import NetworkPaths
 from momlint.readers.inputs.paths.repository import Repository
+from momlint.source.workspace import Workspace
 
 
 def with_mirror_paths(peers: ClusterPeers, servers: Sequence[BrokerEndpoint], repository: Repository) -> ClusterPeers:

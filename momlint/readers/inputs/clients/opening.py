@@ -10,10 +10,11 @@ from typing import NamedTuple
 
 from momlint.base.labels import reserve
 from momlint.model.network.applications import Application
+from momlint.model.units import DeployedClient, Package
 from momlint.readers.formats.model import Project
 from momlint.readers.inputs.clients.reading import Running, applications_of, projects_again
 from momlint.readers.inputs.joining import Visitor
-from momlint.readers.inputs.model import DeployedClient, Package, Workspace
+from momlint.source.workspace import Workspace
 
 
 class DeploymentClients(NamedTuple):

@@ -8,10 +8,9 @@ from typing import Final, NamedTuple
 from momlint.base.hosts import DOCKER_HOST, is_internal, is_loopback
 from momlint.findings.census import CensusEntry, WorkloadOutcome, WorkloadRole
 from momlint.model.network.applications import Application
-from momlint.readers.formats.model import Project
+from momlint.readers.formats.model import Project, real_place
 from momlint.readers.inputs.addresses.dials import Answer, Dial
 from momlint.readers.inputs.addresses.endpoints import ClientEnd
-from momlint.readers.inputs.model import real_place
 from momlint.readers.inputs.paths.repository import Repository
 
 

@@ -6,7 +6,7 @@ import os
 
 from momlint.readers.formats.compose import MAIN_NAMES
 from momlint.readers.inputs.addresses.endpoints import ClientEnd, NetworkEnd
-from momlint.readers.inputs.model import Workspace
+from momlint.source.workspace import Workspace
 
 
 def pairing_doubt(client: ClientEnd, broker: NetworkEnd, workspace: Workspace) -> str:

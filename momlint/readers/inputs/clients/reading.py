@@ -15,11 +15,12 @@ from momlint.base.labels import reserve
 from momlint.base.loading import load
 from momlint.base.read_cache import Parsed
 from momlint.model.network.applications import Application
+from momlint.model.units import Package
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.registry import FORMATS
-from momlint.readers.inputs.model import Package, Workspace
 from momlint.readers.inputs.reading.brokers import PROJECTS, read_projects
 from momlint.readers.inputs.reading.scoped_reading import variables_of
+from momlint.source.workspace import Workspace
 
 _READ = "momlint.readers.products.applications.reading:read_applications"
 

@@ -14,16 +14,24 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_start, reason
 from momlint.base.loading import load
-from momlint.base.phrasing import Phrase, phrase
+from momlint.base.phrasing import Phrase, listed, phrase
 from momlint.base.progress import counting
 from momlint.base.read_cache import keep_content, real_path
 from momlint.base.recording import note_ruled_out, note_search, was_ruled_out
 from momlint.base.tracing import StepTrace, note_queries
-from momlint.readers.inputs.discovery.ignored import HOW_TO_CHECK, IGNORED, ignored_configs
+from momlint.readers.inputs.discovery.ignored import HOW_TO_CHECK, ignored_configs
 from momlint.readers.inputs.discovery.includers import Includers
 from momlint.readers.inputs.discovery.walking import FolderWalk, slashed
-from momlint.readers.inputs.kinds import TOPOLOGY, TOPOLOGY_SUFFIXES, UNREAD, classify, has_topology_name, may_be_input
-from momlint.readers.inputs.model import Workspace
+from momlint.readers.inputs.kinds import (
+    IGNORED,
+    TOPOLOGY,
+    TOPOLOGY_SUFFIXES,
+    UNREAD,
+    classify,
+    has_topology_name,
+    may_be_input,
+)
+from momlint.source.workspace import Workspace
 
 #: The path that stands for standard input.
 STDIN = "-"
@@ -107,6 +115,11 @@ def nothing_found(path: str, why: str = _NOTHING_FOUND) -> str:
 def is_nothing_found(failure: str) -> bool:
     """Return whether a failure comes from `nothing_found`."""
     return isinstance(failure, Phrase) and failure.reason == "nothing-found"
+
+
+def skipped_note(files: Sequence[str]) -> str:
+    """Return the note about ignored files that no deployment reads."""
+    return f"skipped {listed(files, 3)}, which Git ignores; to check such files, {HOW_TO_CHECK}"
 
 
 def kind_on_disk(path: str, most: int = MAX_MEGABYTES * MEGABYTE) -> str | None:

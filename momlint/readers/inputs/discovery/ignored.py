@@ -9,12 +9,9 @@ from itertools import islice
 from typing import Final
 
 from momlint.base.access import read_start
-from momlint.base.phrasing import listed
 from momlint.readers.inputs.discovery.walking import FolderWalk, slashed
 from momlint.readers.inputs.kinds import has_topology_name
 
-#: The kind of a configuration or topology file that is not checked, because Git ignores it or `is_closed_link`.
-IGNORED: Final = "ignored"
 HOW_TO_CHECK: Final = "pass the files as arguments, or set `respect-gitignore = false`"
 
 #: Build output can be huge. These limit the entries listed and the files opened per ignored folder, and the bytes read.
@@ -34,13 +31,3 @@ def ignored_configs(entries: Sequence[os.DirEntry[str]], excluded: Callable[[str
                     not file.is_symlink() and kind_of(file.path, read_start(file, MAX_BYTES))
                 ):
                     yield slashed(file.path)
-
-
-def is_closed_link(file: str) -> bool:
-    """Return whether an `IGNORED` file is a symbolic link whose target is missing or outside the root."""
-    return os.path.islink(file) and not has_topology_name(file)
-
-
-def skipped_note(files: Sequence[str]) -> str:
-    """Return the note about ignored files that no deployment reads."""
-    return f"skipped {listed(files, 3)}, which Git ignores; to check such files, {HOW_TO_CHECK}"

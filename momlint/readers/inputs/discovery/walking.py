@@ -14,7 +14,7 @@ from momlint.readers.formats.searched_folders import is_package_copy, is_searche
 from momlint.readers.inputs.kinds import may_be_input
 
 if TYPE_CHECKING:
-    from momlint.readers.inputs.discovery.gitignore import Ignores
+    from momlint.base.gitignore import Ignores
 
 
 class FolderWalk:
@@ -32,7 +32,7 @@ class FolderWalk:
 
     def files(self, top: str, max_entries: float = float("inf")) -> Iterator[os.DirEntry[str]]:
         """Yield the possible inputs below `top`. Open no further folder after `max_entries` entries."""
-        from momlint.readers.inputs.discovery.gitignore import inherited
+        from momlint.base.gitignore import inherited
 
         pending: deque[tuple[str, Ignores | None]] = deque([(top, inherited(top) if self._gitignore else None)])
         while pending and max_entries > 0:

@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from momlint.base.read_cache import real_path
 from momlint.findings import Problem
+from momlint.model.units import LooseFile, Package
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.reachability import Placement
 from momlint.readers.formats.registry import DOCUMENT, FORMATS
@@ -27,7 +28,6 @@ from momlint.readers.inputs.addresses.claims import Claims
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, RunningProject, names_on_networks
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.kinds import LAUNCHER, TOPOLOGY, UNREAD
-from momlint.readers.inputs.model import LooseFile, Package, Workspace, attempt, enclosing_folders
 from momlint.readers.inputs.reading.brokers import BROKERS, read_service
 from momlint.readers.inputs.reading.outlines import BrokerOutline, outline_of, read_outline, read_outlines
 from momlint.readers.inputs.reading.packages import read_packages
@@ -39,6 +39,7 @@ from momlint.readers.products.naming import host_names_of, split_variant, stem_o
 from momlint.readers.products.registry import LINKING_KINDS, PRODUCTS, is_cluster_server
 from momlint.source.collector import collector_paused
 from momlint.source.gaps import Effect, has_effect
+from momlint.source.workspace import Workspace, attempt, enclosing_folders
 
 
 @dataclass(eq=False)

@@ -11,7 +11,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from momlint.base.hosts import is_loopback
-from momlint.readers.inputs.model import OutgoingConnection
+from momlint.model.units import OutgoingConnection
 from momlint.source.gaps import Aspect, Gap
 
 if TYPE_CHECKING:

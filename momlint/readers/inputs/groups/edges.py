@@ -17,8 +17,8 @@ from momlint.base.labels import VARIANT_WORDS
 from momlint.model.network.peers import PeerKey, Resolution
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
 from momlint.readers.inputs.groups.discovery_edges import discovery_edges
-from momlint.readers.inputs.model import Workspace, enclosing_folders
 from momlint.readers.products.naming import stem_of
+from momlint.source.workspace import Workspace, enclosing_folders
 
 Peers = Mapping[BrokerEndpoint, Mapping[PeerKey, Resolution]]
 

@@ -2,7 +2,7 @@
 
 A gap is a part of the input that momlint could not evaluate, such as a variable without a value. Its `Extent` specifies
 what it can affect. If no value can redirect a connection (a *dial*), the gap is *idle*, and the deployment is checked
-without it. `momlint.lint.relevance` handles the gaps in routes, because that needs the result of a check.
+without it. `momlint.deployments.relevance` handles the gaps in routes, because that needs the result of a check.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from itertools import accumulate
 from typing import TYPE_CHECKING
 
 from momlint.base.hosts import DOCKER_HOST, is_loopback
-from momlint.readers.inputs.model import Deployment, OutgoingConnection
+from momlint.model.units import Deployment, OutgoingConnection
 from momlint.source.gaps import Aspect, Extent, Gap, is_bounded
 
 if TYPE_CHECKING:

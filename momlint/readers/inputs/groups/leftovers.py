@@ -15,7 +15,7 @@ from momlint.readers.checks.certainty import doubt_about
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
 from momlint.readers.inputs.groups.candidates import DeploymentCandidate
 from momlint.readers.inputs.groups.edges import Peers
-from momlint.readers.inputs.model import Workspace, enclosing_folders
+from momlint.source.workspace import Workspace, enclosing_folders
 
 
 class Leftovers:

@@ -14,7 +14,7 @@ from momlint.readers.formats.reachability import Placement
 from momlint.readers.inputs.addresses.broker_choice import run_together
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, NetworkEnd
 from momlint.readers.inputs.addresses.places import place_of
-from momlint.readers.inputs.model import Workspace
+from momlint.source.workspace import Workspace
 
 _MISSED_NAMES = ("no-such-host", "no-such-pod", "no-such-service", "own-container")
 End_co = TypeVar("End_co", bound=NetworkEnd, covariant=True)

@@ -13,10 +13,9 @@ from momlint.base.hosts import service_of
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.checks.certainty import graded
-from momlint.readers.formats.model import Project, Service
+from momlint.readers.formats.model import Project, Service, real_place
 from momlint.readers.inputs.addresses.endpoints import ClientEnd, workload_of
 from momlint.readers.inputs.addresses.places import place_of
-from momlint.readers.inputs.model import real_place
 from momlint.readers.inputs.paths.ends import Packaged
 from momlint.readers.inputs.paths.repository import Repository
 from momlint.readers.products.identification import broker_distribution

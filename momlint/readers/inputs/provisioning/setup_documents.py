@@ -12,16 +12,17 @@ from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.loading import load
+from momlint.model.units import Package
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.registry import DOCUMENT
 from momlint.readers.formats.request_bodies import plain_value
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
-from momlint.readers.inputs.model import Package, Workspace, attempt, enclosing_folders
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.provisioning.setup_targets import attachments
 from momlint.readers.inputs.reading.packages import read_packages
 from momlint.source.template_variables import unknown_names
 from momlint.source.utf8 import as_utf8
+from momlint.source.workspace import Workspace, attempt, enclosing_folders
 
 if TYPE_CHECKING:
     from momlint.readers.formats.documents import DocumentReader

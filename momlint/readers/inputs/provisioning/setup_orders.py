@@ -11,10 +11,10 @@ import os
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
+from momlint.model.units import Package, SetupAttachment
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.request_bodies import plain_value
 from momlint.readers.formats.setups import Setup
-from momlint.readers.inputs.model import Package, SetupAttachment
 
 #: The links that one file sets or deletes (None), by service and API path.
 _Effects = dict[tuple[str, ...], object]

@@ -18,15 +18,16 @@ from momlint.base.hosts import DOCKER_HOST, is_loopback
 from momlint.base.labels import reserve
 from momlint.model.network.addresses import Address
 from momlint.model.network.locations import TOP
+from momlint.model.units import Package, SetupAttachment
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.setups import Setup
 from momlint.readers.inputs.addresses.dials import Dial, Purpose
 from momlint.readers.inputs.addresses.endpoints import NetworkEnd, RunningProject
 from momlint.readers.inputs.addresses.resolving import AddressIndex
-from momlint.readers.inputs.model import Package, SetupAttachment, Workspace, attempt, enclosing_folders
 from momlint.readers.inputs.reading.brokers import read_service
 from momlint.readers.products.naming import COMMON_WORDS, stem_of
 from momlint.source.template_variables import unknown_names
+from momlint.source.workspace import Workspace, attempt, enclosing_folders
 
 #: Words that describe the purpose of a script or its folder, and so do not name a broker.
 _TOOL_WORDS = frozenset(

@@ -14,11 +14,11 @@ from momlint.base.access import Access
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Problem
+from momlint.model.units import Package, SetupAttachment
 from momlint.readers.formats.containers import ApiRequest, Container
 from momlint.readers.formats.filesystem import ContainerFiles
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.setups import Setup
-from momlint.readers.inputs.model import Package, SetupAttachment
 from momlint.source.values import Scalar
 
 

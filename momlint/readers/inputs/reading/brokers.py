@@ -17,17 +17,16 @@ from momlint.base.read_cache import Parsed, caching, once_per_run
 from momlint.base.variable_scopes import variables_for
 from momlint.base.versions import CURRENT, Version
 from momlint.findings import Problem
-from momlint.model.network.broker import Broker
+from momlint.model.network.broker import Broker, stops_broker
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At
 from momlint.model.network.model import Listener
-from momlint.readers.checks.certainty import doubted, graded, stops_broker
+from momlint.readers.checks.certainty import doubted, graded
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import ContainerFiles
 from momlint.readers.formats.model import Project, Service, StartFault
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.formats.scripts.containers import evaluate_containers
-from momlint.readers.inputs.model import Workspace
 from momlint.readers.inputs.packagings import products_with
 from momlint.readers.inputs.reading.scoped_reading import read_scoped, variables_of, with_scoped_help
 from momlint.readers.products.container_files import doubt_about_container, doubt_about_image
@@ -39,6 +38,7 @@ from momlint.readers.products.workloads import as_started, as_written
 from momlint.source.files import File, RecordingFiles, RepositoryFiles
 from momlint.source.gaps import Gap
 from momlint.source.values import Scalar
+from momlint.source.workspace import Workspace
 
 #: Grouping stores what it has parsed here, so that the check of the same run need not parse it again. The key of a
 #: project is its package. The key of a broker is its file and sibling fragments, or its package and service.
@@ -69,7 +69,7 @@ def read_loose(
 
 @once_per_run
 def _env_values(data: bytes) -> dict[str, str]:
-    from momlint.readers.formats.env_variables import parse_env
+    from momlint.source.env_variables import parse_env
 
     return parse_env(data)[0]
 

@@ -8,15 +8,16 @@ from collections.abc import Mapping
 from functools import partial
 from pathlib import PurePath
 
+from momlint.model.units import Package
 from momlint.readers.formats import unread_workloads
 from momlint.readers.formats.filesystem import ContainerFiles
 from momlint.readers.formats.model import Project, UnreadWorkload
 from momlint.readers.inputs.kinds import LAUNCHER
-from momlint.readers.inputs.model import Package, Workspace, attempt
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.products.distributions import DISTRIBUTIONS
 from momlint.source.utf8 import as_utf8
 from momlint.source.values import folder_of
+from momlint.source.workspace import Workspace, attempt
 
 
 def launcher_projects(

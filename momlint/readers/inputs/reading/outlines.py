@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from hashlib import blake2b
 from typing import NamedTuple
 
+from momlint.base.fingerprints import traced
 from momlint.base.loading import load
 from momlint.base.progress import counting
 from momlint.base.read_cache import Parsed
@@ -16,11 +17,10 @@ from momlint.model.network.applications import link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.model import Node
 from momlint.model.network.protocols import Family, RouterLinks
-from momlint.readers.inputs.model import Workspace, attempt_files
 from momlint.readers.inputs.reading.brokers import BROKERS, read_loose
-from momlint.readers.inputs.reading.fingerprints import traced
 from momlint.readers.products.discovery import DiscoveryMember
 from momlint.readers.products.registry import FAMILIES
+from momlint.source.workspace import Workspace, attempt_files
 
 
 class ListenerBinding(NamedTuple):

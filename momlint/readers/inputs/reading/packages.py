@@ -12,18 +12,19 @@ from functools import partial
 from typing import NamedTuple
 
 from momlint.base.access import Access
+from momlint.base.fingerprints import fingerprint
 from momlint.base.loading import load
 from momlint.base.read_cache import Parsed, caching
 from momlint.base.variable_scopes import variables_for
+from momlint.model.units import Package
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.formats.scripts.containers import evaluate_containers
-from momlint.readers.inputs.model import Package, Workspace, attempt_files
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.reading.brokers import PROJECTS, access_to, read_projects
-from momlint.readers.inputs.reading.fingerprints import fingerprint
 from momlint.readers.inputs.reading.scoped_reading import read_scoped, variables_of
 from momlint.readers.inputs.reading.sealing import keep_for_check
+from momlint.source.workspace import Workspace, attempt_files
 
 
 class _Read(NamedTuple):

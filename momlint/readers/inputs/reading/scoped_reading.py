@@ -13,7 +13,7 @@ from momlint.base.errors import UsageError
 from momlint.base.variable_scopes import all_scopes, contains, variables_for, with_scope
 from momlint.findings import Problem
 from momlint.readers.formats.model import Project
-from momlint.readers.inputs.model import Workspace
+from momlint.source.workspace import Workspace
 
 
 def variables_of(project: Project, variables: Mapping[str, str]) -> Mapping[str, str]:

@@ -11,13 +11,14 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.model.network.broker import Broker
+from momlint.model.units import Package
 from momlint.readers.formats.model import Project, UnreadWorkload
-from momlint.readers.inputs.model import Package, Workspace, attempt
 from momlint.readers.inputs.reading.brokers import BROKERS, PROJECTS, read_service
 from momlint.readers.inputs.reading.outlines import BrokerOutline, outline_of
 from momlint.readers.products.distributions import DISTRIBUTIONS
 from momlint.readers.products.registry import MANAGED_SERVICES
 from momlint.source.decoding import Text
+from momlint.source.workspace import Workspace, attempt
 
 if TYPE_CHECKING:
     from momlint.readers.formats.exchange import Joinable

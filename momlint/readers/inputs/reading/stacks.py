@@ -10,16 +10,17 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
+from momlint.base.fingerprints import fingerprint, traced
 from momlint.base.loading import load
 from momlint.base.tracing import UNREPEATABLE, StepTrace, current_store, note_queries
+from momlint.model.units import Joined, Package
 from momlint.readers.formats.exchange import summarised
 from momlint.readers.formats.model import Project, Service
-from momlint.readers.inputs.model import Joined, Package, Workspace
-from momlint.readers.inputs.reading.fingerprints import fingerprint, traced
 from momlint.readers.inputs.reading.sealing import SealedProject, keep_for_check, unsealed
 from momlint.readers.inputs.reading.steps import ReadingStep, run_steps
 from momlint.source.decoding import decode
 from momlint.source.values import Invalid
+from momlint.source.workspace import Workspace
 
 T = TypeVar("T")
 

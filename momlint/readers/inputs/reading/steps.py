@@ -13,19 +13,19 @@ from functools import partial
 from typing import NamedTuple
 
 from momlint.base.credentials import credentials_of
+from momlint.base.fingerprints import fingerprint, traced
 from momlint.base.phrasing import phrase
 from momlint.base.progress import counting
 from momlint.base.spreading import spread
 from momlint.base.tracing import UNREPEATABLE, Query, StepTrace, current_store
 from momlint.readers.formats.exchange import Dropped, summarised
 from momlint.readers.formats.model import Project
-from momlint.readers.inputs.model import Workspace, attempt_files
-from momlint.readers.inputs.reading.fingerprints import fingerprint, traced
 from momlint.readers.inputs.reading.packed import pack, unpack
 from momlint.readers.inputs.reading.residence import residents
 from momlint.readers.inputs.reading.sealing import Seal, Whole, seal_of, stand_in, with_broker
 from momlint.source.collector import collecting_afterwards
 from momlint.source.decoding import Text
+from momlint.source.workspace import Workspace, attempt_files
 
 
 class ReadingStep(NamedTuple):

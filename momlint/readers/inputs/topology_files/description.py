@@ -22,13 +22,14 @@ from momlint.model.topology.load import LoadedTopology, Loader, read_documents
 from momlint.model.topology.requirements.dividing import CandidateTopology, divide, written_names
 from momlint.model.topology.requirements.plain_clients import with_client_items
 from momlint.model.topology.validation.validate import ValidatedDocument, changed
+from momlint.model.units import DocumentRef
 from momlint.readers.inputs.joining import DeploymentPart
-from momlint.readers.inputs.model import DocumentRef, Workspace
 from momlint.readers.inputs.topology_files.designed_links import link_design
 from momlint.readers.inputs.topology_files.designed_names import designed_names
 from momlint.readers.inputs.topology_files.facts import Facts, broker_entries, is_design, read_facts
 from momlint.readers.inputs.topology_files.manifest import settings_of
 from momlint.source.readers import read_any
+from momlint.source.workspace import Workspace
 
 #: The keys of a broker that `momlint.readers.inputs.topology_files.facts` handles.
 _FACTS = frozenset({"hosts", "version", "config", "kind"})

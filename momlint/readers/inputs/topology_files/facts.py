@@ -24,11 +24,10 @@ from momlint.model.topology.design import servers_by_cluster
 from momlint.model.topology.load import LoadedTopology, broker_key_place, version_place
 from momlint.model.topology.validation.nearest import broker_hint, name_help
 from momlint.model.topology.validation.validate import ValidatedDocument
+from momlint.model.units import DeclaredHosts, DeployedClient
 from momlint.readers.inputs.joining import DeploymentPart
-from momlint.readers.inputs.model import DeclaredHosts, DeployedClient
-from momlint.readers.inputs.overview import config_paths
 from momlint.readers.inputs.paths.ends import misses_name
-from momlint.readers.inputs.topology_files.manifest import read_version
+from momlint.readers.inputs.topology_files.manifest import config_paths, read_version
 from momlint.readers.products.registry import is_cluster_server
 
 if TYPE_CHECKING:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, TypeAlias
 from momlint.base.access import Refused
 from momlint.base.globs import matching_names
 from momlint.base.phrasing import phrase, reworded
+from momlint.base.read_cache import real_path
 from momlint.base.versions import Version, parse_version
 from momlint.findings import Place
 from momlint.model.facts.clients import ClientHop
@@ -34,10 +35,10 @@ from momlint.readers.inputs.addresses.cluster_servers import resolve_clusters
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, endpoint_of
 from momlint.readers.inputs.addresses.resolving import resolve_among
 from momlint.readers.inputs.joining import join
-from momlint.readers.inputs.model import Workspace
 from momlint.readers.inputs.reading.brokers import read_loose
 from momlint.readers.inputs.topology_files.packaged_peers import packaged_peers
 from momlint.readers.products.registry import PRODUCTS, is_cluster_server, kind_of
+from momlint.source.workspace import Workspace
 
 if TYPE_CHECKING:
     from momlint.model.topology.model import TopicEntry, TopologyFile
@@ -258,3 +259,13 @@ def _required_queues(models: Sequence[TopologyFile], queues: Sequence[Requiremen
             for standbys in (takeover[name] for name in matching_names(end.broker, takeover)):
                 pairs += [(name, end.queue) for name in target_names(standbys, "subscribers")]
     return tuple(dict.fromkeys(pairs))
+
+
+def config_paths(loaded: LoadedTopology) -> dict[str, str]:
+    """Return the real path of each ``config`` file of a manifest, by broker name."""
+    return {
+        name: real_path(join_path(directory(source.file), entry.config))
+        for (source, _), checked in zip(loaded.documents, loaded.checked, strict=True)
+        for name, entry in ((checked.model and checked.model.brokers) or {}).items()
+        if entry is not None and entry.config and "\0" not in entry.config
+    }

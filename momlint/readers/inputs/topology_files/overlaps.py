@@ -15,12 +15,13 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from functools import partial
 
 from momlint.base.read_cache import real_path
+from momlint.model.units import Deployment, DocumentRef, Package
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.grouping import deployments_of
-from momlint.readers.inputs.model import Deployment, DocumentRef, Package, Workspace, attempt
-from momlint.readers.inputs.overview import config_paths
 from momlint.readers.inputs.topology_files.description import documents_of
+from momlint.readers.inputs.topology_files.manifest import config_paths
 from momlint.readers.inputs.topology_files.packaged_peers import packaging_files
+from momlint.source.workspace import Workspace, attempt
 
 
 def widened(described: Sequence[Deployment], found: Sequence[Deployment]) -> list[Deployment]:

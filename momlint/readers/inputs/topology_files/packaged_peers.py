@@ -19,8 +19,8 @@ from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.groups.candidates import collect
 from momlint.readers.inputs.kinds import classify
-from momlint.readers.inputs.model import Workspace
 from momlint.source.gaps import gap, is_unread
+from momlint.source.workspace import Workspace
 
 
 def packaged_peers(

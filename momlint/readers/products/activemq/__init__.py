@@ -4,8 +4,9 @@ This module describes the product for the registry. Start with `reader`, which f
 file. `links` then checks the network connectors across all brokers.
 """
 
+from momlint.base.spelling import SuggestedEdit
 from momlint.model.network.protocols import Family
-from momlint.readers.products.product import Product, SuggestedEdit, has
+from momlint.readers.products.product import Product, has
 
 
 def _detect(data: bytes) -> bool:

@@ -4,8 +4,9 @@ This module describes the product for the registry. Start with `reader`, which f
 broker. `linking` then adds the routes that depend on several brokers, such as those of a cluster.
 """
 
+from momlint.base.spelling import SuggestedEdit, swap
 from momlint.model.network.protocols import Family
-from momlint.readers.products.product import Product, SuggestedEdit, has, has_line, swap
+from momlint.readers.products.product import Product, has, has_line
 
 #: The first line of the outline of a generated ``broker.xml``.
 OUTLINE = "<!--\u2026-->"

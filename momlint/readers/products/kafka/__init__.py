@@ -9,8 +9,9 @@ lowest layer up:
 - `packaging` reads Strimzi, Helm and Terraform.
 """
 
+from momlint.base.spelling import SuggestedEdit
 from momlint.model.network.protocols import Family, MemberHooks
-from momlint.readers.products.product import Product, SuggestedEdit, has, has_line
+from momlint.readers.products.product import Product, has, has_line
 
 
 def is_connector(data: bytes) -> bool:

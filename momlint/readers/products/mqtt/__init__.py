@@ -4,9 +4,10 @@ This module registers the products. Start with `server`, which holds the setting
 `mosquitto`, a typical reader, and `listeners`, which links the brokers. The `emqx` modules also read NanoMQ.
 """
 
+from momlint.base.spelling import SuggestedEdit, swap
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.network.protocols import Family
-from momlint.readers.products.product import Product, SuggestedEdit, has, has_line, swap
+from momlint.readers.products.product import Product, has, has_line
 
 #: A listener of the MQTT-SN broker RSMB, whose other settings resemble Mosquitto's.
 RSMB_LISTENER = r"listener[ \t]+[0-9]+[ \t]+(?:INADDR_ANY|[^\s#]+[ \t]+mqtts)\b"

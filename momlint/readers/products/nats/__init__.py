@@ -5,9 +5,10 @@ servers. `server` holds the records that both use. `jetstream` models streams, a
 and scripts.
 """
 
+from momlint.base.spelling import SuggestedEdit, swap
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.network.protocols import Family
-from momlint.readers.products.product import Product, SuggestedEdit, has, has_line, swap
+from momlint.readers.products.product import Product, has, has_line
 
 _KEY = rb"(?:\{[ \t]*)?[\"']?(?i:%s)[\"']?(?:[ \t]*[:=][ \t]*|[ \t]+|(?=[{\r\n]))"
 #: Lines of nginx, Akka, Logstash, INI and similar files, which share some keys with nats-server.

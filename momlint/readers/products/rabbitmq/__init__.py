@@ -13,9 +13,10 @@ From the lowest layer up:
 
 import re
 
+from momlint.base.spelling import SuggestedEdit, swap
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.network.protocols import Family
-from momlint.readers.products.product import Product, SuggestedEdit, has, swap
+from momlint.readers.products.product import Product, has
 
 
 def has_static_shovels(data: bytes) -> bool:

@@ -28,8 +28,8 @@ from momlint.source.patching import Patches, Unpatchable
 from momlint.tools.fixing.refactor.names import NameOccurrence, uses
 
 if TYPE_CHECKING:
+    from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-    from momlint.readers.inputs.opened import Opened
 
 #: Text that needs no quotes in YAML's block or flow style, whether it is a whole scalar or a part of one.
 _PLAIN = re.compile(r"[\w./][\w.+/@<>=~-]*")

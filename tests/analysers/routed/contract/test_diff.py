@@ -11,7 +11,7 @@ from momlint.analysers.routed.difference import compare
 from momlint.base.access import Access
 from momlint.findings.change_records import Comparison
 from momlint.model.topology import Topology as OurTopology
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.reference.routed import NORMAL, RoutedNetwork, Scenario
 from tests.reference.routed_generator import edited, elements_of, random_topology
 from tests.reference.routed_series import text_of

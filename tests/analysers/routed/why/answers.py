@@ -13,7 +13,7 @@ from momlint.analysers.routed.why.answers import DeliveryExplanation, answer
 from momlint.analysers.routed.why.question import WhyQuery
 from momlint.base.access import Access
 from momlint.model.topology.load import LoadedTopology
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.analysers.routed.why.topologies import Mode, Topology
 from tests.support.commands import Run
 

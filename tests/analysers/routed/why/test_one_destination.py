@@ -13,7 +13,7 @@ from momlint.analysers.routed.why.graph import dependencies
 from momlint.analysers.routed.why.overruns import find_overruns
 from momlint.analysers.routed.why.question import WhyQuery, overlay_towards
 from momlint.base.access import Access
-from momlint.readers.inputs.opening import open_bytes
+from momlint.units.opening import open_bytes
 from tests.reference.routed import Route, RoutedNetwork
 from tests.reference.routed_answers import declared_scenarios, first_path
 from tests.reference.routed_generator import random_topology

@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
-from momlint.readers.inputs.model import Workspace
 from momlint.readers.inputs.reading.brokers import read_projects
+from momlint.source.workspace import Workspace
 from tests.readers.formats.kubernetes.manifests import broker, config_map, dump, resource, service, workload
 from tests.support.repositories import check, write
 

@@ -10,7 +10,7 @@ import yaml
 
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.grouping import deployments_of
-from momlint.readers.inputs.model import Workspace
+from momlint.source.workspace import Workspace
 from tests.readers.checks.hops.chains import standings
 from tests.readers.formats.kubernetes.manifests import broker, config_map, dump, resource, service, workload
 from tests.readers.formats.kubernetes.network_policies import DENY, FROM_EDGE, policy

@@ -7,8 +7,8 @@ import pytest
 
 from momlint.lint import Options
 from momlint.readers.inputs.discovery.discover import discover
-from momlint.readers.inputs.opening import open_unit
-from momlint.readers.inputs.units import units_of
+from momlint.units.listing import units_of
+from momlint.units.opening import open_unit
 from tests.readers.products.aws.joined_stacks import (
     BY_NAME,
     IMPORT,

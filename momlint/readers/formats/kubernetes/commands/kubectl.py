@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.findings import Problem
-from momlint.readers.formats.env_variables import parse_env
 from momlint.readers.formats.kubernetes import CONFIG_KINDS, WORKLOADS
 from momlint.readers.formats.kubernetes.commands.missed import edits_links, fills_placeholders, missed_manifests
 from momlint.readers.formats.kubernetes.commands.replacements import replacements
@@ -21,6 +20,7 @@ from momlint.readers.formats.scripts.leftovers import copied_file, unread_files
 from momlint.readers.formats.scripts.shell.options import CommandOptions
 from momlint.readers.formats.scripts.shell.state import ProgramCall, Shell
 from momlint.readers.formats.scripts.shell.strings import Str
+from momlint.source.env_variables import parse_env
 from momlint.source.files import MAX_INCLUDED
 from momlint.source.values import PackagingFile, Scalar
 

@@ -45,11 +45,11 @@ from momlint.readers.formats.kubernetes.rendering.output import add_rendered
 from momlint.readers.formats.kubernetes.rendering.programs import Renderer, RenderError
 from momlint.readers.formats.leftovers import leftovers
 from momlint.readers.formats.model import Project
-from momlint.readers.formats.render_settings import RenderSettings
 from momlint.source.decoding import decode
 from momlint.source.gaps import Effect, with_effect
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table, folder_of, join, walk
+from momlint.source.workspace import RenderSettings
 
 
 def read_overlays(

@@ -23,7 +23,7 @@ from momlint.base.read_cache import once_per_run
 from momlint.base.recording import note_unrepeatable, paused
 from momlint.base.signals import raising_on_termination
 from momlint.readers.formats.kubernetes.rendering.errors import reason
-from momlint.readers.formats.render_settings import RenderSettings
+from momlint.source.workspace import RenderSettings
 
 MAX_SECONDS = 20
 MAX_OUTPUT = 20_000_000

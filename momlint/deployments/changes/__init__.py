@@ -1,0 +1,1 @@
+"""Compares two revisions of the deployments, for ``check --base``. Start with `comparison`."""

@@ -1,0 +1,127 @@
+"""MOM854: a change separates an address from its broker. The base is assumed to work."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from momlint.base.old_files import plain_name
+from momlint.deployments.changes.connections.broker_side import listeners, names, passwords
+from momlint.deployments.changes.connections.broker_side.edited import EditedBroker
+from momlint.deployments.changes.connections.broker_side.services import EditedService, edited_services
+from momlint.deployments.changes.connections.change import BrokenConnection, Change
+from momlint.deployments.changes.connections.client_side import edited_addresses
+from momlint.deployments.changes.connections.edits import Place, longest_word
+from momlint.deployments.changes.connections.revisions import labels_of, paired_servers
+from momlint.deployments.changes.connections.sites import KUBERNETES, Server, Site
+
+#: One edit may have several of these effects, and only the first is reported.
+_CHECKS: Final = (
+    names.lost_names,
+    listeners.local_listeners,
+    listeners.local_advertisements,
+    names.lost_ports,
+    listeners.new_demands,
+)
+
+
+class _Candidate(NamedTuple):
+    """A server that the change may cut off, with its edited Services. `stopped_at` is set if it is scaled to zero."""
+
+    broker: EditedBroker
+    services: Sequence[EditedService] = ()
+    stopped_at: Place | None = None
+
+
+def broken_connections(change: Change) -> list[BrokenConnection]:
+    """Return one break for each edited line. Several variants of a site, and several clients, may share an edit."""
+    by_line: dict[tuple[str, int], BrokenConnection] = {}
+    places: dict[tuple[str, int], list[Place]] = {}
+    clients: dict[tuple[str, int], list[str]] = {}
+    guessed = _guessed_files(change)
+    for found in (*_edited_brokers(change), *edited_addresses(change)):
+        doubt = found.doubt or guessed.get(plain_name(found.edit.file)) or guessed.get(found.other.file, "")
+        broken = found._replace(doubt=doubt)
+        line = broken.edit.line
+        if line not in by_line or (by_line[line].doubt and not broken.doubt):
+            by_line[line] = broken
+        places.setdefault(line, []).extend(broken.places)
+        clients.setdefault(line, []).extend(broken.clients)
+    return [broken._replace(places=places[line], clients=clients[line]) for line, broken in by_line.items()]
+
+
+def _guessed_files(change: Change) -> dict[str, str]:
+    """Return the doubt about each sample that a site reads, and each file that only sites with guessed values have."""
+    guessed: dict[str, str] = {}
+    samples: dict[str, str] = {}
+    stated: set[str] = set()
+    for site in change.new.sites.values():
+        samples |= {guess.file: guess.doubt for guess in site.project.guesses if guess.file}
+        if doubt := next((guess.doubt for guess in site.project.guesses if guess.decides_all), ""):
+            guessed |= dict.fromkeys(site.files, doubt)
+        elif site.project.services:
+            stated.update(site.files)
+    return {file: doubt for file, doubt in guessed.items() if file not in stated} | samples
+
+
+def _edited_brokers(change: Change) -> Iterator[BrokenConnection]:
+    candidates: list[_Candidate] = []
+    for key, old in change.old.sites.items():
+        new = change.new.sites.get(key)
+        if new is not None and new is not old:
+            candidates += _candidates(change, old, new)
+    change.load({word for candidate in candidates for word in _search_words(candidate.broker)})
+    for candidate in candidates:
+        if candidate.broker.is_broker:
+            yield from _breaks(candidate)
+
+
+def _candidates(change: Change, old: Site, new: Site) -> Iterator[_Candidate]:
+    """Yield the servers of a site that have an edit. This needs no addresses, so it reads no further file."""
+    successors = dict(paired_servers(old, new))
+    for server in old.servers.values():
+        successor = successors.get(server)
+        if count := _stopped_at(server, successor, new):
+            yield _Candidate(EditedBroker(change, server, successor or server), stopped_at=count)
+        elif successor is not None and not successor.is_stopped:
+            broker = EditedBroker(change, server, successor)
+            is_edited = _outline(server) != _outline(successor) or bool(passwords.edited_logins(broker))
+            services = [service for service in edited_services(broker) if is_edited or service.is_edited]
+            if is_edited or services:
+                yield _Candidate(broker, services)
+
+
+def _breaks(candidate: _Candidate) -> Iterator[BrokenConnection]:
+    broker = candidate.broker
+    if candidate.stopped_at is not None:
+        yield names.stopped(broker, candidate.stopped_at)
+        return
+    found = [broken for service in candidate.services for broken in service.breaks()]
+    for check in _CHECKS:
+        found = found or [*check(broker)]
+    yield from found
+    yield from passwords.new_passwords(broker)
+
+
+def _stopped_at(server: Server, successor: Server | None, site: Site) -> Place | None:
+    """Return the count of replicas with which the change stops a server. Kubernetes then has no such server."""
+    if server.is_stopped:
+        return None
+    if workload := server.workload:
+        later = site.objects.workload_named(workload.name, workload.namespace)
+        return later.stopped_at if later else None
+    definition = server.container.definition if server.container else None
+    if definition and server.site.platform == KUBERNETES:
+        key = definition.kind, definition.name.value
+        return None if key in server.site.objects.stopped_resources else site.objects.stopped_resources.get(key)
+    return successor.place if successor and successor.container and successor.is_stopped else None
+
+
+def _outline(server: Server) -> object:
+    return server.names, server.forwards, listeners.outline_of(server)
+
+
+def _search_words(broker: EditedBroker) -> set[str]:
+    """Return words of which a file with an address of a broker has one. A variable may supply the host."""
+    logins = passwords.edited_logins(broker)
+    return labels_of(broker.old).union(longest_word(login.old.text) for login in logins if login.old.text)

@@ -1,0 +1,162 @@
+"""Finds the names of stores in topology files and clients, and decides which objects they refer to."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from momlint.base.drives import is_within
+from momlint.base.phrasing import phrase
+from momlint.deployments.changes.effects.records import Change, Location
+from momlint.findings import Place, Span
+from momlint.model.opened import Opened, real_location
+from momlint.model.topology.load import LoadedTopology
+from momlint.model.topology.model import TopologyFile
+from momlint.model.topology.places.entry_places import discard_place, requirement_place
+from momlint.model.units import Deployment, DocumentRef, Unit
+from momlint.readers.inputs.topology_files.description import documents_of
+from momlint.revisions.edited_lines import line_blocks
+from momlint.source.decoding import Text
+from momlint.source.values import folder_of, join
+from momlint.source.workspace import Workspace, attempt
+from momlint.units.opening import open_unit
+
+
+class Mention(NamedTuple):
+    """The name of a store in the deployment that has these `files`, or else in any deployment at or below `path`."""
+
+    name: str
+    at: Location
+    files: frozenset[str] = frozenset()
+    path: str = os.curdir
+    #: Who uses the store.
+    user: str = ""
+    #: Where that client names its broker.
+    address_at: Location | None = None
+
+    def is_about(self, change: Change) -> bool:
+        """Return whether it names the object of a change."""
+        if self.name != change.old.shown_name:
+            return False
+        sources = {managed.deployed_by or managed.at.file for managed in (change.old, change.new) if managed}
+        if not self.files:
+            # A path to one file, such as ``main.tf``, stands for the deployment in its folder.
+            top = _folder(self.path) if os.path.isfile(self.path) else self.path
+            return any(is_within(source, top) for source in sources)
+        # Only its folder relates a deleted file to a deployment.
+        sources |= {_folder(source) for source in sources if not os.path.exists(source)}
+        return not sources.isdisjoint((*self.files, *map(_folder, self.files)))
+
+
+def discards_of(files: Iterable[str], workspace: Workspace, units: Sequence[Unit] = ()) -> list[Mention]:
+    """Return the entries of ``changes.discard`` in topology files. `units` resolve the deployments that they name."""
+    deployments = [unit for unit in units if isinstance(unit, Deployment)]
+    entries = []
+    for file in files:
+        for number, loader in enumerate(attempt(partial(documents_of, file, workspace)) or ()):
+            loaded = loader.loaded
+            described = (unit for unit in deployments if unit.described_by == DocumentRef(file, number))
+            path, members = os.curdir, frozenset(member for unit in described for member in unit.files)
+            for document, model in _models(loaded):
+                if isinstance(model.deployment, str):
+                    path = join(folder_of(file), model.deployment)
+                elif model.deployment is not None:
+                    path = join(folder_of(file), model.deployment.path)
+                elif document == 0 and not model.brokers:
+                    path = _folder(file)
+                for index, name in enumerate((model.changes and model.changes.discard) or ()):
+                    at = _locate(loaded, discard_place(document, index))
+                    entries.append(Mention(name, at, members, path))
+    return entries
+
+
+def added_entries(old: Sequence[Mention], new: Sequence[Mention]) -> list[Mention]:
+    """Return the `new` entries that the base lacks. An entry that moves to another file is not new."""
+    before, after = ({(entry.name, entry.at.file) for entry in entries} for entries in (old, new))
+    moved = {name for name, _ in before - after}
+    return [entry for entry in new if (entry.name, entry.at.file) not in before and entry.name not in moved]
+
+
+def uses_of(units: Sequence[Unit], workspace: Workspace) -> list[Mention]:
+    """Return the topics and queues that the requirements and clients of the deployments name."""
+    uses = []
+    for unit in units:
+        has_users = isinstance(unit, Deployment) and (unit.described_by or unit.clients)
+        if has_users and (opened := attempt(partial(open_unit, unit, workspace))) and opened.deployment:
+            files = frozenset(opened.deployment.files)
+            uses += [use._replace(files=files) for use in (*_requirement_uses(opened), *_client_uses(opened))]
+    return uses
+
+
+def surviving(
+    use: Mention, old_text: Callable[[str], Text | None], new_text: Callable[[str], Text | None]
+) -> Mention | None:
+    """Return a use of the base at its new place, or None if its line or its broker's address has changed."""
+    address = use.address_at
+    if address and not _unedited(address, old_text(address.file), new_text(address.file)):
+        return None
+    at = _unedited(use.at, old_text(use.at.file), new_text(use.at.file))
+    return use._replace(at=at) if at else None
+
+
+def _unedited(at: Location, old: Text | None, new: Text | None) -> Location | None:
+    """Return the place of an old location in the `new` text, or None if its line has changed."""
+    if old is None or new is None:
+        return None
+    start, end = at.span
+    for block in line_blocks(old.lines, new.lines):
+        if block.is_equal and start.line in block.old:
+            shift = block.new.start - block.old.start
+            return Location(at.file, Span(start._replace(line=start.line + shift), end._replace(line=end.line + shift)))
+    return None
+
+
+def _requirement_uses(opened: Opened) -> Iterator[Mention]:
+    if (loaded := opened.description) is not None:
+        for document, model in _models(loaded):
+            for name, section, key in _required(model):
+                at = _locate(loaded, requirement_place(document, section, key))
+                yield Mention(name, at, user=phrase("change-user-requirement"))
+
+
+def _client_uses(opened: Opened) -> Iterator[Mention]:
+    for lowered in opened.joined.values():
+        for application in lowered.network.attached.applications:
+            user = phrase("change-user-client", name=application.name)
+            file_of = application.owner.file_of
+            for session in application.sessions:
+                address_at = Location(*real_location(opened, file_of(session.at), session.at.span))
+                for use in session.uses:
+                    if use.name and use.kind in ("topic", "queue"):
+                        at = Location(*real_location(opened, file_of(use.at), use.at.span))
+                        yield Mention(use.name, at, user=user, address_at=address_at)
+
+
+def _required(model: TopologyFile) -> Iterator[tuple[str, str, str]]:
+    """Yield each name that a requirement needs, with the section and key of its entry. ``never`` needs no store."""
+    for key in model.queues or ():
+        yield key, "queues", key
+    for key, entry in (model.topics or {}).items():
+        if entry is None or ((entry.never or entry.never_others) and not entry.subscribers):
+            continue
+        yield entry.topic or key, "topics", key
+        for subscriber in entry.subscribers or ():
+            # A cloud queue is a broker of its own.
+            name = subscriber if isinstance(subscriber, str) else subscriber.queue
+            if name:
+                yield name, "topics", key
+
+
+def _models(loaded: LoadedTopology) -> list[tuple[int, TopologyFile]]:
+    return [(document, checked.model) for document, checked in enumerate(loaded.checked) if checked.model]
+
+
+def _locate(loaded: LoadedTopology, place: Place) -> Location:
+    file, span, _ = loaded.locate(place)
+    return Location(file, span)
+
+
+def _folder(file: str) -> str:
+    return join("", folder_of(file))

@@ -1,0 +1,159 @@
+"""Loads ``table.toml``, which says what each edit does to each kind of object."""
+
+from __future__ import annotations
+
+import enum
+import math
+import pkgutil
+import re
+import tomllib
+from collections.abc import Mapping, Sequence
+from fnmatch import fnmatchcase
+from functools import cache
+from typing import Any, Literal, NamedTuple
+
+from momlint.deployments.changes.effects.records import ChangeEffect
+
+#: Matches a version or an image such as ``rabbitmq:4.2.1-management``, without a digest.
+_VERSION = re.compile(r"(?P<series>(?:.*:v?)?[0-9]+\.[0-9]+)(?:\.[0-9]+)?(?P<variant>-.*)?")
+
+
+def matches_any(field: str, patterns: Sequence[str]) -> bool:
+    """Return whether the name of a field matches one of some shell patterns."""
+    return any(fnmatchcase(field, pattern) for pattern in patterns)
+
+
+class DeployingTool(enum.StrEnum):
+    """What applies the files. It decides what happens to an object whose address is gone."""
+
+    TERRAFORM = "terraform"
+    KUBERNETES = "kubernetes"
+    IMPORT = "import"
+    CLOUDFORMATION = "cloudformation"
+    #: Compose, or anything else that starts a broker and leaves its volumes when it goes.
+    RUNTIME = "runtime"
+
+
+class EffectRow(NamedTuple):
+    """The effect of editing a field that matches one of the patterns in `fields`. The other keys narrow the row."""
+
+    fields: Sequence[str]
+    effect: ChangeEffect
+    remedy: str = ""
+    #: Who refuses the edit, if that is not the actor of the kind.
+    actor: str = ""
+    #: ``patch`` selects two versions that differ only in their third number.
+    when: Literal["changed", "lower", "higher", "patch"] = "changed"
+    #: The values that count as higher than any number.
+    unlimited: Sequence[str] = ()
+    #: The values that the field must have, or must not have. An empty string means that it is not set.
+    old: Sequence[str] = ()
+    new: Sequence[str] = ()
+    unless_old: Sequence[str] = ()
+    unless_new: Sequence[str] = ()
+    trait: str = ""
+    unless_trait: str = ""
+    #: Whether the row covers only the addition of an argument that a policy can set instead.
+    policy_keys: bool = False
+
+    def covers(self, field: str, traits: frozenset[str]) -> bool:
+        """Return whether the row is about a field of an object with these traits."""
+        if (self.trait and self.trait not in traits) or self.unless_trait in traits:
+            return False
+        if self.policy_keys and field.rpartition(".")[2] not in _document()["shared"]["policy_keys"]:
+            return False
+        return matches_any(field, self.fields)
+
+    def matches(self, old: str, new: str) -> bool:
+        """Return whether the row applies to two different values."""
+        if old in self.unless_old or new in self.unless_new or (self.policy_keys and old):
+            return False
+        if (self.old and old not in self.old) or (self.new and new not in self.new):
+            return False
+        if self.when == "lower":
+            return self._number(new) < self._number(old)
+        if self.when == "higher":
+            return self._number(new) > self._number(old)
+        if self.when == "patch":
+            before, after = (_VERSION.fullmatch(value.partition("@")[0]) for value in (old, new))
+            return before is not None and after is not None and before.groups() == after.groups()
+        return True
+
+    def _number(self, value: str) -> float:
+        """Convert a value. One that is no number is neither lower nor higher than any other."""
+        try:
+            return math.inf if value in self.unlimited else float(value)
+        except ValueError:
+            return math.nan
+
+
+class Dependant(NamedTuple):
+    """The objects of some `kinds` that name another one in `field`, and that have the values in `where`."""
+
+    kinds: Sequence[str]
+    field: str
+    where: Mapping[str, str] = {}
+
+
+class ObjectKind(NamedTuple):
+    """A section of the table. With the key ``like``, it extends another section, and its own rows come first."""
+
+    noun: str
+    tool: DeployingTool
+    rows: Sequence[EffectRow] = ()
+    #: The fields whose edits lose nothing if no row matches. Each pattern also covers the fields below it.
+    harmless: Sequence[str] = ()
+    dependants: Sequence[Dependant] = ()
+    name_field: str = "name"
+    defaults: Mapping[str, str] = {}
+    #: Who refuses an edit.
+    actor: str = "the broker"
+    #: Whether the object holds messages, and whether it forwards them.
+    is_store: bool = False
+    is_route: bool = False
+    #: Whether it is a broker, a part of a cluster or a volume, and so holds other stores.
+    is_broker: bool = False
+    #: The setting that makes the object outlive its Kubernetes resource.
+    retain: str = ""
+    #: For Terraform: the provider's arguments that select the broker, the field within which a name is unique, the
+    #: fields that hold JSON, and a pattern for the names that the broker accepts.
+    connection: Sequence[str] = ()
+    namespace: str = ""
+    documents: Sequence[str] = ()
+    valid_name: str = ".*"
+
+    def is_harmless(self, field: str) -> bool:
+        """Return whether a field is at or below one of the `harmless` patterns."""
+        return any(matches_any(field, (pattern, f"{pattern}.*")) for pattern in self.harmless)
+
+
+@cache
+def kinds() -> dict[str, ObjectKind]:
+    """Return the kinds by name. The name of a Terraform kind is its resource type."""
+    return {name: _kind(section) for name, section in _document().items() if name != "shared"}
+
+
+@cache
+def _document() -> dict[str, Any]:
+    return tomllib.loads((pkgutil.get_data("momlint.deployments.changes.effects", "table.toml") or b"").decode())
+
+
+def _extended(section: dict[str, Any]) -> dict[str, Any]:
+    """Return the keys of a section, with those of the sections that it is like."""
+    keys = {**section}
+    inherited = _extended(_document()[keys.pop("like")]) if "like" in keys else {}
+    for key in ("rows", "harmless"):
+        keys[key] = [*keys.get(key, ()), *inherited.get(key, ())]
+    return inherited | keys
+
+
+def _kind(section: dict[str, Any]) -> ObjectKind:
+    keys, shared = _extended(section), _document()["shared"]
+    rows = []
+    for row in keys["rows"]:
+        remedy = shared["remedies"][row["remedy"]].format(noun=keys["noun"]) if "remedy" in row else ""
+        rows.append(EffectRow(**row | {"effect": ChangeEffect(row["effect"]), "remedy": remedy}))
+    keys["harmless"] += shared["harmless"].get(keys["tool"], ())
+    keys["dependants"] = [Dependant(**entry) for entry in keys.get("dependants", ())]
+    keys.update(tool=DeployingTool(keys["tool"]), rows=rows)
+    return ObjectKind(**keys)

@@ -1,0 +1,237 @@
+"""Describes each broker of a revision: its definition, variables, config files and data folder."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from momlint.deployments.changes.effects.documents import document_fields, field_value, file_field, location_in
+from momlint.deployments.changes.effects.identities import scope_in
+from momlint.deployments.changes.effects.records import (
+    FieldValue,
+    Location,
+    ManagedObject,
+    NamedObject,
+    Persistence,
+    persistence_of,
+)
+from momlint.deployments.changes.effects.table import kinds
+from momlint.deployments.changes.effects.workloads.volumes import claim_of, storage_fields
+from momlint.model.facts.stores import Cluster, ClusterMember
+from momlint.model.network.broker import Broker
+from momlint.readers.formats.guards import digest
+from momlint.readers.formats.model import Project, Service, ServiceDefinition, real_place
+from momlint.readers.formats.storage import FixedValues
+from momlint.readers.formats.terraform import MODULE_SUFFIXES
+from momlint.readers.products.managed import BrokerImports, as_bytes, field_of
+from momlint.source.template_variables import unknown_names
+from momlint.source.values import text_at
+
+NODE_NAME: Final = "node name"
+#: The name of each part of `FixedValues`.
+FIXED_FIELDS: Final = ("claim size", "claim class", "pod policy")
+#: A field of a definition that states a variable. The group holds its name.
+_VARIABLE: Final = re.compile(r"environment\.(.+)|spec\.template\.spec\.containers\.[^.]+\.env\.(.+)\.(?:name|value)")
+_SELECTED: Final = "spec.selector.matchLabels."
+_POD_LABELS: Final = "spec.template.metadata.labels."
+
+
+class Workload(NamedTuple):
+    """A broker. The first of its replicas stands for all."""
+
+    managed: ManagedObject
+    product: str
+    namespace: str = ""
+    #: The PersistentVolumeClaim that holds its data, unless a claim template does.
+    claim: str = ""
+    #: The name of its Compose project, if only the folder gives it.
+    folder_name: str = ""
+    #: False if Kubernetes refuses to create it.
+    can_exist: bool = True
+
+
+class _Runner(NamedTuple):
+    """A broker with the member that it runs. A loose config file has no `service`."""
+
+    broker: Broker
+    member: ClusterMember
+    cluster: Cluster
+    project: Project
+    service: Service | None
+    imports: BrokerImports | None
+
+
+def workloads_of(
+    clusters: Sequence[Cluster],
+    brokers: Sequence[Broker],
+    projects: Sequence[Project],
+    imports: Mapping[str, BrokerImports],
+) -> Iterator[Workload]:
+    """Yield the brokers that the repository starts, except those whose custom resource is in the table."""
+    members = {member.runner: (member, cluster) for cluster in clusters for member in reversed(cluster.members)}
+    started = {f"{project.file}#{entry.name}": (project, entry) for project in projects for entry in project.services}
+    for broker in brokers:
+        project, service = started.get(broker.id, (Project(broker.file), None))
+        if service is not None and (service.unmanaged or (service.definition and service.definition.kind in kinds())):
+            continue
+        if broker.id in members:
+            project = replace(project, origins={**project.origins, **broker.origins})
+            yield _workload(_Runner(broker, *members[broker.id], project, service, imports.get(broker.id)))
+
+
+def _workload(runner: _Runner) -> Workload:
+    project, service, folder = runner.project, runner.service, runner.member.data
+    definition = service.definition if service else None
+    name, at = _name(runner)
+    declared_kind, namespace = (definition.kind, definition.namespace) if definition else ("broker", "")
+    fields, persistence = _fields(runner), _persistence(runner)
+    scope = scope_in(project, at.file)
+    stores = (store for store in runner.cluster.stores if store.name and store.medium not in ("memory", "erased"))
+    managed = ManagedObject(
+        kind=f"workload.{declared_kind}" if f"workload.{declared_kind}" in kinds() else "workload",
+        scope=scope,
+        address="/".join(filter(None, (declared_kind, namespace, name))),
+        name=name,
+        at=at,
+        fields=fields,
+        persistence=persistence,
+        traits=frozenset({runner.broker.kind}),
+        deployed_by=at.file if scope == at.file else project.file,
+        contents=tuple(NamedObject(store.noun, store.name) for store in stores if not store.is_implicit),
+    )
+    is_named = "COMPOSE_PROJECT_NAME" in project.variables or (definition and text_at(definition.root, "name"))
+    return Workload(
+        managed=managed,
+        product=runner.broker.kind,
+        namespace=namespace,
+        claim=claim_of(service, folder) if service and folder else "",
+        folder_name="" if is_named else project.compose_name,
+        can_exist=definition is None or _can_exist(definition, fields),
+    )
+
+
+def _name(runner: _Runner) -> tuple[str, Location]:
+    service, project = runner.service, runner.project
+    if service is None:
+        return runner.broker.file, Location(*real_place(project, *runner.member.location))
+    if service.definition is not None:
+        return service.definition.name.value, location_in(project, service.definition.name)
+    stated = service.container.service
+    return service.replica_of or service.name, Location(*real_place(project, stated.file, stated.span))
+
+
+def _persistence(runner: _Runner) -> Persistence:
+    member, cluster = runner.member, runner.cluster
+    if member.data is None and member.holds_nothing:
+        return Persistence.LOST
+    is_lasting = member.data.is_lasting if member.data else None
+    stores = (*cluster.stores, *filter(None, (cluster.subscriber_store,)))
+    is_in_memory = member.data is None and bool(stores) and all(store.medium == "memory" for store in stores)
+    is_rolled = runner.service is not None and runner.service.container.platform == "kubernetes"
+    if member.changing_name or is_in_memory:
+        is_lasting = False
+    return persistence_of(is_lasting, has_peers=is_rolled and len(cluster.members) > 1)
+
+
+def _fields(runner: _Runner) -> dict[str, FieldValue]:
+    service, project = runner.service, runner.project
+    fields: dict[str, FieldValue] = {}
+    if service is not None and runner.member.data is not None:
+        fields |= storage_fields(service, runner.member.data, project)
+    if service is not None and service.definition is not None:
+        fields |= _defined_fields(service, service.definition, project)
+    if service is not None and service.fixed_values is not None:
+        fields |= _fixed_fields(service.fixed_values, project)
+    if runner.imports is not None and service is not None:
+        fields[NODE_NAME] = _node_name(runner, runner.imports.data_location[0], fields)
+    if service is not None and service.definition is not None and not service.definition.is_exact:
+        fields = {name: replace(value, value=None) for name, value in fields.items()}
+    return fields | _file_fields(runner) | _call_fields(runner)
+
+
+def _fixed_fields(fixed: FixedValues, project: Project) -> dict[str, FieldValue]:
+    """Return the `FIXED_FIELDS` that are known."""
+    fields = {}
+    for name, value in zip(FIXED_FIELDS, fixed, strict=True):
+        if value is not None:
+            fields[name] = field_value(
+                field_of(value, "(default)", as_bytes if value is fixed.claim_size else str), project
+            )
+    return fields
+
+
+def _call_fields(runner: _Runner) -> dict[str, FieldValue]:
+    """Return a field for each object that commands set up. Resources and imports are objects of their own."""
+    resources = {resource.name.source.file for resource in runner.project.custom_resources}
+    fields: dict[str, FieldValue] = {}
+    if runner.service is None:
+        return fields
+    for request in runner.service.container.requests:
+        file, path = request.at.source.file, "/".join(segment.value for segment in request.path)
+        if file not in resources and not file.endswith(MODULE_SUFFIXES) and not path.startswith("definitions"):
+            name = f"set-up of {path}"
+            earlier = fields.get(name, FieldValue("")).value
+            content = digest(f"{earlier} {request.method} {field_of(request.body).written}")
+            fields[name] = FieldValue(content, location_in(runner.project, request.at))
+    return fields
+
+
+def _node_name(runner: _Runner, name: str, fields: Mapping[str, FieldValue]) -> FieldValue:
+    """Return the name under which a node looks for its data, located at the variable that sets it."""
+    if runner.member.changing_name:
+        name = "a new name for each container"
+    variables = (value for field, value in fields.items() if field == "hostname" or field.startswith("env."))
+    at = next((value.at for value in variables if value.value in (name, name.partition("@")[2])), None)
+    stated = runner.service.container.environment.get("HOSTNAME") if runner.service else None
+    host = stated.value if stated else ""
+    is_known = bool(name) and not unknown_names(name)
+    return FieldValue(name if is_known else None, at or _name(runner)[1], name or host)
+
+
+def _defined_fields(service: Service, definition: ServiceDefinition, project: Project) -> dict[str, FieldValue]:
+    """Return the fields of a definition. Each variable of the broker becomes ``env.NAME``, wherever it is set."""
+    variables = service.container.environment
+    fields = {}
+    for name, value in document_fields(definition.body, project).items():
+        match = _VARIABLE.fullmatch(name)
+        if match is None or (match[1] or match[2]) not in variables:
+            fields[name] = value
+    for name, variable in variables.items():
+        if name != "HOSTNAME" and name not in service.injected:
+            at = Location(*real_place(project, variable.file, variable.span))
+            fields[f"env.{name}"] = FieldValue(
+                None if unknown_names(variable.value) else variable.value, at, variable.value
+            )
+    for key, label in definition.common_labels.items():
+        added = FieldValue(label, location_in(project, definition.name), label)
+        fields[_SELECTED + key] = fields[_POD_LABELS + key] = added
+    return fields
+
+
+def _file_fields(runner: _Runner) -> dict[str, FieldValue]:
+    """Return a field for each file that no other field covers. The entries of an import are objects of their own."""
+    broker, project, service = runner.broker, runner.project, runner.service
+    texts = dict(broker.texts)
+    covered = {entry.at.source.file for entry in runner.imports.objects} if runner.imports else set()
+    if service is not None and service.definition is not None:
+        covered.update(project.texts)
+    elif (main := _name(runner)[1].file) in project.texts:
+        texts[main] = project.texts[main]
+    fields: dict[str, FieldValue] = {}
+    for file, text in texts.items():
+        if file not in covered:
+            name = f"file {posixpath.basename(file)}"
+            fields[f"file {file}" if name in fields else name] = file_field(file, text, broker.comments, project)
+    return fields
+
+
+def _can_exist(definition: ServiceDefinition, fields: Mapping[str, FieldValue]) -> bool:
+    """Return whether a workload has a selector that matches its pods, if it needs one."""
+    if text_at(definition.body, "apiVersion") != "apps/v1" or not definition.is_exact:
+        return True
+    selected = {name.removeprefix(_SELECTED): value for name, value in fields.items() if name.startswith(_SELECTED)}
+    matches = all(fields.get(_POD_LABELS + key, FieldValue("")).value == value.value for key, value in selected.items())
+    return matches and any(name.startswith("spec.selector") for name in fields)

@@ -1,0 +1,66 @@
+"""Reports what worked in the base revision and no longer does. ``check --base`` assumes that the base works.
+
+`revisions` reads the deployments that a change touches. Three checks compare them:
+
+- `refused_files` reports a file that its own tool has begun to refuse.
+- `lost_connections` reports a client or a link whose broker is gone, and each client that is no longer checked.
+  `reached` finds the candidates, and `vacant_names` rules out that something else has taken the name.
+- `old_doubts` makes an error of a warning whose doubts are older than the change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from momlint.deployments.changes.regressions.lost_connections import LostConnections
+from momlint.deployments.changes.regressions.old_doubts import raise_regressions
+from momlint.deployments.changes.regressions.refused_files import (
+    hide_gaps,
+    invalid_documents,
+    missing_resources,
+    refusal_in,
+    refused_projects,
+)
+from momlint.deployments.changes.regressions.revisions import Revisions, TouchedDeployments
+from momlint.findings import Finding
+from momlint.lint.options import Options
+from momlint.lint.results import FileResult, add_problem
+from momlint.lint.selection import CHANGE_RULES
+from momlint.model.network.comments import suppressions_of
+
+__all__ = ["Revisions", "TouchedDeployments", "find_regressions"]
+
+
+def find_regressions(
+    revisions: Revisions, results: Sequence[FileResult], reported: Sequence[Finding], options: Options
+) -> FileResult:
+    """Adjust the work tree's `results`, and return the faults that neither they nor the `reported` effects have."""
+    raise_regressions(revisions, results)
+    findings = [*reported, *(finding for result in results for finding in result.findings)]
+    lost = LostConnections(revisions, findings)
+    problems = [*invalid_documents(revisions), *missing_resources(revisions)]
+    # The projects must be read again, so look at them only if something has disappeared.
+    if lost.has_candidates or revisions.has_lost_broker() or any(refusal_in(found.phrase) for found in findings):
+        problems += refused_projects(revisions, {problem.file for problem in problems})
+    hide_gaps(results, problems)
+    if all(problem.doubts for problem in problems):  # Otherwise a refused file explains the losses.
+        problems += lost.problems()
+    own = FileResult()
+    for problem in problems:
+        assert problem.file is not None
+        add_problem(own, problem, problem.file, options)
+    _add_suppressions(own, revisions, results, options)
+    return own
+
+
+def _add_suppressions(own: FileResult, revisions: Revisions, results: Sequence[FileResult], options: Options) -> None:
+    """Add the comments at the faults in the files that no deployment reads any more."""
+    read = {file for result in results for file in result.suppressions}
+    for finding in own.findings:
+        text = None if finding.file in read or finding.code in CHANGE_RULES else revisions.new.text_of(finding.file)
+        if text is None:
+            continue
+        for comment in suppressions_of(text, ("#",)):
+            if comment.target == finding.span.start.line:
+                codes = tuple(map(options.selector_named, comment.codes))
+                own.suppressions.setdefault(finding.file, []).append((comment.target, codes, comment.span))

@@ -1,0 +1,122 @@
+"""Applies the passes about deployments. A pass that few inputs need is imported only for those."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from momlint.analysers.interface import FleetServices
+from momlint.deployments import counts, incomplete
+from momlint.deployments.claims import add_claims
+from momlint.deployments.finishing import finish_deployment
+from momlint.findings import Severity
+from momlint.lint.deployment_passes import DeploymentPasses, apply
+from momlint.lint.options import Options
+from momlint.lint.passes import topology_parts
+from momlint.lint.results import FileResult
+from momlint.lint.searches import needs_corrections
+from momlint.lint.supplements import add_supplement
+from momlint.model.opened import Opened
+from momlint.readers.inputs.opened import OpenedDeployment
+
+
+class ConfiguredPasses(DeploymentPasses):
+    """The steps for a deployment, or for a manifest with its configuration files."""
+
+    def add_claims(self, result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+        """Add the claims about brokers and clients, and compare each topology with its design."""
+        add_claims(result, opened)
+        for loaded, part in topology_parts(result, opened):
+            if loaded.topology is not None and loaded.design is not None and not part.is_only_delivery:
+                from momlint.deployments.designs.checking import compare
+                from momlint.deployments.designs.context import Sides
+
+                compare(result, part, Sides(opened, loaded, loaded.design), options)
+        return result
+
+    def account_for_gaps(
+        self, result: FileResult, opened: Opened, options: Options, services: FleetServices
+    ) -> FileResult:
+        """Withdraw the findings that depend on a gap or a guess, and then count what the check has covered."""
+        assert isinstance(opened, OpenedDeployment)
+        passes = (
+            incomplete.account_for_gaps,
+            # This one applies only if no gap remains.
+            _add_external_copies,
+            # These may replace the result with that of another check.
+            incomplete.account_for_conditions,
+            incomplete.account_for_guess,
+            incomplete.account_for_optional_fragments,
+            # This one needs the findings of the last check, at their own locations.
+            _doubt_guessed_faults,
+            # No later pass replaces the result, so these counts and records stay.
+            counts.count_scenarios_once,
+            counts.add_census,
+            counts.count_checked_queues,
+            counts.count_unchecked_promises,
+            counts.report_unread_services,
+        )
+        return apply(passes, result, opened, options, services)
+
+    def locate(self, result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+        """Move the findings to their causes while they still point into generated texts, and then into the files."""
+        assert isinstance(opened, OpenedDeployment)
+        if opened.deployment is None:
+            return result
+        if result.findings and options.finds_corrections:
+            from momlint.deployments.missing_standbys import lead_to_missing_standbys
+            from momlint.deployments.refusing_settings import lead_to_refusing_settings
+            from momlint.deployments.shared_causes import trace_causes
+
+            passes = lead_to_missing_standbys, trace_causes, lead_to_refusing_settings
+            result = apply(passes, result, opened, options, services)
+        if result.findings and opened.values:
+            from momlint.deployments.chart_values import lead_to_values
+
+            result = lead_to_values(result, opened, options, services)
+        result = finish_deployment(result, opened, options, services)
+        if result.findings:
+            from momlint.deployments.switch_overs import account_for_switch_overs
+
+            result = account_for_switch_overs(result, opened, options, services)
+        return result
+
+    def find_causes(self, result: FileResult, opened: Opened, options: Options, services: FleetServices) -> FileResult:
+        """Move the undelivered messages and the missing rights that one ACL line explains."""
+        if not needs_corrections(result, opened, options):
+            return result
+        from momlint.deployments.refusing_rules import lead_to_refusing_rules
+
+        return lead_to_refusing_rules(result, opened, options, services)
+
+    def add_concealed_findings(
+        self, result: FileResult, opened: Opened, check: Callable[[Opened], FileResult]
+    ) -> FileResult:
+        """Check a described deployment again as momlint finds it, if its topology file may conceal findings."""
+        assert isinstance(opened, OpenedDeployment)
+        if opened.undescribed is not None and opened.may_hide_findings:
+            add_supplement(result, check(opened.undescribed()), result.findings)
+        return result
+
+
+PASSES = ConfiguredPasses()
+
+
+def _add_external_copies(
+    result: FileResult, opened: OpenedDeployment, options: Options, services: FleetServices
+) -> FileResult:
+    if result.summary.brokers < 2:
+        return result
+    from momlint.deployments.external_copies import add_external_copies
+
+    return add_external_copies(result, opened, options, services)
+
+
+def _doubt_guessed_faults(
+    result: FileResult, opened: OpenedDeployment, options: Options, services: FleetServices
+) -> FileResult:
+    faults = (finding for finding in result.findings if finding.severity is Severity.ERROR or finding.doubts)
+    if not (opened.guesses and any(faults)):
+        return result
+    from momlint.deployments.guesses import doubt_guessed_faults
+
+    return doubt_guessed_faults(result, opened, options, services)

@@ -1,0 +1,160 @@
+"""Adds what the checks of brokers and clients have established, and counts the conditions that a proof assumes.
+
+For example, the files may not show whether a bridge can log in. The verdict then lists that condition as assumed, with
+the number of links that need it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+from momlint.findings import Proof
+from momlint.findings.verdict import Condition, Property, ReachingClient, Standing
+from momlint.lint.passes import topology_parts
+from momlint.lint.results import FileResult, add_proof
+from momlint.readers.products.registry import PRODUCTS
+
+if TYPE_CHECKING:
+    from momlint.model.facts.clients import ClientHop
+    from momlint.model.network.network import Network
+    from momlint.model.opened import Opened
+    from momlint.model.topology.load import LoadedTopology
+
+#: A link of a topology file states none of these.
+_OF_DECLARED_LINKS: Final = (Condition.START, Condition.CONNECT, Condition.LOGIN)
+
+
+def add_claims(result: FileResult, opened: Opened) -> None:
+    """Add the claims and the assumptions of each network. A service that uses several products counts once."""
+    hops: list[ClientHop] = []
+    for loaded, part in topology_parts(result, opened):
+        if loaded.index not in opened.joined:
+            continue
+        network = opened.joined[loaded.index].network
+        hops += network.client_hops
+        for broker in network.brokers.values():
+            if broker.checked:
+                add_proof(result.proof, Proof(inside=dict(broker.checked), assumed_objects=broker.assumed_objects))
+        if loaded.topology is not None:
+            nodes = sum(not broker.external for broker in loaded.topology.brokers)
+            add_proof(result.proof, counted_servers(network, nodes))
+        for checked in part.checked:
+            if loaded.content is not None:
+                from momlint.deployments.link_claims import proof_of_links
+
+                add_proof(result.proof, proof_of_links(loaded.content, has_other_claims=bool(checked)))
+            elif Property.DELIVERY in checked:
+                add_proof(result.proof, Proof(assumed=assumed_for_delivery(loaded, network)))
+    if hops:
+        add_proof(result.proof, proof_of_clients(hops))
+
+
+def proof_of_clients(hops: Sequence[ClientHop]) -> Proof:
+    """Return the services that reach all their brokers, and count the names that a grant permits them.
+
+    An unknown client or name is neither claimed nor a gap. A right that nothing restricts proves nothing.
+    """
+    permitted: Counter[str] = Counter()
+    unreached = {hop.client for hop in hops if not hop.is_reached}
+    assumed: dict[str, set[str]] = {}
+    is_faulty = False
+    for hop in hops:
+        standings = [name.standing for name in hop.names]
+        is_faulty |= Standing.BROKEN in (*standings, *(condition.standing for condition in hop.conditions))
+        if hop.grants_at is not None and (count := standings.count(Standing.MET)):
+            permitted[hop.client] += count
+        if hop.client not in unreached:
+            assumed.setdefault(hop.client, set()).update(_assumed_of(hop))
+    is_start_assumed = any(hop.start and hop.start.standing is Standing.ASSUMED for hop in hops)
+    return Proof(
+        clients=len(permitted),
+        client_names=permitted.total(),
+        services=len({hop.client for hop in hops if hop.has_broker}),
+        reaching=tuple(ReachingClient(name, tuple(sorted(conditions))) for name, conditions in assumed.items()),
+        assumed={"brokers-start": 0} if assumed and is_start_assumed else {},
+        checked=frozenset([Property.CLIENT_ACCESS] if permitted or assumed or is_faulty else []),
+    )
+
+
+def _assumed_of(hop: ClientHop) -> list[str]:
+    assumed = [part.value for condition in hop.conditions for part in condition.unshown]
+    if any(entry.condition is Condition.LOGIN and entry.standing is Standing.ASSUMED for entry in hop.conditions):
+        assumed.append("client-login")
+    return assumed
+
+
+def counted_servers(network: Network, nodes: int) -> Proof:
+    """Count the servers of each product, and their topics and queues. They run `nodes` brokers of the topology."""
+    peers = network.peers
+    cluster_of = {node: cluster for cluster in network.clusters for node in cluster.nodes}
+    sizes: dict[tuple[str, str], int] = {}
+    for broker in network.brokers.values():
+        if broker.kind not in PRODUCTS or broker.family.is_client or broker.shares_nodes or not broker.nodes:
+            continue
+        title = broker.settings.distribution or PRODUCTS[broker.kind].title
+        if cluster := cluster_of.get(peers.name(broker.id, broker.nodes[0].key)):
+            # A Kafka controller is no broker, but a NATS server without JetStream is one.
+            controllers = sum(member.holds_nothing and not member.broker for member in cluster.members)
+            sizes[title, cluster.name] = len(cluster.members) - controllers or controllers
+        else:
+            sizes[title, broker.id] = broker.replicas or 1
+    servers: Counter[str] = Counter()
+    for (title, _), size in sizes.items():
+        servers[title] += size
+
+    names = {(hop.node, name.kind, name.name) for hop in network.client_hops for name in hop.names if name.name}
+    for cluster in network.clusters:
+        names.update((cluster.name, "topic", store.name) for store in cluster.stores if store.is_topic)
+    kinds = Counter(kind for node, kind, _ in names if node)
+    return Proof(
+        servers=dict(servers),
+        server_nodes=nodes if servers else 0,
+        named_topics=kinds["topic"],
+        named_queues=kinds["queue"],
+    )
+
+
+def assumed_for_delivery(loaded: LoadedTopology, network: Network) -> dict[str, int]:
+    """Count the links that need each assumed condition, in a topology with broker configuration."""
+    from momlint.model.network.hops import HopOutcomes
+
+    hops, with_standbys = HopOutcomes(network), network.peers.manifest.declares_failures
+    assumed: Counter[str] = Counter()
+    for link in network.all_links():
+        for condition, outcome in hops.chain(link, with_standbys=with_standbys).items():
+            if outcome.standing is Standing.ASSUMED:
+                assumed[condition.value] += 1
+        for other in link.route.assumes:
+            assumed[other] += 1
+    if network.peers.manifest.declares_links and (declared := _declared_links(loaded, network)):
+        assumed.update({condition.value: declared for condition in _OF_DECLARED_LINKS})
+    if Condition.START.value not in assumed and _is_start_of_an_end_assumed(loaded, network):
+        assumed["brokers-start"] = 0
+    # A failover keeps every link of a pair working, also one that needs no store.
+    pairs = (cluster for cluster in network.clusters if cluster.standbys and with_standbys)
+    return {condition: 0 for cluster in pairs for condition in cluster.assumes} | dict(assumed)
+
+
+def _is_start_of_an_end_assumed(loaded: LoadedTopology, network: Network) -> bool:
+    """Return whether a required route ends at a broker that may not start. Such a route need not cross any link."""
+    from momlint.readers.checks.hops.remote import Remotes
+    from momlint.readers.checks.hops.starting import start_of
+
+    assert loaded.topology is not None
+    ends: set[int] = set()
+    for topic in loaded.topology.topics:
+        if topic.routes:
+            ends.update(topic.publishers, topic.subscribers, (queue.broker for queue in topic.queues))
+    remotes = Remotes(network.peers)
+    running = (broker for end in ends for broker in remotes.running(loaded.topology.brokers[end].id))
+    start = start_of(running, network.outcomes)
+    return start is not None and start.standing is Standing.ASSUMED
+
+
+def _declared_links(loaded: LoadedTopology, network: Network) -> int:
+    """Count the links that a topology file adds to the broker configuration."""
+    assert loaded.topology is not None
+    configured = {file for broker in network.brokers.values() for file, _ in broker.texts}
+    return sum(loaded.file_of(link.place) not in configured for link in loaded.topology.links)

@@ -1,0 +1,82 @@
+"""The pass that compares each topology with what its topology file states."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from momlint.base.components import DisjointSets
+from momlint.deployments.designs.brokers import BrokerComparison
+from momlint.deployments.designs.consequences import consequences_of
+from momlint.deployments.designs.context import DIFFERS, Difference, Sides
+from momlint.deployments.designs.links import LinkComparison
+from momlint.deployments.designs.overrides import BrokerSettings, unconfirmed_links
+from momlint.findings import Affected, Finding, Proof
+from momlint.findings.verdict import WRITTEN_ONLY, Property
+from momlint.lint.results import FileResult, TopologyFindings, add_problem, add_proof
+
+if TYPE_CHECKING:
+    from momlint.lint.options import Options
+
+
+def compare(result: FileResult, part: TopologyFindings, sides: Sides, options: Options) -> None:
+    """Add the differences to the findings of one topology, and the claim and the assumptions to the proof."""
+    design = sides.design
+    if assumptions := tuple(_assumptions(sides)):
+        add_proof(result.proof, Proof(assumed={WRITTEN_ONLY: 0}, written_only=assumptions))
+    if design.is_whole and not design.is_valid:
+        result.proof.skipped |= {Property.DESIGN}
+        return
+    differences = [*unconfirmed_links(sides)]
+    if design.is_whole:
+        result.proof.checked |= {Property.DESIGN}
+        if sides.omitted:
+            result.proof.skipped |= {Property.DESIGN}
+        brokers = BrokerComparison(sides)
+        differences += brokers.differences()
+        differences += LinkComparison(sides, brokers.odd).differences()
+    differences += BrokerSettings(sides).differences()
+    mistakes = _by_mistake(differences, f"{sides.loaded.source.file} {sides.topology.name}")
+    errors = {name: group for name, group in mistakes.items() if group[0].draft.code == DIFFERS}
+    broken: dict[str, dict[str, None]] = defaultdict(dict)
+    for position, causes in consequences_of(errors, part.findings, sides, options).items():
+        finding = part.findings[position] = replace(part.findings[position], mistake=(causes[0], len(differences)))
+        for cause in causes:
+            broken[cause].update(dict.fromkeys(_requirements_of(finding)))
+    for name, group in mistakes.items():
+        affected = Affected(tuple(broken[name])) if broken[name] else None
+        located = FileResult()
+        for difference in group:
+            problem = sides.loaded.problem(difference.draft)
+            add_problem(located, problem, sides.loaded.source.file, options)
+        for rank, finding in enumerate(located.findings):
+            part.findings.append(replace(finding, mistake=(name, rank), affected=affected))
+
+
+def _requirements_of(finding: Finding) -> Iterator[str]:
+    yield from (topic for _, _, topic in sorted(finding.concerns or ()))
+    if finding.affected is not None and finding.meaning.refutes:
+        yield from finding.affected.topics
+
+
+def _by_mistake(differences: Sequence[Difference], prefix: str) -> dict[str, list[Difference]]:
+    """Group the differences that share a key. The name of each group starts with `prefix`."""
+    sets: DisjointSets[Hashable] = DisjointSets()
+    for position, difference in enumerate(differences):
+        for key in difference.keys:
+            sets.join((difference.draft.code, key), position)
+    groups: dict[Hashable, list[Difference]] = defaultdict(list)
+    for position, difference in enumerate(differences):
+        groups[sets.root(position)].append(difference)
+    return {f"{prefix} {number}": group for number, group in enumerate(groups.values())}
+
+
+def _assumptions(sides: Sides) -> Iterator[str]:
+    """Name the links and brokers that count as they are written."""
+    for link in sides.design.assumed:
+        yield f"the link from `{sides.name(link.tail)}` to `{sides.name(link.head)}`"
+    for name, _, entry in sides.design.brokers.values():
+        if entry is not None and entry.assumed:
+            yield f"the broker `{name}`"

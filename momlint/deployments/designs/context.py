@@ -1,0 +1,230 @@
+"""Holds the two sides of one topology's comparison, and defines a difference between them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Hashable, Iterable
+from dataclasses import replace
+from functools import cached_property
+from itertools import product
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from momlint.analysers.catalogue import rule_name
+from momlint.base.phrasing import reason_of
+from momlint.findings import Draft, Place, Severity
+from momlint.findings.meaning import LinkEffect
+from momlint.findings.verdict import Property
+from momlint.model.opened import raw_gaps, real_location
+from momlint.model.topology.design import Design, Ends
+from momlint.source.gaps import Effect, Gap, is_bounded
+
+if TYPE_CHECKING:
+    from momlint.model.facts.durability import LinkDurability
+    from momlint.model.network import broker as configured
+    from momlint.model.network import network
+    from momlint.model.network.model import Node
+    from momlint.model.opened import Opened
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Link
+
+DIFFERS: Final = "MOM855"
+UNCONFIRMED: Final = "MOM856"
+_HIDES_LINKS: Final = Effect.ROUTE | Effect.ADDRESS | Effect.LINK | Effect.BROKER | Effect.OUTSIDE
+_HIDES_TOPICS: Final = Effect.FILTER | Effect.TOPIC | Effect.RENAME
+_WORD: Final = re.compile(r"[^\W\d_]+|\d+")
+
+
+class Difference(NamedTuple):
+    """A finding of the comparison. Differences that share one of their `keys` are one mistake."""
+
+    draft: Draft
+    keys: tuple[Hashable, ...] = ()
+    #: The ends whose deployed links would have to become the designed ones.
+    ends: tuple[Ends, ...] = ()
+    #: The broker that would have to change.
+    broker: int | None = None
+    #: The lines of the faults that a reader has reported about it.
+    fault_lines: Collection[tuple[str, int]] = ()
+
+
+class OmittedLink(NamedTuple):
+    """A link that a reader has reported and omitted, such as one that closes a cycle."""
+
+    address: Place
+    #: The ends that it may have, because a broker can have several units. The first starts at its own broker.
+    ends: tuple[Ends, ...]
+
+
+class Sides:
+    """The design and the broker configuration of one topology."""
+
+    def __init__(self, opened: Opened, loaded: LoadedTopology, design: Design) -> None:
+        assert loaded.topology is not None
+        self._opened = opened
+        self.loaded = loaded
+        self.topology = loaded.topology
+        self.joined = opened.joined[loaded.index]
+        # The design needs only the links of a path. The output of `import` also has the short cuts, with their ids.
+        shortcuts = {id_ for id_, link in self.routes.items() if link.route.is_shortcut}
+        self.design = replace(
+            design, deployed=_without(design.deployed, shortcuts), designed=_without(design.designed, shortcuts)
+        )
+
+    def name(self, broker: int) -> str:
+        """Return the name that the design gives a broker, or else its deployed name."""
+        written = self.design.brokers.get(broker)
+        return written.name if written else self.topology.brokers[broker].id
+
+    @cached_property
+    def nodes(self) -> dict[int, tuple[configured.Broker, Node]]:
+        """Return the configuration of each broker that has one."""
+        numbers = {broker.id: number for number, broker in enumerate(self.topology.brokers)}
+        peers = self.joined.network.peers
+        nodes = {}
+        for owner in reversed([*peers.brokers.values()]):
+            for node in owner.nodes:
+                if (number := numbers.get(peers.name(owner.id, node.key))) is not None:
+                    nodes[number] = owner, node
+        return nodes
+
+    @cached_property
+    def routes(self) -> dict[str, network.Link]:
+        """Return the configuration of each deployed link, by its id."""
+        name_of = self.joined.network.peers.name_of
+        return {f"{name_of(link.owner)}.{link.route.id}": link for link in self.joined.network.all_links()}
+
+    @cached_property
+    def durability(self) -> dict[str, LinkDurability]:
+        """Return the durability of each deployed link, by its id."""
+        return self.joined.link_durability()
+
+    @cached_property
+    def processes(self) -> list[str]:
+        """Return the name of the process that runs each broker."""
+        brokers = self.topology.brokers
+        owners = (broker if broker.part_of is None else brokers[broker.part_of] for broker in brokers)
+        return [owner.host or owner.id for owner in owners]
+
+    @cached_property
+    def _clusters(self) -> dict[str, int]:
+        return {node: number for number, cluster in enumerate(self.topology.clusters) for node in cluster.nodes}
+
+    def is_internal(self, ends: Ends) -> bool:
+        """Return whether two units belong to one broker or cluster. Routers have their links in another topology."""
+        tail, head = (self._clusters.get(self.topology.brokers[end].id, self.processes[end]) for end in ends)
+        if tail == head or self.processes[ends[0]] == self.processes[ends[1]]:
+            return True
+        return all(end in self.nodes and self.nodes[end][0].family.is_proxy for end in ends)
+
+    @cached_property
+    def _gaps(self) -> dict[str | None, Effect]:
+        """Return what the unread input of each file may change."""
+        effects: dict[str | None, Effect] = {}
+        own_files = {self.loaded.source_of(broker.place).file for broker in self.design.brokers.values()}
+        for problem in raw_gaps(self._opened, self._opened.topologies):
+            if problem.file not in own_files:
+                effect = problem.effect if isinstance(problem, Gap) else Effect.ROUTE
+                effects[problem.file] = effects.get(problem.file, effect) | effect
+        return effects
+
+    @cached_property
+    def may_have_more(self) -> bool:
+        """Return whether unread input may hold further brokers or links."""
+        return any(effect & _HIDES_LINKS for effect in self._gaps.values())
+
+    @cached_property
+    def has_unread_routes(self) -> bool:
+        """Return whether the brokers have links that were not read. The verdict is then always incomplete."""
+        gaps = (problem for problem in self.joined.problems if isinstance(problem, Gap))
+        return any(Effect.ROUTE in gap.effect and not is_bounded(gap) for gap in gaps)
+
+    def has_unknown_topics(self, ends: Ends) -> bool:
+        """Return whether unread input may change the topics that pass between two units."""
+        return self._has_gap(ends, _HIDES_TOPICS)
+
+    def has_unknown_settings(self, ends: Ends) -> bool:
+        """Return whether unread input may change the addresses or settings of the links between two units."""
+        return self._has_gap(ends, _HIDES_LINKS)
+
+    def _has_gap(self, ends: Ends, effects: Effect) -> bool:
+        if not self._gaps:
+            return False
+        owners = [self.nodes[end][0] for end in ends if end in self.nodes]
+        owners += (self.routes[link.id].owner for link in self.design.deployed.get(ends, ()) if link.id in self.routes)
+        return any(file in self._gaps and self._gaps[file] & effects for owner in owners for file, _ in owner.texts)
+
+    @cached_property
+    def refused(self) -> dict[int, set[tuple[str, int]]]:
+        """Return the units that configure a link which never stays up, each with the lines of that fault."""
+        lines: dict[str, set[tuple[str, int]]] = {}
+        for problem in self.joined.problems:
+            meaning = rule_name(problem.code).load().meaning(reason_of(problem.message))
+            stops_link = meaning.link is LinkEffect.BROKEN or Property.LOOP_FREEDOM in meaning.refutes
+            if problem.file and stops_link and problem.severity is not Severity.NOTE:
+                own = {(place.file, place.span.start.line) for place in problem.related}
+                own.add((problem.file, problem.span.start.line))
+                for file, _ in own:
+                    lines.setdefault(file, set()).update(own)
+        refused: dict[int, set[tuple[str, int]]] = {}
+        for broker, (owner, _) in self.nodes.items():
+            for file in lines.keys() & {file for file, _ in owner.texts}:
+                refused.setdefault(self.design.units[broker], set()).update(lines[file])
+        return refused
+
+    @cached_property
+    def omitted(self) -> list[OmittedLink]:
+        """Return the configured links that the topology lacks."""
+        units, peers = self.design.units, self.joined.network.peers
+        units_of: dict[str, set[int]] = {}
+        for broker, (owner, _) in self.nodes.items():
+            units_of.setdefault(owner.id, set()).add(units[broker])
+        omitted = []
+        for owner in peers.brokers.values():
+            own = units_of.get(owner.id, set())
+            if self.refused.keys().isdisjoint(own):
+                continue
+            used = {address for link in self.joined.network.links[owner.id] for address in link.route.addresses()}
+            for address in (address for address in owner.addresses() if address not in used):
+                target = peers.target(owner, address)
+                others = units_of.get(target.id, set()) - own if target else set()
+                pairs = (*sorted(product(own, others)), *sorted(product(others, own)))
+                if pairs and self.design.deployed.keys().isdisjoint(pairs):
+                    place = self.topology.place.at_setting((owner.file_of(address.at), address.at.span))
+                    omitted.append(OmittedLink(place, pairs))
+        return omitted
+
+    def lines_of(self, ends: Ends) -> set[tuple[str, int]]:
+        """Return the lines that declare the deployed links between two units, or their first addresses."""
+        places = (place for link in self.design.deployed[ends] for place in (link.place, self.address_place(link)))
+        return {(file, span.start.line) for file, span, _ in map(self.loaded.locate, places)}
+
+    def config_place(self, broker: int) -> Place:
+        """Return where the configuration declares a broker."""
+        place = self.topology.brokers[broker].place
+        if broker not in self.nodes:
+            return place
+        owner, node = self.nodes[broker]
+        return place.at_setting((owner.file_of(node.at), node.at.span))
+
+    def address_place(self, link: Link, position: int = 0) -> Place:
+        """Return the location of one address of a deployed link, or else that of the link."""
+        route = self.routes.get(link.id)
+        if route is None or not route.route.remote.addresses:
+            return link.place
+        at = route.route.remote.addresses[position].at
+        return link.place.at_setting((route.owner.file_of(at), at.span))
+
+    def source(self, place: Place) -> tuple[str, Hashable]:
+        """Return the file that the user edits for a place, and the position in it."""
+        file, span = real_location(self._opened, *self.loaded.locate(place)[:2])
+        return file, span.start
+
+    def outline(self, text: str, brokers: Iterable[int]) -> str:
+        """Return a text without the words in the names of some brokers, so that it is the same across a fleet."""
+        own_words = {word for broker in brokers for word in _WORD.findall(self.name(broker))}
+        return _WORD.sub(lambda word: "" if word[0] in own_words else word[0], text)
+
+
+def _without(links: dict[Ends, list[Link]], ids: set[str]) -> dict[Ends, list[Link]]:
+    remaining = {ends: [link for link in parallel if link.id not in ids] for ends, parallel in links.items()}
+    return {ends: parallel for ends, parallel in remaining.items() if parallel}

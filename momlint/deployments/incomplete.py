@@ -1,0 +1,380 @@
+"""Adjusts the result for incomplete input, so that it holds whatever the missing values are.
+
+A *gap* is a part of the input that momlint could not evaluate, such as an unset variable. MOM816 reports it as a note.
+This module checks the input again with assumed values for the gaps, and *withdraws* (removes) each finding that some
+value would make untrue. A gap is *idle* if no value can change the verdict.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from momlint.analysers.catalogue import selector_of
+from momlint.analysers.interface import FleetServices
+from momlint.base.phrasing import phrase
+from momlint.findings import (
+    OWN_FAULT,
+    Finding,
+    Problem,
+    Severity,
+    Span,
+)
+from momlint.findings.baseline import NEVER
+from momlint.findings.meaning import Hypothesis, LinkEffect, Meaning
+from momlint.findings.verdict import Credit, Property, add_credit
+from momlint.lint.options import Options
+from momlint.lint.passes import check_variant
+from momlint.lint.results import FileResult, add_problem, refutes
+from momlint.lint.selection import FindingFilter
+from momlint.model.opened import located_gaps, raw_gaps, real_location
+from momlint.source.gaps import Aspect, Effect, has_aspect, has_effect, is_bounded, may_hide_route
+
+if TYPE_CHECKING:
+    from momlint.model.network.linking import Assumption
+    from momlint.readers.inputs.opened import OpenedDeployment
+
+
+def account_for_gaps(
+    result: FileResult, opened: OpenedDeployment, options: Options, services: FleetServices
+) -> FileResult:
+    """Withdraw the findings that depend on a gap, and keep the gaps on which the verdict depends."""
+    result.had_extra_copies = bool(_extra_copies(result.findings))
+    _add_suppressed_notes(result, opened, options)
+    _add_linkless_gaps(result, opened, options)
+    analysis_gaps, as_read = result.proof.gaps, [*result.findings]
+    gaps = [*raw_gaps(opened, opened.topologies, analysis_gaps)]
+    if not gaps:
+        return result
+    _withdraw_uncertain(result, opened, options, services)
+    needs_values = analysis_gaps or options.policies or Property.DESIGN in result.proof.checked
+    # Remove the idle gaps: those about a cluster that nothing uses, or those that the worst case shows to be harmless.
+    if all(has_aspect(gap, Aspect.CLUSTERING) for gap in gaps) and not (options.policies or _has_connections(opened)):
+        idle = _remove_notes(result, {*gaps}, opened, options)
+        gaps = [gap for gap in gaps if gap not in idle]
+    elif opened.assuming is not None and not needs_values and all(map(is_bounded, gaps)):
+        # The worst case covers only gaps of the input that change the topics or the ends of known routes.
+        from momlint.deployments.relevance import idle_gaps
+
+        assumed = opened.assuming("worst-case")
+        worst = check_variant(assumed, options, services)
+        idle = _remove_notes(result, idle_gaps(opened, as_read, assumed, worst), opened, options)
+        gaps = [gap for gap in gaps if gap not in idle]
+        if not gaps:  # The proof includes the routes that have no known filter.
+            result.proof.bridged = max(result.proof.bridged, worst.proof.bridged)
+            for name in worst.proof.checked & {Property.LOOP_FREEDOM, Property.DUPLICATE_FREEDOM}:
+                result.proof.checked |= {name}
+                add_credit(result.proof.credits, [name], worst.proof.credits.get(name, Credit()))
+            result.summary.links = max(result.summary.links, worst.summary.links)
+    result.proof.gaps = tuple(located_gaps(opened, gaps))
+    result.summary.complete &= not gaps
+    result.proof.may_loop &= bool(gaps)
+    return result
+
+
+def _add_linkless_gaps(result: FileResult, opened: OpenedDeployment, options: Options) -> None:
+    """Report the gaps that hide no link, if a requirement depends on them."""
+    if opened.linkless_gaps and opened.description is not None:
+        from momlint.deployments.relevance import required_gaps
+
+        for gap in required_gaps(opened, result):
+            add_problem(result, gap, opened.source.file, options)
+            result.proof.gaps = (*result.proof.gaps, gap)
+
+
+def _has_connections(opened: OpenedDeployment) -> bool:
+    """Return whether a link, an application or a topology file may depend on which brokers form a cluster."""
+    if opened.deployment is None or opened.deployment.clients or opened.description is not None:
+        return True
+    brokers = (broker for part in opened.joined.values() for broker in part.network.brokers.values())
+    return any(broker.routes or broker.self_routes or broker.peers for broker in brokers)
+
+
+def _remove_notes(result: FileResult, idle: set[Problem], opened: OpenedDeployment, options: Options) -> set[Problem]:
+    """Remove the notes of `idle` gaps. Return those gaps, except any whose note has become a warning."""
+    warnings = {
+        (finding.code, finding.file, finding.span)
+        for finding in result.findings
+        if finding.severity is not Severity.NOTE
+    }
+    idle = {gap for gap in idle if (gap.code, gap.file, gap.span) not in warnings}
+    selection = FindingFilter(options, result.suppressions)
+    # A suppressed note stays until its comment removes it, so that the comment is not reported as unused.
+    removed = {(gap.code, gap.file, gap.span) for gap in idle if not _is_suppressed(gap, opened, selection)}
+    result.findings = [
+        finding for finding in result.findings if (finding.code, finding.file, finding.span) not in removed
+    ]
+    return idle
+
+
+def _add_suppressed_notes(result: FileResult, opened: OpenedDeployment, options: Options) -> None:
+    """Add the suppressed notes of the gaps that the check omitted, so that no comment is reported as unused."""
+    for gap in opened.idle_gaps:
+        if _is_suppressed(gap, opened, FindingFilter(options, result.suppressions)):
+            add_problem(result, gap, opened.source.file, options)
+
+
+def _is_suppressed(gap: Problem, opened: OpenedDeployment, selection: FindingFilter) -> bool:
+    file = gap.file or opened.source.file
+    places = (file, gap.span), real_location(opened, file, gap.span)
+    return any(selection.silenced_by(*place, selector_of(gap)) for place in places)
+
+
+def _withdraw_uncertain(
+    result: FileResult, opened: OpenedDeployment, options: Options, services: FleetServices
+) -> None:
+    """Withdraw each finding that disappears when the gaps get the values that are most favourable to its property."""
+    result.proof.may_loop = 1
+    networks = [part.network for part in opened.joined.values()]
+    brokers = [(network.peers, broker) for network in networks for broker in network.brokers.values()]
+    filters = {gap for _, broker in brokers for gap in broker.problems if has_effect(gap, Effect.FILTER)}
+    topics = {gap for _, broker in brokers for gap in broker.problems if has_effect(gap, Effect.TOPIC)}
+    similar = {
+        (broker.file_of(address.at), address.at.span)
+        for peers, broker in brokers
+        for address in broker.addresses()
+        if peers.resolution(broker, address).kind == "similar"
+    }
+    # An unread route, or an address that resembles a broker's name, may supply a missing path.
+    hiding = (gap for network in networks for gap in network.problems if may_hide_route(gap))
+    if any((gap.file, gap.span) not in similar for gap in hiding):
+        withdraw_missing_paths(result, FileResult())
+    if similar:
+        joined = _check_assuming("similar-names", opened, options, services)
+        _warn_of_hidden_finding(result, joined)
+        withdraw_missing_paths(result, joined)
+    # An unknown value may block a link, and so prevent a loop or a duplicate.
+    is_blockable = any(route.certain is not None for _, broker in brokers for route in broker.routes)
+    if is_blockable and any(Hypothesis.BLOCKED_ROUTES in finding.meaning.withdrawn_by for finding in result.findings):
+        blocked = _check_assuming("blocked-links", opened, options, services)
+        _withdraw(result, _needs_open_routes, blocked)
+        possible = _keep_certain_copies(result, blocked)
+        _raise_to_warnings(result, _notes_of(result, filters - topics), possible, phrase("would-cause"))
+        _raise_to_warnings(result, _notes_of(result, topics - filters), possible, phrase("typical-value-would-cause"))
+    # An unknown topic was checked with a sample value.
+    if topics:
+        _withdraw_sample_findings(result, topics)
+        decided = {problem for network in networks if network.is_loop_free for problem in network.problems}
+        if all(problem in decided and problem in topics for loaded in opened.topologies for problem in loaded.problems):
+            result.proof.may_loop = int(bool(result.summary.undecided) or _loops(result))
+    # An unknown filter may pass every topic.
+    if filters:
+        widest = _check_assuming("open-filters", opened, options, services)
+        _withdraw(result, lambda meaning: Hypothesis.WIDER_FILTERS in meaning.withdrawn_by, widest)
+        is_decided = not widest.summary.undecided and all(finding.code != OWN_FAULT for finding in widest.findings)
+        if (
+            is_decided
+            and all(problem in filters for loaded in opened.topologies for problem in loaded.problems)
+            and not _loops(widest)
+        ):
+            result.proof.may_loop = 0
+
+
+def account_for_conditions(
+    result: FileResult, opened: OpenedDeployment, options: Options, services: FleetServices
+) -> FileResult:
+    """Check again with the gaps that can only block routes, if there is a loop or duplicate."""
+    is_hiding = any(part.network.hides_conditions for part in opened.joined.values())
+    if not is_hiding or opened.assuming is None or not (result.had_extra_copies or _extra_copies(result.findings)):
+        return result
+    with_conditions = opened.assuming("conditions")
+    with_conditions.assuming = opened.assuming
+    complete = check_variant(with_conditions, options, services)
+    account_for_gaps(complete, with_conditions, options, services)
+    before, after = ({_key(fault) for fault in _extra_copies(run.findings)} for run in (result, complete))
+    return complete if result.proof.gaps or before != after else result
+
+
+def account_for_guess(
+    result: FileResult, opened: OpenedDeployment, options: Options, services: FleetServices
+) -> FileResult:
+    """Return the result without its faults, if nothing shows that the variant is deployed.
+
+    The MOM816 note about the guess then becomes a warning that names one of the faults.
+    """
+    faults = [fault for fault in result.findings if fault.severity is not Severity.NOTE and fault.code not in NEVER]
+    if (
+        not faults
+        or opened.assuming is None
+        or not any(part.network.hides_conditions for part in opened.joined.values())
+    ):
+        return result
+    with_conditions = opened.assuming("conditions")
+    guesses = {gap for loaded in with_conditions.topologies for gap in loaded.problems if has_effect(gap, Effect.GUESS)}
+    if not guesses:
+        return result
+    guessed = check_variant(with_conditions, options, services)
+    guessed.findings = [note for note in guessed.findings if note.code in NEVER or note.code == "MOM816"]
+    guessed.proof.gaps, guessed.proof.may_loop = (
+        tuple(located_gaps(with_conditions, raw_gaps(with_conditions, with_conditions.topologies))),
+        1,
+    )
+    guessed.summary.complete = False
+    _raise_to_warnings(guessed, _notes_of(guessed, guesses), faults, phrase("would-cause"))
+    return guessed
+
+
+def account_for_optional_fragments(
+    result: FileResult, opened: OpenedDeployment, options: Options, services: FleetServices
+) -> FileResult:
+    """Return the result without the optional config fragments, if a fault or a delivery needs them.
+
+    MOM816 then names the fault. An optional link that does not work is no fault, because it may as well be absent.
+    """
+    faults = [
+        finding for finding in result.findings if finding.severity is not Severity.NOTE and finding.code not in NEVER
+    ]
+    # The second check is needed only if a fault, a delivery or a specification may depend on a fragment.
+    if opened.without_optional is None or not (faults or result.proof.with_delivery or result.proof.specifications):
+        return result
+    reduced = opened.without_optional()
+    certain = check_variant(reduced, options, services)
+    is_needed = bool(_codes_of_missing_paths(certain) - _codes_of_missing_paths(result))
+    account_for_gaps(certain, reduced, options, services)
+    before, after = set(map(_key, result.findings)), set(map(_key, certain.findings))
+    possible = [finding for finding in faults if _key(finding) not in after]
+    idle = {_key(finding) for finding in possible if finding.meaning.link is LinkEffect.BROKEN}
+    harmful = [finding for finding in possible if _key(finding) not in idle]
+    if not (harmful or is_needed):
+        result.findings = [finding for finding in result.findings if _key(finding) not in idle]
+        return result
+    conditions = [
+        index
+        for index, finding in enumerate(certain.findings)
+        if finding.code == "MOM816" and _key(finding) not in before
+    ]
+    _raise_to_warnings(certain, conditions, harmful, phrase("fragments-would-cause"))
+    return certain
+
+
+def _check_assuming(
+    assumption: Assumption, opened: OpenedDeployment, options: Options, services: FleetServices
+) -> FileResult:
+    assert opened.assuming is not None
+    return check_variant(opened.assuming(assumption), options, services)
+
+
+def _key(finding: Finding) -> tuple[str, str, Span]:
+    return finding.code, *finding.stable_location
+
+
+def _loops(result: FileResult) -> bool:
+    return refutes(result.findings, Property.LOOP_FREEDOM)
+
+
+def _extra_copies(findings: Iterable[Finding]) -> list[Finding]:
+    """Return the loops, duplicates and forbidden deliveries. A blocked link could make them untrue."""
+    return [finding for finding in findings if _is_extra_copy(finding.meaning)]
+
+
+def _is_extra_copy(meaning: Meaning) -> bool:
+    return Hypothesis.BLOCKED_ROUTES in meaning.withdrawn_by and Property.SPECIFICATIONS not in meaning.refutes
+
+
+def _needs_open_routes(meaning: Meaning) -> bool:
+    """Return whether a finding is a violated specification that a blocked link could make untrue."""
+    return Hypothesis.BLOCKED_ROUTES in meaning.withdrawn_by and Property.SPECIFICATIONS in meaning.refutes
+
+
+def _codes_of_missing_paths(result: FileResult) -> set[str]:
+    """Return the codes of the findings that another link could repair, apart from those about a filter itself."""
+    codes = set()
+    for finding in result.findings:
+        meaning = finding.meaning
+        is_missing_path = Hypothesis.MORE_ROUTES in meaning.withdrawn_by
+        is_about_filter = Hypothesis.REAL_FILTERS in meaning.withdrawn_by
+        if (is_missing_path and not is_about_filter) or Property.SPECIFICATIONS in meaning.refutes:
+            codes.add(finding.code)
+    return codes
+
+
+def _withdraw(result: FileResult, is_uncertain: Callable[[Meaning], bool], alternative: FileResult) -> None:
+    """Remove the uncertain findings, unless the `alternative` result confirms them."""
+    confirmed = {
+        _key(finding)
+        for finding in alternative.findings
+        if is_uncertain(finding.meaning) and finding.meaning.is_monotone
+    }
+    result.findings = [
+        finding for finding in result.findings if not is_uncertain(finding.meaning) or _key(finding) in confirmed
+    ]
+
+
+def withdraw_missing_paths(result: FileResult, alternative: FileResult) -> None:
+    """Remove the findings that another link could make untrue, unless the `alternative` result has them too."""
+    _withdraw(result, lambda meaning: Hypothesis.MORE_ROUTES in meaning.withdrawn_by, alternative)
+
+
+def _notes_of(result: FileResult, problems: set[Problem]) -> list[int]:
+    """Return the indices of the MOM816 findings for `problems`."""
+    places = {(problem.file, problem.span) for problem in problems}
+    return [
+        index
+        for index, finding in enumerate(result.findings)
+        if finding.code == "MOM816" and (finding.file, finding.span) in places
+    ]
+
+
+def _withdraw_sample_findings(result: FileResult, topics: set[Problem]) -> None:
+    """Remove the findings about the form of a filter that has a sample in place of an unknown value."""
+    places = {(problem.file, problem.span) for problem in topics}
+    result.findings = [
+        finding
+        for finding in result.findings
+        if Hypothesis.REAL_FILTERS not in finding.meaning.withdrawn_by or (finding.file, finding.span) not in places
+    ]
+
+
+def _keep_certain_copies(result: FileResult, blocked: FileResult) -> list[Finding]:
+    """Keep only the loops and duplicates that occur even if the uncertain links are blocked.
+
+    `blocked` is the result of the check with those links blocked. Return the faults of the kinds that disappear.
+    """
+    if blocked.summary.undecided or any(finding.code == OWN_FAULT for finding in blocked.findings):
+        return []
+    assumed = {(*_key(fault), fault.message): fault for fault in _extra_copies(result.findings)}
+    certain = _extra_copies(blocked.findings)
+    result.findings = [finding for finding in result.findings if not _is_extra_copy(finding.meaning)]
+    result.findings += [assumed.get((*_key(fault), fault.message), fault) for fault in certain]
+    certain_codes = {fault.code for fault in certain}
+    return [fault for fault in assumed.values() if fault.code not in certain_codes]
+
+
+def _warn_of_hidden_finding(result: FileResult, joined: FileResult) -> None:
+    """Raise MOM815 to a warning where linking the similar names reveals an error or warning."""
+    before, after = set(map(_key, result.findings)), set(map(_key, joined.findings))
+    revealed = [
+        finding for finding in joined.findings if finding.severity is not Severity.NOTE and _key(finding) not in before
+    ]
+    guesses = [
+        index
+        for index, finding in enumerate(result.findings)
+        if finding.code == "MOM815" and _key(finding) not in after
+    ]
+    _raise_to_warnings(
+        result, guesses, [finding for finding in revealed if finding.code not in NEVER], phrase("link-would-cause")
+    )
+
+
+def _raise_to_warnings(result: FileResult, notes: list[int], possible: list[Finding], cause: str) -> None:
+    """Turn notes into warnings that name the fault that they may hide.
+
+    `notes` holds indices of findings. Each fault in `possible` goes to the notes in its own files, if there are any.
+    """
+    for hidden in sorted(possible, key=lambda fault: fault.severity.rank):
+        if hidden.is_hidden:
+            continue
+        files = {hidden.file, *(place.file for place in (*hidden.related, *hidden.steps))}
+        for number in [index for index in notes if result.findings[index].file in files] or notes:
+            note = result.findings[number]
+            if note.severity is Severity.NOTE:
+                message = phrase(
+                    "hides-finding",
+                    note=note.phrase,
+                    cause=cause,
+                    code=hidden.code,
+                    rule=hidden.rule,
+                    hidden=hidden.phrase,
+                )
+                result.findings[number] = replace(note, severity=Severity.WARNING, message=message)

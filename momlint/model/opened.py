@@ -1,0 +1,154 @@
+"""Defines `Opened`, the result of reading a topology file or a deployment, and locates its gaps.
+
+`momlint.units.opening` creates it, and every command works from it. A *gap* is a part of the input that momlint could
+not evaluate. An *embedded text* is a configuration inside another file, such as a value of a ConfigMap.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cache
+from typing import TYPE_CHECKING
+
+from momlint.findings import Severity
+from momlint.findings.masking import mask_lines, mask_problem
+
+if TYPE_CHECKING:
+    from momlint.findings import Problem, Span
+    from momlint.model.network.lowering import Lowered
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.model import TopologyFile
+    from momlint.model.topology.resolved import Topology
+    from momlint.model.units import Deployment
+    from momlint.source import Source
+    from momlint.source.origin import Origin
+
+#: Problems after which a file's content, or part of it, is missing from the topology.
+FAILED = frozenset({"MOM101", "MOM107", "MOM813"})
+#: Problems after which a file was read, but a value, setting or link in it was not understood.
+_PARTIAL = frozenset({"MOM102", "MOM814", "MOM815", "MOM816"})
+
+
+@dataclass(slots=True)
+class Opened:
+    """An input's first file and its topologies. An input with broker configuration has a subclass.
+
+    `wanted` lists the URLs of recovery tables that must be fetched first. `joined` holds the broker configuration of
+    each topology, by `LoadedTopology.index`. `origins` locates the embedded texts.
+    """
+
+    source: Source
+    topologies: list[LoadedTopology]
+    wanted: list[str] = field(default_factory=list)
+    deployment: Deployment | None = None
+    joined: dict[int, Lowered] = field(default_factory=dict)
+    origins: dict[str, Origin] = field(default_factory=dict)
+    #: The document that describes the deployment, with its includes. Its names are not resolved.
+    description: LoadedTopology | None = None
+    #: Whether Helm or Kustomize has supplied some of its objects.
+    is_rendered: bool = False
+
+    @property
+    def is_configured(self) -> bool:
+        """Return whether the input is a deployment, or a manifest whose configuration files were read."""
+        return self.deployment is not None or bool(self.joined)
+
+    @property
+    def deployment_count(self) -> int:
+        """Count the deployments in the input. Each document of a topology file is one."""
+        if self.deployment is None:
+            return max(len(self.topologies), 1)
+        return 0 if self.deployment.is_remainder else 1
+
+    @property
+    def omitted_gaps(self) -> Sequence[Problem]:
+        """Return the gaps that no topology lists among its problems."""
+        return ()
+
+    @property
+    def network_parts(self) -> list[LoadedTopology]:
+        """Return the topologies that form the network of a deployment: those of its brokers that forward by topic.
+
+        The parts share their failures and their clients. No link joins them, so each keeps its own topic syntax.
+        """
+        if self.deployment is None:
+            return []
+        return [
+            self.topologies[index]
+            for index, joined in self.joined.items()
+            if self.topologies[index].topology and not (joined.routed or joined.is_auxiliary or joined.content)
+        ]
+
+    def network_of(self, loaded: LoadedTopology) -> list[LoadedTopology]:
+        """Return all parts of the network that a topology is in. Any other topology is a network by itself."""
+        parts = self.network_parts
+        return parts if any(part is loaded for part in parts) else [loaded]
+
+    def network_name(self, topology: Topology) -> str:
+        """Return the name of a topology's network: the ``name`` in the topology file, or that of the deployment."""
+        parts = self.network_parts
+        if self.deployment is None or len(parts) < 2 or all(part.topology is not topology for part in parts):
+            return topology.name
+        return next((model.name for model in self.describing_files if model.name), self.deployment.name)
+
+    @property
+    def describing_files(self) -> list[TopologyFile]:
+        """Return the content of `description` and of its includes."""
+        return [checked.model for checked in self.description.checked if checked.model] if self.description else []
+
+
+def without_included(units: Sequence[Opened]) -> list[Opened]:
+    """Remove the topology files that another input includes."""
+    included = {
+        os.path.normpath(source.file)
+        for opened in units
+        for loaded in opened.topologies
+        for source in loaded.sources
+        if source.file != opened.source.file
+    }
+    kept = [opened for opened in units if opened.deployment or os.path.normpath(opened.source.file) not in included]
+    return kept or [*units]  # Files that include each other are all kept.
+
+
+def real_location(opened: Opened, file: str, span: Span) -> tuple[str, Span]:
+    """Map a location in an embedded text to the file that contains the text."""
+    while file in opened.origins:
+        file, span = opened.origins[file].locate(span)
+    return file, span
+
+
+def real_files(opened: Opened, file: str) -> list[str]:
+    """Return the files that an embedded text comes from, or `file` itself if it is not embedded."""
+    origin = opened.origins.get(file)
+    return [file] if origin is None else [real for name in origin.texts for real in real_files(opened, name)]
+
+
+def raw_gaps(opened: Opened, topologies: Sequence[LoadedTopology], found: Sequence[Problem] = ()) -> Iterator[Problem]:
+    """Yield the problems that make `topologies` incomplete. `found` holds those that an analyser has found."""
+    for problem in (
+        *opened.source.problems,
+        *(problem for loaded in topologies for problem in loaded.problems),
+        *found,
+    ):
+        # A refusal that is only a note concerns another version of the broker.
+        is_failure = problem.code in FAILED and problem.severity is not Severity.NOTE
+        is_idle_key = problem.code == "MOM102" and problem.severity is Severity.WARNING
+        if is_failure or (problem.code in _PARTIAL and not is_idle_key):
+            yield problem
+
+
+def located_gaps(opened: Opened, problems: Iterable[Problem]) -> Iterator[Problem]:
+    """Yield the problems at their real locations and with secrets masked."""
+    documents = (source for loaded in opened.topologies for source in loaded.sources)
+    sources = {source.file: source for source in (opened.source, *documents)}
+    lines = cache(lambda file: mask_lines(sources[file].lines) if file in sources else ())
+    for problem in problems:
+        file, span = real_location(opened, problem.file or opened.source.file, problem.span)
+        yield replace(mask_problem(problem, lines(problem.file or opened.source.file)), file=file, span=span)
+
+
+def gaps(opened: Opened, topologies: Sequence[LoadedTopology]) -> Iterator[Problem]:
+    """Yield the problems that make `topologies` incomplete, at their real locations and with secrets masked."""
+    return located_gaps(opened, raw_gaps(opened, topologies))

@@ -1,0 +1,172 @@
+"""Divides the difference between two versions of a file into small hunks, each of which can be undone alone.
+
+Git joins all adjacent edits. Here, each old line is paired with the new line that resembles it:
+
+    - address hub:1883        one hunk
+    + address hbu:1883
+    + keepalive_interval 30   another hunk
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from difflib import SequenceMatcher
+from itertools import pairwise
+from typing import Final, NamedTuple
+
+from momlint.revisions.edited_lines import LineBlock, line_blocks
+
+#: A word, a run of spaces or any other character.
+_TOKEN: Final = re.compile(r"[\w-]+|\s+|.")
+#: Two lines are versions of each other if they have this share of their characters in common.
+_ALIKE: Final = 0.55
+#: The lines of a block are paired by their text only if that needs at most this many comparisons.
+_MAX_COMPARISONS: Final = 900
+#: A line that is unlike its old version is divided only into at most this many words.
+_MAX_WORDS: Final = 3
+#: Longer lines are neither compared nor divided into words.
+_MAX_LINE: Final = 2_000
+
+
+class Hunk(NamedTuple):
+    """The `lines` of a file, counted from 0, and the `text` that a trial puts in their place."""
+
+    file: str
+    lines: range
+    text: tuple[str, ...]
+
+    @property
+    def is_one_line(self) -> bool:
+        """Return whether one line takes the place of another."""
+        return len(self.lines) == len(self.text) == 1
+
+
+class WordEdit(NamedTuple):
+    """The characters from `start` to `end` of a new line, and the text that the old line has there."""
+
+    start: int
+    end: int
+    former: str
+
+
+def hunks_of(file: str, old: Sequence[str], new: Sequence[str]) -> list[Hunk]:
+    """Return the hunks that together turn the `new` lines into the `old` ones."""
+    hunks: list[Hunk] = []
+    blocks = [block for block in line_blocks(old, new, first=0) if not block.is_equal]
+    moved = _moved_lines(old, new, blocks)
+    for block in blocks:
+        old_start, new_start = block.old.start, block.new.start
+        pairs, displaced = _pairs(old, block.old, new, block.new, moved)
+        for old_line, new_line in (*pairs, (block.old.stop, block.new.stop)):
+            rest = Hunk(file, range(new_start, new_line), tuple(old[old_start:old_line]))
+            if rest.lines and rest.text and not displaced.isdisjoint((*rest.text, *new[new_start:new_line])):
+                hunks += _as_addition_and_removal(rest)  # A line that has moved here replaces nothing.
+            elif rest.lines or rest.text:
+                hunks.append(rest)
+            if new_line < block.new.stop and old[old_line] != new[new_line]:
+                hunks.append(Hunk(file, range(new_line, new_line + 1), (old[old_line],)))
+            old_start, new_start = old_line + 1, new_line + 1
+    return hunks
+
+
+def _moved_lines(old: Sequence[str], new: Sequence[str], blocks: Sequence[LineBlock]) -> set[str]:
+    """Return the texts that the change removes at one place and adds at another."""
+    removed = {old[number] for block in blocks for number in block.old}
+    return removed.intersection(new[number] for block in blocks for number in block.new)
+
+
+def _pairs(
+    old: Sequence[str], old_lines: range, new: Sequence[str], new_lines: range, moved: set[str]
+) -> tuple[list[tuple[int, int]], set[str]]:
+    """Pair the lines of a block that resemble each other. Also return the texts that have `moved`, with further ones.
+
+    The most similar pair divides the rest of the block. A line whose twin is on the other side of it has moved too.
+    """
+    if len(old_lines) * len(new_lines) > _MAX_COMPARISONS:
+        return [*zip(old_lines, new_lines, strict=True)] if len(old_lines) == len(new_lines) else [], moved
+    rated = []
+    for old_line in old_lines:
+        for new_line in new_lines:
+            before, after = old[old_line], new[new_line]
+            likeness = 0.0 if before != after and (before in moved or after in moved) else _likeness(before, after)
+            if likeness >= _ALIKE:
+                offset = abs((old_line - old_lines.start) - (new_line - new_lines.start))
+                rated.append((-likeness, offset, old_line, new_line))
+    twins: dict[int, int] = {}
+    pairs: list[tuple[int, int]] = []
+    for _, _, old_line, new_line in sorted(rated):
+        if old_line in twins or new_line in twins.values():
+            continue
+        twins[old_line] = new_line
+        if all((old_line - other_old) * (new_line - other_new) > 0 for other_old, other_new in pairs):
+            pairs.append((old_line, new_line))
+        else:
+            moved = moved | {old[old_line], new[new_line]}
+    return sorted(pairs), moved
+
+
+def _as_addition_and_removal(hunk: Hunk) -> list[Hunk]:
+    return [Hunk(hunk.file, hunk.lines, ()), Hunk(hunk.file, hunk.lines[:0], hunk.text)]
+
+
+def _likeness(old: str, new: str) -> float:
+    if max(len(old), len(new)) > _MAX_LINE:
+        return 0.0
+    matcher = SequenceMatcher(None, old.strip(), new.strip(), autojunk=False)
+    return matcher.ratio() if matcher.quick_ratio() >= _ALIKE else 0.0
+
+
+def word_edits(old: str, new: str) -> list[WordEdit]:
+    """Return the places at which two versions of a line differ, in whole words."""
+    if max(len(old), len(new)) > _MAX_LINE:
+        return [WordEdit(0, len(new), old)]
+    old_tokens, new_tokens = _TOKEN.findall(old), _TOKEN.findall(new)
+    edits = []
+    matcher = SequenceMatcher(None, old_tokens, new_tokens, autojunk=False)
+    for tag, old_start, old_end, new_start, new_end in matcher.get_opcodes():
+        if tag != "equal":
+            start, end = (len("".join(new_tokens[:position])) for position in (new_start, new_end))
+            edits.append(WordEdit(start, end, "".join(old_tokens[old_start:old_end])))
+    return edits
+
+
+def parts_of(hunk: Hunk, new: Sequence[str]) -> list[Hunk]:
+    """Divide a hunk further: a line into its edited words, and several lines into their entries."""
+    file, lines, text = hunk
+    if hunk.is_one_line:
+        line = new[lines.start]
+        edits = word_edits(text[0], line)
+        undone = [line[: edit.start] + edit.former + line[edit.end :] for edit in edits]
+        words = [Hunk(file, lines, (version,)) for version in undone] if len(edits) > 1 else []
+        if _likeness(text[0], line) >= _ALIKE:
+            return words
+        # One line may have taken the place of an unrelated one.
+        return [*(words if len(words) <= _MAX_WORDS else ()), *_as_addition_and_removal(hunk)]
+    if lines and text:
+        return _as_addition_and_removal(hunk)
+    if lines:
+        return [Hunk(file, lines[entry], ()) for entry in _entries(new[lines.start : lines.stop])]
+    return [Hunk(file, lines, text[entry]) for entry in _entries(text)]
+
+
+def _entries(lines: Sequence[str]) -> Iterator[slice]:
+    """Divide some lines at their least indentation. If they are one entry, divide the lines below its first."""
+    indents = {number: len(line) - len(line.lstrip()) for number, line in enumerate(lines) if line.strip()}
+    if len(indents) < 2:
+        return
+    first = min(indents)
+    if sum(indent <= indents[first] for indent in indents.values()) == 1:
+        del indents[first]
+    least = min(indents.values())
+    starts = sorted({min(indents), *(number for number, indent in indents.items() if indent == least)})
+    for start, end in pairwise((*starts, len(lines))):
+        yield slice(start, end)
+
+
+def applied(lines: Sequence[str], hunks: Iterable[Hunk]) -> list[str]:
+    """Return the lines of a file with the text of some of its hunks, which must not overlap."""
+    edited = [*lines]
+    for hunk in sorted(hunks, key=lambda hunk: (hunk.lines.start, hunk.lines.stop), reverse=True):
+        edited[hunk.lines.start : hunk.lines.stop] = hunk.text
+    return edited
