@@ -63,6 +63,14 @@ MOVED_MODULES = {
     "momlint.analysers.bridged.undelivered": "momlint.analysers.bridged.deliveries.undelivered",
     "momlint.analysers.bridged.unheard": "momlint.analysers.bridged.deliveries.unheard",
     "momlint.analysers.routed.certificate.accept": "momlint.certificates.routed",
+    "momlint.analysers.routed.checks.find_isolated_broker": "momlint.analysers.checks.find_isolated_broker",
+    "momlint.analysers.routed.checks.find_partitioned_overlay": "momlint.analysers.checks.find_partitioned_overlay",
+    "momlint.analysers.routed.checks.find_topic_without_publisher": (
+        "momlint.analysers.checks.find_topic_without_publisher"
+    ),
+    "momlint.analysers.routed.checks.find_topic_without_subscriber": (
+        "momlint.analysers.checks.find_topic_without_subscriber"
+    ),
     "momlint.base.records": "momlint.compat.records",
     "momlint.baseline": "momlint.report.baseline",
     "momlint.cache": "momlint.run.cache",

@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import selector_of
+from momlint.analysers.checks import empty_promises
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.registry import analysers_of
 from momlint.base.clock import listening
@@ -145,33 +146,11 @@ def _check_topology(
 
 def _add_empty_promises(result: FileResult, loaded: LoadedTopology, options: Options) -> None:
     rule_lines = {policy.file: policy.lines for policy in options.policies}
-    for draft in _empty_promises(loaded, options):
+    enabled = [policy for policy in options.policies if options.selects_in(loaded.source.file, policy.code)]
+    for draft in empty_promises(loaded, options.policies, enabled):
         if (file := loaded.file_of(draft.place)) in rule_lines:
             result.sources[file] = rule_lines[file]
         _add_draft(result, loaded, draft, options)
-
-
-def _empty_promises(loaded: LoadedTopology, options: Options) -> Iterator[Draft]:
-    """Yield the findings about the requirements that check nothing, or less than their author means."""
-    topology = loaded.topology
-    assert topology is not None
-    if any(source.file not in loaded.kinds for source, _ in loaded.documents):
-        from momlint.model.topology.empty_values import find_empty_values
-
-        yield from find_empty_values(loaded)
-    if topology.topics or topology.tolerate or topology.takeover:
-        from momlint.model.topology.empty_requirements import find_empty_requirements
-
-        has_configuration = loaded.configuration is not None
-        yield from find_empty_requirements(topology, loaded.origins, has_configuration=has_configuration)
-    if topology.specs:
-        from momlint.analysers.temporal.premises import find_impossible_premises
-
-        yield from find_impossible_premises(topology)
-    if loaded.origins.wanted_labels or options.policies:
-        from momlint.lint.misspelt_labels import find_misspelt_labels
-
-        yield from find_misspelt_labels(loaded, options)
 
 
 def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis, options: Options) -> Outcome:

@@ -1,4 +1,4 @@
-"""Tests the recipe for a new rule: one file in ``rules/`` and one module in an analyser's ``checks/``."""
+"""Tests the recipe for a new rule: one file in ``rules/`` and one module in a ``checks/`` folder."""
 
 from __future__ import annotations
 
@@ -9,35 +9,58 @@ from types import ModuleType
 
 import pytest
 
+from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.findings import Draft, Span
 from momlint.lint import Options, lint_bytes, merge
+from momlint.model.topology.resolved import Topology
 from tests.recipes.catalogue import with_rule
 
-TEXT = b"""\
+ROUTED = b"""\
 momlint: 1
 brokers: {a: {site: moon}, b: }
 links: [{between: [a, b]}]
 """
+BRIDGED = b"""\
+momlint: 1
+brokers: {a: {site: moon}, b: }
+links: [{from: a, to: b}]
+routing: {protocol: relay}
+"""
+WITHOUT_LINKS = BRIDGED.replace(b"links: [{from: a, to: b}]\n", b"")
 
 
-def find(context: CheckContext) -> Iterator[Draft]:
+def find_in_topology(topology: Topology) -> Iterator[Draft]:
     """Yield a finding for each broker whose site is "moon"."""
-    for index, broker in enumerate(context.topology.brokers):
+    for broker in topology.brokers:
         if broker.site == "moon":
-            yield Draft("MOM299", context.broker_place(index), f"broker `{broker.id}` is far away")
+            yield Draft("MOM299", broker.declaration, f"broker `{broker.id}` is far away")
 
 
-def test_a_rule(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    module = ModuleType("momlint.analysers.routed.checks.find_far_broker")
+def find_in_context(context: CheckContext | BridgedContext) -> Iterator[Draft]:
+    return find_in_topology(context.topology)
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("family", "package", "find", "applies_to"),
+    [
+        ("topology", "checks", find_in_topology, [ROUTED, BRIDGED, WITHOUT_LINKS]),
+        ("forwarding", "routed.checks", find_in_context, [ROUTED]),
+        ("relayed", "bridged.checks", find_in_context, [BRIDGED]),
+    ],
+)
+def test_a_rule(family, package, find, applies_to, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    module = ModuleType(f"momlint.analysers.{package}.find_far_broker")
     module.find = find  # type: ignore[attr-defined]
     monkeypatch.setitem(sys.modules, module.__name__, module)
-    with with_rule(tmp_path, "topology", "MOM299", "far-broker"):
-        found = [
-            merge([lint_bytes(TEXT, "a.yaml", options)], options).findings
-            for options in (Options(select=("MOM299",)), Options(ignore=("MOM2", "MOM5")))
-        ]
-    assert [(finding.code, finding.rule, finding.span, finding.message) for finding in found[0]] == [
-        ("MOM299", "far-broker", Span((2, 11), (2, 12)), "broker `a` is far away")  # type: ignore[arg-type]
-    ]
-    assert found[1] == []
+
+    def reported(text: bytes, options: Options) -> list[tuple[str, str, Span, str]]:
+        findings = merge([lint_bytes(text, "a.yaml", options)], options).findings
+        return [(finding.code, finding.rule, finding.span, finding.message) for finding in findings]
+
+    expected = ("MOM299", "far-broker", Span((2, 11), (2, 12)), "broker `a` is far away")  # type: ignore[arg-type]
+    with with_rule(tmp_path, family, "MOM299", "far-broker"):
+        for text in (ROUTED, BRIDGED, WITHOUT_LINKS):
+            assert reported(text, Options(select=("MOM299",))) == ([expected] if text in applies_to else [])
+            assert reported(text, Options(ignore=("MOM2", "MOM5"))) == []

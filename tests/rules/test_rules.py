@@ -13,7 +13,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from momlint.analysers.catalogue import RuleName, load_rules, rule_names
+from momlint.analysers import checks
+from momlint.analysers.bridged import checks as bridged_checks
+from momlint.analysers.catalogue import RuleName, load_rules, rule_name, rule_names
 from momlint.analysers.clients.analyser import FAMILY as PUBSUB
 from momlint.analysers.routed.analyser import FAMILIES
 from momlint.analysers.sites.analyser import FAMILY as DELIVERY
@@ -26,6 +28,7 @@ HERE = Path(__file__).parent
 #: The package that holds the checks of each rule category.
 CHECKS = {
     **dict.fromkeys(FAMILIES, "momlint.analysers.routed.checks"),
+    checks.FAMILY: "momlint.analysers.checks",
     PUBSUB: "momlint.analysers.clients.checks",
     DELIVERY: "momlint.analysers.sites.checks",
 }
@@ -144,7 +147,15 @@ def test_codes_and_ids_are_those_of_the_contract() -> None:
 
 @pytest.mark.parametrize("package", sorted(set(CHECKS.values())))
 def test_check_files_belong_to_rules(package: str) -> None:
-    checks = {path.stem for path in Path(importlib.import_module(package).__file__).parent.glob("find_*.py")}
-    assert checks == {
+    modules = {path.stem for path in Path(importlib.import_module(package).__file__).parent.glob("find_*.py")}
+    assert modules == {
         f"find_{name.id.replace('-', '_')}" for name in rule_names() if CHECKS.get(name.family) == package
     }
+
+
+def test_each_bridged_check_file_belongs_to_a_rule() -> None:
+    files = {path.stem: path for path in Path(bridged_checks.__file__).parent.glob("find_*.py")}
+    codes = {f"find_{rule_name(code).id.replace('-', '_')}": code for code in bridged_checks.checked_codes()}
+    assert files.keys() == codes.keys()
+    for module, code in codes.items():
+        assert files[module].read_text().startswith(f'"""{code}')

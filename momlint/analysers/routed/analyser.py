@@ -14,7 +14,8 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final, Literal
 
-from momlint.analysers.catalogue import SECTIONS_OF_FAMILY, rule_names
+from momlint.analysers.catalogue import SECTIONS_OF_FAMILY, Check, rule_names
+from momlint.analysers.checks import checks_of
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.ledger import Ledger
 from momlint.analysers.routed.overlay.sizes import TooLarge
@@ -39,7 +40,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
 
 #: The rule categories that `momlint.analysers.routed.checks` implements.
-FAMILIES: Final = frozenset({"budget", "forwarding", "recovery", "resilience", "spec", "topology"})
+FAMILIES: Final = frozenset({"budget", "forwarding", "recovery", "resilience", "spec"})
 #: The recovery protocol rule, which runs only with ``--protocol``.
 SETTLES: Final = "MOM410"
 #: From this many brokers, it pays to compute only the next hops that something needs.
@@ -176,6 +177,11 @@ class RoutedAnalysis:
 
         topology, selects = self.context.topology, self.request.selects
         about_budgets: list[Draft] = []
+        for code, check in checks_of(topology):
+            if selects(code):
+                drafts = self._run(code, partial(_of_topology, check))
+                self._has_failed = self._has_failed or any(map(self.request.fails_run, drafts))
+                yield from drafts
         for name in rule_names():
             if name.family not in FAMILIES or not selects(name.code):
                 continue
@@ -455,6 +461,10 @@ def _needing_each_failure(topology: Topology) -> list[str]:
         if has_other_routes or may_move or has_budget or not static_dests.isdisjoint(topic.subscribers):
             names.append(topic.name)
     return names
+
+
+def _of_topology(check: Check, context: CheckContext) -> Iterable[Draft]:
+    return check(context.topology)
 
 
 def _collect_drafts(

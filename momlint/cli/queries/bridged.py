@@ -15,9 +15,9 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
-from momlint.analysers.bridged.analyser import SECONDS
 from momlint.analysers.bridged.choices.certainty import Diversion
 from momlint.analysers.bridged.choices.ways import TrafficEnds, Ways
+from momlint.analysers.bridged.context import SECONDS
 from momlint.analysers.bridged.deliveries.picked_results import Arrival, arriving_scenario
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.delays import described_time, path_time

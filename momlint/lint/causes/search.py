@@ -125,7 +125,7 @@ class _Search:
         return []
 
     def _best_at_place(self, repair: Repaired, tier: Sequence[Relaxation], findings: Sequence[Finding]) -> Repaired:
-        """Return the edit of the same entry or cell that removes the most findings. A replay has only a sample of them."""
+        """Return the edit of the same entry or cell that removes the most findings. A replay has only a sample."""
         for other in tier[tier.index(repair.relaxation) + 1 :]:
             if all(map(repair.removes, findings)) or not self._checks.has_spare_work:
                 break

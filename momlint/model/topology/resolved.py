@@ -102,6 +102,11 @@ class Broker:
         """Return the place of a setting in the broker's configuration, given its file and span."""
         return self.place._replace(setting=location)
 
+    @property
+    def declaration(self) -> Place:
+        """Return where a finding about the broker points: its configuration, or else its key."""
+        return (self.config_place or self.place).key
+
 
 @dataclass(frozen=True, slots=True)
 class Link:

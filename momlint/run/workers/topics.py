@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import pairwise
 from typing import ClassVar
 
-from momlint.analysers.bridged.analyser import SECONDS
+from momlint.analysers.bridged.context import SECONDS
 from momlint.analysers.bridged.failure_search.screening import Risks, Screening, ScreeningTask
 from momlint.analysers.bridged.fault_tolerance.failures import Failures
 from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview

@@ -13,7 +13,7 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
-from momlint.analysers.bridged.analyser import SECONDS
+from momlint.analysers.bridged.context import SECONDS
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.scenarios import MAX_FAILURES
 from momlint.base.clock import limited

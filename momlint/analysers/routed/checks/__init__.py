@@ -1,7 +1,7 @@
 """The built-in rules for routed topologies, and the optional report sections.
 
-Each ``find_*`` module implements one rule as ``find(context) -> Iterator[Draft]``. Start with `find_isolated_broker`,
-which is the simplest. `sections` lists the modules that build report sections.
+Each ``find_*`` module implements one rule as ``find(context) -> Iterator[Draft]``. Start with `find_black_hole`.
+`sections` lists the modules that build report sections.
 
 A check is a pure function that uses no files, output or solver objects. `CheckContext` computes shared results lazily
 and caches them, so an unselected check costs nothing. A *colour* is a failure scenario, and a *row* is the index of a

@@ -140,8 +140,7 @@ class SourceMap:
 
     def broker_place(self, broker: int) -> Place:
         """Return the source location of the broker's declaration."""
-        declared = self.topology.brokers[broker]
-        return (declared.config_place or declared.place).key
+        return self.topology.brokers[broker].declaration
 
     def topic_place(self, topic: int) -> Place:
         """Return the source location of the topic's declaration."""

@@ -4,25 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-import numpy as np
-
-from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
+from momlint.model.topology.resolved import Topology
 from momlint.model.topology.syntaxes import WILDCARDS, KeySyntax, has_wildcards
 
 
-def find(context: CheckContext) -> Iterator[Draft]:
+def find(topology: Topology) -> Iterator[Draft]:
     """Yield one finding per topic without publishers, unless it refers to an unknown broker (MOM104)."""
-    for index in np.flatnonzero(context.needs.publishers == 0).tolist():
-        topic = context.topology.topics[index]
-        if not topic.incomplete:
+    for topic in topology.topics:
+        if not (topic.publishers or topic.incomplete):
             yield Draft(
                 "MOM202",
-                context.topic_place(index),
+                topic.place.key,
                 phrase("no-publisher", topic=topic.name),
                 label="its subscribers never receive anything",
-                help=_advice(topic.filter, context.topology.key_syntax),
+                help=_advice(topic.filter, topology.key_syntax),
                 data={"topic": topic.name},
             )
 

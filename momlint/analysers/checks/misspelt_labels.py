@@ -18,7 +18,6 @@ from momlint.model.topology.written_nodes import label_place
 
 if TYPE_CHECKING:
     from momlint.analysers.custom_rules.form import CustomRule, RuleLabel
-    from momlint.lint.options import Options
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
 
@@ -36,16 +35,20 @@ class _Holder(NamedTuple):
 _Holders = dict[str, list[_Holder]]
 
 
-def find_misspelt_labels(loaded: LoadedTopology, options: Options) -> Iterator[Draft]:
-    """Yield MOM113 for each label that no selector wants, and MOM205 for each label of a rule that selects nothing."""
+def find_misspelt_labels(
+    loaded: LoadedTopology, policies: Sequence[CustomRule], enabled: Sequence[CustomRule]
+) -> Iterator[Draft]:
+    """Yield MOM113 for each label that no selector wants, and MOM205 for each label of a rule that selects nothing.
+
+    `enabled` has those of the `policies` that apply to the file.
+    """
     topology = loaded.topology
     assert topology is not None
     if not topology.incomplete.isdisjoint(("brokers", "links", "topics")):
         return  # An unreadable entry may have the label, or the selector that wants it.
-    enabled = [policy for policy in options.policies if options.selects_in(loaded.source.file, policy.code)]
     for key, holders in _labels_of(topology).items():
         section, kind = key
-        in_rules = {label.text for policy in options.policies for label in _labels_in(policy, key)}
+        in_rules = {label.text for policy in policies for label in _labels_in(policy, key)}
         if section == "brokers":
             wanted = {text for wanted_kind, text in loaded.origins.wanted_labels if wanted_kind == kind}
         else:

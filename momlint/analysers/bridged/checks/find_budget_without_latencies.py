@@ -1,0 +1,24 @@
+"""MOM603: reports the latency budgets that cannot fail, and records the slowest route."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft
+
+
+def find(context: BridgedContext) -> Iterator[Draft]:
+    """Yield the findings, if a topic has a latency budget."""
+    if timed := [topic.name for topic in context.topology.topics if topic.has_latency_budget]:
+        yield from context.run(phrase("requirement-check"), _latencies, timed)
+
+
+def _latencies(context: BridgedContext) -> list[Draft]:
+    from momlint.analysers.bridged.deliveries.latency_summary import summarise_latencies
+
+    summary = summarise_latencies(context.outcomes.relay, context.outcomes.listed.required)
+    context.slowest_ms = summary.slowest_ms
+    context.assumed |= summary.assumed
+    return summary.drafts

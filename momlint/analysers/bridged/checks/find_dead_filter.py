@@ -1,0 +1,20 @@
+"""MOM805: reports the filters that no message uses."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.filters import dead_filters
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft
+
+
+def find(context: BridgedContext) -> Iterator[Draft]:
+    """Yield the unused filters, if the search has followed every message."""
+    if context.outcomes.whole and not context.request.is_replay:
+        yield from context.run(phrase("unused-filter-check"), _dead_filters)
+
+
+def _dead_filters(context: BridgedContext) -> Iterable[Draft]:
+    return dead_filters(context.outcomes, context.where)

@@ -1,0 +1,137 @@
+"""Holds what the checks of one bridged topology share: its searches, and the results of the earlier checks."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from functools import cached_property, partial
+from typing import TYPE_CHECKING
+
+from momlint.analysers.bridged.asking import CheckRunner, Keys
+from momlint.analysers.interface import Request
+from momlint.analysers.ledger import Ledger
+from momlint.findings import Draft, Place, Problem
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
+    from momlint.analysers.bridged.loops.advice import Adviser
+    from momlint.analysers.bridged.propagation.outcomes import Outcomes
+    from momlint.model.topology.load import LoadedTopology
+
+#: The default time limit per query, in seconds.
+SECONDS = 60.0
+UNFINISHED = "the search did not follow all published messages"
+
+
+class BridgedContext:
+    """A topology being checked. The `ledger` records which requirements are violated or undecided."""
+
+    def __init__(self, loaded: LoadedTopology, request: Request) -> None:
+        assert loaded.topology is not None
+        self.loaded = loaded
+        self.topology = loaded.topology
+        self.request = request
+        self.ledger = Ledger()
+        self.seconds = request.timeout or SECONDS
+        self.questions = CheckRunner(self.seconds, self.ledger)
+        self.ask = self.questions.ask
+        self.undecided, self.disagreements = self.questions.undecided, self.questions.disagreements
+        #: The `outcomes`, once the search has followed all messages and the solver has not disagreed.
+        self.followed: Outcomes | None = None
+        #: The connections that have a finding about a loop or a duplicate. Later checks skip them.
+        self.looping: set[str] = set()
+        self.duplicating: set[str] = set()
+        #: The result for the requirements in normal operation, unless a limit has ended their check.
+        self.verdict: DeliveryVerdict | None = None
+        self.is_stopped = False
+        self.required_routes = 0
+        self.slowest_ms = 0.0
+        #: The number of failure scenarios.
+        self.scenarios = 0
+        self.scenario_description = ""
+        self.durable_routes = 0
+        self.writable_stores = 0
+        self.domain_outages: list[str] = []
+        #: The conditions that the clusters of the required stores assume, and those that the clients' links replace.
+        self.assumed: set[str] = set()
+        self.settled: frozenset[str] = frozenset()
+        #: The MOM816 problems, each of which makes the result incomplete.
+        self.gaps: list[Problem] = []
+        self.delivery_drafts: list[Draft] = []
+        #: The entries of ``topics`` that name clients, by key.
+        self.with_clients = {topic.name: topic for topic in self.topology.topics if topic.clients}
+        #: The number of specifications that were decided, and of those that the solver or NuSMV confirmed.
+        self.specifications = self.confirmed_specifications = 0
+
+    @cached_property
+    def outcomes(self) -> Outcomes:
+        """Return the searches of the topology, which run on demand."""
+        from momlint.analysers.bridged.model.form import relay_of
+        from momlint.analysers.bridged.propagation.outcomes import Outcomes
+        from momlint.analysers.bridged.requirement_keys import skipped_keys
+
+        request = self.request
+        outcomes = Outcomes(relay_of(self.topology), request.engine, request.solver, request.timeout, request.spread)
+        outcomes.queries.undecided, outcomes.limits = self.undecided, self.questions.limits
+        if request.is_trial:
+            outcomes.limit_confirmations()
+        outcomes.skipped_keys = skipped_keys(self.loaded, request)
+        self.ledger.leave_unchecked("the run left out this requirement", outcomes.skipped_keys)
+        return outcomes
+
+    @cached_property
+    def adviser(self) -> Adviser:
+        """Return the source of advice about loops and duplicates."""
+        from momlint.analysers.bridged.loops.advice import Adviser
+
+        return Adviser(self.loaded, self.outcomes, finds_repairs=not self.request.is_trial)
+
+    @property
+    def has_scenarios(self) -> bool:
+        """Return whether the topology declares colours or tolerated failures."""
+        return self.topology.colours_declared or self.topology.tolerate is not None
+
+    @property
+    def has_restarts(self) -> bool:
+        """Return whether a durable message must survive restarts."""
+        return bool(self.topology.tolerate and self.topology.tolerate.restarts and self.durable_keys)
+
+    @property
+    def durable_keys(self) -> list[str]:
+        """Return the keys of the entries with ``durable``."""
+        return [topic.name for topic in self.topology.topics if topic.durable]
+
+    def where(self, place: Place) -> object:
+        """Return the file and the span of a place. Several entries may come from one line."""
+        return self.loaded.locate(place)[:2]
+
+    def run(
+        self, subject: str, search: Callable[[BridgedContext], Iterable[Draft]], needed_by: Keys = ()
+    ) -> Iterator[Draft]:
+        """Yield the findings of a search under its time limit. Without an answer, `needed_by` stays undecided."""
+        return self.selected(self.questions.findings(subject, partial(search, self), needed_by))
+
+    def selected(self, drafts: list[Draft]) -> Iterator[Draft]:
+        """Yield findings with their examples marked. Keep those of disabled rules, because they affect the verdict."""
+        if self.followed is not None and any(map(self.request.fails_run, drafts)):
+            self.followed.limit_confirmations()
+        is_reduced = self.followed and (self.followed.reduction or self.followed.classes.merges)
+        if self.with_clients:
+            drafts = self._about_clients(drafts)
+        for draft in drafts:
+            yield _with_examples(draft) if is_reduced else draft
+
+    def _about_clients(self, drafts: list[Draft]) -> list[Draft]:
+        """Name the clients in some findings. Unknown rights of a forbidden client make the result incomplete."""
+        from momlint.analysers.bridged.deliveries.client_findings import with_client_names
+
+        self.gaps += (
+            self.loaded.problem(draft) for draft in drafts if draft.code == "MOM816" and "client" in draft.data
+        )
+        return [with_client_names(draft, self.with_clients, self.topology) for draft in drafts]
+
+
+def _with_examples(draft: Draft) -> Draft:
+    """Mark the data that comes from the witness as an example. A search without reductions may choose other values."""
+    chosen = [key for key in ("topic", "source") if key in draft.data and getattr(draft.witness, key, None) is not None]
+    return replace(draft, examples=tuple(chosen))
