@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from momlint.analysers.bridged import filters
 from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.filters import dead_filters
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
@@ -17,4 +17,4 @@ def find(context: BridgedContext) -> Iterator[Draft]:
 
 
 def _dead_filters(context: BridgedContext) -> Iterable[Draft]:
-    return dead_filters(context.outcomes, context.where)
+    return filters.dead_filters(context.outcomes, context.where)
