@@ -2,11 +2,11 @@
 
     python -m bench                     small sizes, which take minutes
     python -m bench --full              larger sizes
-    python -m bench startup topics      only these benchmarks
-    python -m bench --list              list the benchmarks
+    python -m bench startup stores      only these benchmarks
+    python -m bench --list              list the benchmarks with their modules
 
-Each ``bench/bench_NAME.py`` runs in its own process, so none benefits from another's imports. The exit code is 1 if any
-benchmark fails.
+Each ``bench/SUBJECT/bench_NAME.py`` runs in its own process, so none benefits from another's imports. The exit code is
+1 if any benchmark fails.
 """
 
 from __future__ import annotations
@@ -24,10 +24,7 @@ FOLDER = Path(__file__).resolve().parent
 #: The arguments for small runs, by benchmark. Unlisted benchmarks use their defaults.
 SMALL: dict[str, list[list[str]]] = {
     "backbones": [],  # it needs topohub and another version of momlint
-    "budgets": [["--brokers", "96", "--topics", "1000,10000"]],
     "colours": [["--brokers", "96", "--links", "192", "--runs", "1"]],
-    "confirmation": [["--brokers", "200", "--runs", "1"]],
-    "default_routes": [["--regions", "4", "--runs", "1"]],
     "delivery": [["--seeds", "5"]],
     "diff": [["--edits", "5"]],
     "recovery": [["--seeds", "5", "--graphs", "1"]],
@@ -35,28 +32,18 @@ SMALL: dict[str, list[list[str]]] = {
     "divided": [],  # it needs Spark
     "driver": [],  # it needs Spark
     "edges": [["--edges", "100", "--exchanges", "20", "--files", "5000", "--runs", "1"]],
-    "editor": [["--changes", "20"]],
     "engines": [["--runs", "3", "--sizes", "50,192", "--colours"]],
     "estates": [["--sizes", "0.1"]],
-    "filters": [["--filters", "50", "--runs", "1"]],
     "fleet": [["memory"]],  # the others need Spark
     "irregular": [["budgets", "static", "bridged", "--brokers", "200"]],
     "large": [],  # it needs scipy
     "path_lengths": [["--graphs", "2"]],
-    "plan": [["--colours", "10"]],
-    "planned": [["--brokers", "192", "--degree", "4"]],
     "pubsub": [["--quick"]],
-    "read": [["--megabytes", "3"]],
-    "relayed": [["--edges", "50", "--exchanges", "20", "--rounds", "1"]],
-    "rows": [["--rows", "200", "--runs", "1"]],
-    "shapes": [["--small", "--runs", "1"]],
     "smt": [["--quick"], ["--growth", "--quick"]],
     "smv": [["render"]],
     "startup": [["--runs", "10"]],
     "stores": [["--topics", "1000", "--runs", "1"]],
     "clients": [["--clients", "200", "--runs", "1"]],
-    "topic_shards": [["--families", "20", "--runs", "1"]],
-    "topics": [["--runs", "3"]],
 }
 #: The arguments for ``--full``.
 FULL: dict[str, list[list[str]]] = {
@@ -69,20 +56,25 @@ FULL: dict[str, list[list[str]]] = {
 }
 
 
-def names() -> list[str]:
-    """Return the names of all benchmarks."""
-    return sorted(path.stem.removeprefix("bench_") for path in FOLDER.glob("bench_*.py"))
+def files() -> dict[str, Path]:
+    """Return the file of each benchmark, by name."""
+    return {path.stem.removeprefix("bench_"): path for path in sorted(FOLDER.glob("*/bench_*.py"))}
+
+
+def module_of(name: str) -> str:
+    """Return the module that runs a benchmark."""
+    return f"bench.{files()[name].parent.name}.bench_{name}"
 
 
 def about(name: str) -> str:
     """Return the first line of a benchmark's docstring."""
-    text = ast.get_docstring(ast.parse((FOLDER / f"bench_{name}.py").read_text(encoding="utf-8"))) or ""
+    text = ast.get_docstring(ast.parse(files()[name].read_text(encoding="utf-8"))) or ""
     return text.splitlines()[0]
 
 
 def run(name: str, arguments: list[str]) -> int:
     """Run one benchmark and return its exit code."""
-    command = ["-m", f"bench.bench_{name}", *arguments]
+    command = ["-m", module_of(name), *arguments]
     print(f"\n## {name}: {about(name)}\n\n$ python {' '.join(command)}", flush=True)
     started = time.monotonic()
     paths = [str(FOLDER.parent), *filter(None, [os.environ.get("PYTHONPATH")])]
@@ -99,13 +91,13 @@ def main() -> int:
     parser.add_argument("--full", action="store_true", help="use larger sizes")
     parser.add_argument("--list", action="store_true", help="list the benchmarks")
     options = parser.parse_args()
-    there = names()
+    there = [*files()]
     unknown = [name for name in options.names if name not in there]
     if unknown:
         parser.error(f"unknown benchmark {', '.join(unknown)}; choose from {', '.join(there)}")
     if options.list:
         for name in there:
-            print(f"{name:14}{about(name)}")
+            print(f"{name:14}{module_of(name):36}{about(name)}")
         return 0
     chosen = FULL if options.full else SMALL
     codes = [run(name, arguments) for name in options.names or there for arguments in chosen.get(name, [[]])]

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from statistics import mean
 
-from bench.bench_smv import PUBLISHED_SUB_PATHS, SUBSCRIBERS, marked, topic_pairs, with_pairs
-from bench.chart import Line, line_chart
+from bench.papers.bench_smv import PUBLISHED_SUB_PATHS, SUBSCRIBERS, marked, topic_pairs, with_pairs
+from bench.papers.chart import Line, line_chart
 from bench.papers.examples import errors, path, spaced, topology, verdict
 from bench.papers.results import Result, Settings, compared
 from momlint.analysers.routed.overlay.build import build_overlay

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from statistics import mean, median
 
-from bench.bench_recovery import EXAMPLES, known, six
+from bench.papers.bench_recovery import EXAMPLES, known, six
 from bench.papers.examples import spaced
 from bench.papers.results import Result, Settings, compared, ranked
 from momlint.analysers.simulation.faults import read_faults

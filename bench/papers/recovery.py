@@ -8,8 +8,8 @@ from functools import partial
 
 import numpy as np
 
-from bench.bench_condense import DEGREE, regular_topology
-from bench.bench_recovery import BROKERS, FEW, LOOKS, MANY, fastest, mean_hops, path_lengths
+from bench.papers.bench_condense import DEGREE, regular_topology
+from bench.papers.bench_recovery import BROKERS, FEW, LOOKS, MANY, fastest, mean_hops, path_lengths
 from bench.papers.examples import spaced, topology
 from bench.papers.outages import outage
 from bench.papers.results import Result, Settings, compared, ranked

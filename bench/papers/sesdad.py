@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from bench.bench_delivery import SCRIPTS, averaged, over_seeds, setting, steps, took
+from bench.papers.bench_delivery import SCRIPTS, averaged, over_seeds, setting, steps, took
 from bench.papers.examples import errors
 from bench.papers.results import Result, Settings, compared, ranked
 from momlint.analysers.simulation.designs import POLICIES

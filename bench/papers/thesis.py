@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import permutations
 
-from bench.bench_condense import DEGREE, regular_topology
-from bench.bench_smv import PUBLISHED_RENDERING, marked, rendering, topic_pairs, with_pairs
-from bench.chart import Line, line_chart
+from bench.papers.bench_condense import DEGREE, regular_topology
+from bench.papers.bench_smv import PUBLISHED_RENDERING, marked, rendering, topic_pairs, with_pairs
+from bench.papers.chart import Line, line_chart
 from bench.papers.examples import errors, path, spaced, topology, verdict
 from bench.papers.outages import outage
 from bench.papers.results import Result, Settings, compared

@@ -7,6 +7,8 @@ The rule judges a route that a tolerated failure leaves without a path. The *cor
   no path leads from such a broker to its server.
 - The route is exempt if an unprotected end is cut off. Otherwise it gets MOM510 if it has an unprotected end, and
   MOM502 if it has none.
+
+`judge_cut` applies it to one route. The analysers apply it to all routes at once, as arrays or as bit sets.
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ from momlint.readers.products.rabbitmq.model import rabbit
 from momlint.source.values import text_at, walk
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import server
-from tests.comparison.effects.revisions import (
+from tests.deployments.changes.effects.revisions import (
     binding_entry,
     exchange_entry,
     importing,

@@ -6,7 +6,7 @@ import random
 import pytest
 import yaml
 
-from tests.comparison.effects.revisions import compared, nats_server
+from tests.deployments.changes.effects.revisions import compared, nats_server
 from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow

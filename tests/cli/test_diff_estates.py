@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from bench.bench_diff import Estate, edited
+from bench.topologies.bench_diff import Estate, edited
 from momlint.analysers.routed import analyser, compared_scope
 from tests.support.repositories import run, write
 

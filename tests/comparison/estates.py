@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 from momlint.report import render
-from tests.comparison.effects.histories import commit, edit
+from tests.deployments.changes.effects.histories import commit, edit
 from tests.support.repositories import check
 
 MIRRORS = {

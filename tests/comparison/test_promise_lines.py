@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.comparison.effects.histories import commit
+from tests.deployments.changes.effects.histories import commit
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import run, write
 

@@ -8,7 +8,7 @@ import jsonschema
 import pytest
 
 from momlint.report.schema import diff_schema
-from tests.comparison.effects.histories import commit
+from tests.deployments.changes.effects.histories import commit
 from tests.support.repositories import run, write
 
 pytestmark = [

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 import momlint
-from bench.large_shapes import write_shape
+from bench.topologies.large_shapes import write_shape
 from momlint.cli import main
 from tests.support.paths import CHECKOUT, TESTS
 

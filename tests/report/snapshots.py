@@ -15,7 +15,7 @@ from momlint.analysers.catalogue import Rule, load_rules
 from momlint.findings import Finding, Position, Report, Span, Summary
 from momlint.lint import Options, lint_bytes, merge
 from momlint.report import FORMATS, render
-from tests.comparison.effects.histories import check_change
+from tests.deployments.changes.effects.histories import check_change
 from tests.support.checking import lint_files
 
 FOLDER = Path(__file__).parent / "snapshots"

@@ -106,7 +106,7 @@ def test_rule_has_a_description_and_fixtures(name: RuleName) -> None:
         assert name.code in module.__doc__.splitlines()[0]
     if (
         name.code in WITHOUT_FIXTURE or rule.base
-    ):  # tests/comparison/effects/test_rules.py covers the rules that need a base.
+    ):  # tests/deployments/changes/effects/test_rules.py covers the rules that need a base.
         return
     kinds = {case.stem.split("-")[0] for case in CASES if case.parent.name == name.code}
     assert kinds == {"pass", "fail"}

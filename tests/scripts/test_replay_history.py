@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tests.comparison.effects.histories import topic
+from tests.deployments.changes.effects.histories import topic
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import mosquitto
 

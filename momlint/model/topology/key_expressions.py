@@ -2,6 +2,8 @@
 
 ``*`` matches one level, ``**`` any number of levels, and ``$*`` any text inside a level. No wildcard matches a level
 that starts with ``@``. A topology may also write MQTT's ``+`` for ``*``, and a final ``#`` for ``**``.
+
+The algebra of `momlint.model.network.topics` has neither wildcards inside a level nor levels that wildcards skip.
 """
 
 from __future__ import annotations

@@ -18,21 +18,21 @@ from momlint.run.workers.work import UnitFault, Work
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
 
-#: CPU seconds per file, mostly for the z3 cross-check (bench/bench_fleet.py).
+#: CPU seconds per file, mostly for the z3 cross-check (bench/parallel/bench_fleet.py).
 A_FILE = 0.055
-#: CPU seconds for each further file of a deployment (bench/bench_edges.py).
+#: CPU seconds for each further file of a deployment (bench/deployments/bench_edges.py).
 A_CONFIG = 0.2e-3
 #: CPU seconds per byte, mostly for parsing.
 A_BYTE = 1.0e-6
 #: CPU seconds per byte with the SMT engine.
 A_BYTE_BY_SMT = 12.0e-6
-#: CPU seconds per broker and colour (bench/bench_colours.py).
+#: CPU seconds per broker and colour (bench/engines/bench_colours.py).
 A_BROKER_AND_COLOUR = 6.0e-6
-#: CPU seconds per broker and colour with the SMT engine (bench/bench_engines.py).
+#: CPU seconds per broker and colour with the SMT engine (bench/engines/bench_engines.py).
 A_BROKER_AND_COLOUR_BY_SMT = 50.0e-6
 #: CPU seconds per byte of external recovery tables.
 A_BYTE_OF_TABLES = 0.5e-6
-#: CPU seconds to find a budgeted route's paths after one failure: fixed, and per broker (bench/bench_driver.py).
+#: CPU seconds for a budgeted route's paths after one failure: fixed, and per broker (bench/parallel/bench_driver.py).
 A_PATH, A_PATH_AND_BROKER = 60e-6, 1.6e-6
 #: A typical path has so many hops for each unit of the square root of the brokers, as in a grid.
 _HOPS_PER_ROOT = 0.6

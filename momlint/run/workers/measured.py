@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 R = TypeVar("R")
 
 #: A job moves to Spark if its remaining units need this many worker seconds. Spark's overhead is then below 10%
-#: (bench/bench_fleet.py).
+#: (bench/parallel/bench_fleet.py).
 SPARK_FROM = 300.0
 #: A job is measured for at least this many seconds.
 SAMPLE = 5.0

@@ -62,7 +62,7 @@ if TYPE_CHECKING:
 
 R = TypeVar("R")
 
-#: CPU seconds of the graph engine per routing entry (bench/bench_fleet.py).
+#: CPU seconds of the graph engine per routing entry (bench/parallel/bench_fleet.py).
 GRAPH_ENTRY = 0.4e-6
 #: CPU seconds of a path search per arc and colour.
 GRAPH_ARC = 0.1e-6
@@ -71,7 +71,7 @@ GRAPH_SURVEY = 1e-9
 PAIR_AND_COLOUR = 0.08e-6
 #: CPU seconds of a connectivity witness per arc and colour, and of a delivery witness per second of the graph engine.
 WITNESS_ARC, WITNESS_TO_GRAPH = 0.1e-6, 2
-#: CPU seconds to heal one entry after one failure on its path (bench/bench_large.py).
+#: CPU seconds to heal one entry after one failure on its path (bench/topologies/bench_large.py).
 HEALED_ENTRY = 0.6e-6
 #: CPU seconds of a table sweep per routing entry.
 SWEEP_ENTRY = 0.6e-6

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
 
-#: CPU seconds per route, with the graph engine and with the SMT engine (bench/bench_driver.py).
+#: CPU seconds per route, with the graph engine and with the SMT engine (bench/parallel/bench_driver.py).
 A_ROUTE, A_ROUTE_BY_SMT = 6e-6, 60e-6
 #: A block gets at least one route per this many broker pairs. Every block builds arrays of size brokers², and this
 #: minimum keeps that overhead small.

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from bench.bench_estates import estate_text
+from bench.topologies.bench_estates import estate_text
 from momlint.analysers.bridged.deliveries import repairs
 from momlint.analysers.bridged.deliveries.alike_causes import AlikeCauses
 from momlint.analysers.bridged.deliveries.repairs import RepairSearch

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.bench_estates import estate_text
+from bench.topologies.bench_estates import estate_text
 from momlint.base.spelling import distance, is_slip
 from momlint.findings import Finding
 from momlint.findings.baseline import of_findings

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from bench.bench_filters import SHAPES, write
 from momlint.analysers.bridged.deliveries.undelivered import missing
 from momlint.analysers.bridged.deliveries.unheard import unreceived_publications
 from momlint.analysers.bridged.filters import dead_filters
@@ -22,7 +21,9 @@ from momlint.model.network.topics import Covering, matches, normal
 from tests.analysers.bridged import brute
 from tests.analysers.bridged.duplicates import MAX_STATES, is_duplicated
 from tests.analysers.bridged.engines import in_normal_operation, single_points, topology_of
+from tests.analysers.bridged.many_filters import SHAPES
 from tests.support.budget import ALL
+from tests.support.repositories import write
 
 pytestmark = pytest.mark.slow
 
@@ -31,11 +32,11 @@ pytestmark = pytest.mark.slow
 def test_many_filters_get_a_complete_verdict_from_few_queries(
     shape: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    count = 240
-    command = write(tmp_path, shape, count)
-    assert main(["check", str(tmp_path), "--format", "json"]) == command.exit_code
+    files, faults = SHAPES[shape]
+    write(files(240), tmp_path)
+    assert main(["check", str(tmp_path), "--format", "json"]) == len(faults)
     report = json.loads(capsys.readouterr().out)
-    assert [finding["code"] for finding in report["findings"] if finding["severity"] != "note"] == command.faults
+    assert [finding["code"] for finding in report["findings"] if finding["severity"] != "note"] == faults
     assert report["summary"]["complete"]
     assert not report["summary"]["undecided"]
 

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 import momlint
-from bench.bench_estates import estate_text
+from bench.topologies.bench_estates import estate_text
 from momlint.analysers.bridged.deliveries import delivery
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check_requirements
 from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts

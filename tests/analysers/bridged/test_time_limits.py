@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from bench.bench_estates import estate_text
+from bench.topologies.bench_estates import estate_text
 from momlint.analysers.bridged.deliveries import delivery
 from momlint.analysers.bridged.failure_search.smt_goals import Goals
 from momlint.analysers.bridged.failure_search.smt_graphs import Graphs

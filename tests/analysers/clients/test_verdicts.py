@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from bench.bench_pubsub import alone, together
+from bench.topologies.bench_pubsub import alone, together
 from momlint.analysers.clients import certificate, deciding
 from momlint.analysers.clients.budget import OutOfBudget, SearchBudget
 from momlint.analysers.clients.compiled import compile_question

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 import momlint
-from bench.bench_domains import RACK, write_cluster
+from bench.deployments.bench_domains import RACK, write_cluster
 from tests.readers.formats.kubernetes.placement.manifests import (
     HOST,
     NAME,

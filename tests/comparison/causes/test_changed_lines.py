@@ -11,7 +11,6 @@ import pytest
 from momlint.comparison.causes import check as searching
 from momlint.lint.trials.running import Trials
 from momlint.report import FORMATS, render
-from tests.comparison.effects.histories import edit
 from tests.comparison.estates import (
     MIRRORS,
     PUMPS,
@@ -23,6 +22,7 @@ from tests.comparison.estates import (
     start_from,
     text_of,
 )
+from tests.deployments.changes.effects.histories import edit
 from tests.support.repositories import check
 
 pytestmark = pytest.mark.slow

@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.comparison.effects.histories import edit
 from tests.comparison.estates import (
     MIRRORS,
     PUMPS,
@@ -20,6 +19,7 @@ from tests.comparison.estates import (
     start_from,
     text_of,
 )
+from tests.deployments.changes.effects.histories import edit
 from tests.support.repositories import check, codes
 
 pytestmark = pytest.mark.slow

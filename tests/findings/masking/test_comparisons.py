@@ -14,7 +14,7 @@ import pytest
 
 from momlint.findings.masking.comparisons import harmless_parts
 from momlint.findings.masking.harmless import is_harmless
-from tests.comparison.effects.histories import commit
+from tests.deployments.changes.effects.histories import commit
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import run, write
 

@@ -262,7 +262,7 @@ CLIENT_KEYS = {
     "topics.never.client",
     "topics.never_others.client",
 }
-#: These keys need a base revision, which tests/comparison/effects/test_rules.py provides.
+#: These keys need a base revision, which tests/deployments/changes/effects/test_rules.py provides.
 CHANGE_KEYS = {"changes", "changes.discard"}
 #: tests/journeys/test_replanning.py covers these.
 PLAN_KEYS = {"failures.planned", "failures.planned.network", "failures.planned.added"}

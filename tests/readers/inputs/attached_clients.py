@@ -3,7 +3,7 @@
 import json
 import pickle
 
-from bench import bench_clients
+from bench.deployments import bench_clients
 from momlint.readers.inputs.deployment import open_deployment
 from momlint.readers.inputs.lookup import deployments_at
 from momlint.source.workspace import RenderSettings, Workspace

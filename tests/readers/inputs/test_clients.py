@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from bench import bench_clients
+from bench.deployments import bench_clients
 from tests.readers.inputs.attached_clients import BOOTSTRAP, KAFKA, RABBITMQ, attached, located, manifest, workload
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, run, write

@@ -7,7 +7,7 @@ from unittest.mock import patch
 
 import pytest
 
-from bench.edge_fleets import SHAPES, write_fleet
+from bench.deployments.edge_fleets import SHAPES, write_fleet
 from momlint.base import read_cache
 from momlint.base.access import read_start
 from momlint.lint import lint_units

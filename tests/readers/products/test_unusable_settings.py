@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.comparison.connections.deployments import compose
-from tests.comparison.regressions.deployments import broker, faults
+from tests.deployments.changes.connections.deployments import compose
+from tests.deployments.changes.regressions.deployments import broker, faults
 from tests.readers.formats.kubernetes.manifests import manifest
 from tests.support.repositories import check, verdict, write
 

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from bench.large_shapes import write_shape
+from bench.topologies.large_shapes import write_shape
 from momlint.analysers.routed import analyser
 from momlint.analysers.routed.budgets import search
 from momlint.analysers.routed.smt import specifications

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import momlint
-from bench.large_shapes import write_shape
+from bench.topologies.large_shapes import write_shape
 from momlint.lint import Options
 from momlint.run.workers import ShardLimits
 from momlint.run.workers.check import check_units

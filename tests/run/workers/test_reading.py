@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import pyarrow as pa
 import pytest
 
-from bench.edge_fleets import SHAPES, write_fleet
+from bench.deployments.edge_fleets import SHAPES, write_fleet
 from momlint.base.read_cache import ReadCache
 from momlint.lint import Options
 from momlint.readers.inputs.discovery.discover import discover

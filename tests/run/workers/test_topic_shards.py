@@ -13,9 +13,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from bench.bench_estates import estate_text
-from bench.bench_topic_shards import write_ring
-from bench.large_estate import write_estate
+from bench.parallel.large_estate import write_estate, write_ring
+from bench.topologies.bench_estates import estate_text
 from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.model.scenarios import Scenario

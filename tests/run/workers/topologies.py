@@ -6,7 +6,7 @@ import random
 from collections import deque
 from pathlib import Path
 
-from bench.edge_fleets import write_fleet, write_requirements
+from bench.deployments.edge_fleets import write_fleet, write_requirements
 from momlint.run.workers.work import Runner
 
 #: Ten edits that make a topology file invalid.

@@ -8,7 +8,7 @@ from unittest.mock import patch
 
 import pytest
 
-from bench.edge_fleets import write_fleet
+from bench.deployments.edge_fleets import write_fleet
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.tools.diff import affected
 from momlint.tools.diff.network import NamedNetwork

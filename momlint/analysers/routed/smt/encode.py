@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.questions.question import RoutingQuery
 
 #: The approximate number of hops and deltas per script. Larger scripts are no faster, because clause learning across
-#: destinations costs more than it saves (bench/bench_smt.py).
+#: destinations costs more than it saves (bench/engines/bench_smt.py).
 _BATCH = 400
 
 #: Scripts without destination selectors are limited only by memory. These are their batch size, the assumed maximum of

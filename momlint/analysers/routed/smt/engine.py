@@ -49,8 +49,8 @@ if TYPE_CHECKING:
 #: z3 resource units that one call may use when the user sets no limit: about a minute of one core.
 DEFAULT_RLIMIT = 300_000_000
 
-#: z3 uses 4 to 7 million resource units per second on bench/bench_smt.py. The low value makes the machine-independent
-#: limit trigger before the clock does.
+#: z3 uses 4 to 7 million resource units per second on bench/engines/bench_smt.py. The low value makes the
+#: machine-independent limit trigger before the clock does.
 RLIMIT_PER_SECOND = 4_000_000
 
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.questions.question import RoutingQuery
     from momlint.model.topology.resolved import Topology
 
-#: CPU seconds, measured with bench/bench_smt.py on correct tables of 6 to 96 brokers and rounded up.
+#: CPU seconds, measured with bench/engines/bench_smt.py on correct tables of 6 to 96 brokers and rounded up.
 PER_DESTINATION = 0.5e-3
 PER_HOP = 12e-6
 PER_DIFFERENCE = 16e-6
@@ -35,11 +35,11 @@ PER_TRAP = 0.5e-3
 
 #: CPU seconds of a check without any search: its start, each changed routing entry, and each pair of brokers.
 _PER_RUN, _PER_DELTA, _PER_CELL = 0.6, 1e-6, 2e-7
-#: CPU seconds for each arc of a budget script with one failure (bench/bench_backbones.py), up to `_EASY_ARCS` arcs.
+#: CPU seconds per arc of a budget script with one failure (bench/engines/bench_backbones.py), up to `_EASY_ARCS` arcs.
 _PER_ARC, _EASY_ARCS = 90e-6, 250
 #: CPU seconds for each arc and route of the script of distances.
 _PER_DISTANCE = 10e-6
-#: CPU seconds of a search for two failures, for each squared number of brokers and arcs (bench/bench_driver.py).
+#: CPU seconds of a search for two failures, per squared number of brokers and arcs (bench/parallel/bench_driver.py).
 _PER_CUT = 1e-7
 #: CPU seconds of the scripts that derive delivery: each link, broker or client in the search for a separated route, and
 #: each link or broker in the search for a lost message. Beyond the easy size, the time grows with the square.

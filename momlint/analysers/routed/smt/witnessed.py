@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from momlint.analysers.solving.limits import SolverLimits
 
 #: The solver searches by itself if the messages of a query meet about this many routing entries at most. That search
-#: takes about half as long as a small check (bench/bench_backbones.py).
+#: takes about half as long as a small check (bench/engines/bench_backbones.py).
 SEARCH_UP_TO = 30_000
 #: The cost of other searches in such entries: a broker or link in a colour, and an entry in a layer of a hop limit.
 _PER_ELEMENT, _PER_LAYER = 1 / 8, 15

@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 
-from bench.bench_estates import estate_text
+from bench.topologies.bench_estates import estate_text
 from momlint.analysers.bridged import requirement_keys
 from momlint.analysers.bridged.analyser import check_only_requirements
 from momlint.analysers.bridged.deliveries import repairs

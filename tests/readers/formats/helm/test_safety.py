@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.comparison.effects.histories import commit, edit
+from tests.deployments.changes.effects.histories import commit, edit
 from tests.readers.formats.helm.charts import (
     BROKER,
     CLIENT,

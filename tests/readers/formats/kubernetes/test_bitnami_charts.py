@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from tests.comparison.regressions.deployments import check_edit
+from tests.deployments.changes.regressions.deployments import check_edit
 from tests.readers.formats.kubernetes.manifests import manifest
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, codes, run, verdict, write

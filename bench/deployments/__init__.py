@@ -1,0 +1,1 @@
+"""Times the checks of repositories and of large deployments."""

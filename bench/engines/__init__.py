@@ -1,0 +1,1 @@
+"""Measures the constants from which momlint estimates the time of a query."""

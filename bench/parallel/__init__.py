@@ -1,0 +1,1 @@
+"""Compares one process with a pool and with Spark."""

@@ -1,0 +1,1 @@
+"""Times the checks of large topology files."""

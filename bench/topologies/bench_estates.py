@@ -1,0 +1,207 @@
+"""Time the checks of six large estates at several sizes, sound and with a typical mistake.
+
+    python -m bench.topologies.bench_estates [ESTATE...] [--sizes 0.1,1,10] [--limit 120] [--before OTHER_CHECKOUT]
+
+Each file in ``bench/estates`` and ``examples/estates`` follows a published design of a broker network, with invented
+names and sizes. A size multiplies the number of leaves. Each row is one run of `momlint check --no-cache --jobs 1`,
+with its CPU seconds and peak memory. `to smaller` divides both by those of the previous size, and `to sound` divides
+the time of the mistake by that of the sound estate.
+
+With --before, both versions also check the long form of each sound estate, which has no selectors. It leaves out
+`never_others` and the entries with `topic`, because version 0.4.0 cannot state them.
+
+A run is stopped after --limit CPU seconds, and the larger sizes of that estate are skipped. The benchmark fails if a
+sound estate is not proved, or if a mistake is not reported.
+"""
+
+from __future__ import annotations
+
+import argparse
+import fnmatch
+import json
+import os
+import resource
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import yaml
+
+CHECKOUT = Path(__file__).resolve().parents[2]
+
+
+class Estate(NamedTuple):
+    """The range in a file that numbers its leaves, and the edit that makes its typical mistake."""
+
+    leaves: str
+    right: str
+    wrong: str
+    folder: str = "bench/estates"
+
+
+ESTATES = {
+    "weather": Estate("001..100", "to: [global-3, global-4]", "to: global-3", "examples/estates"),
+    "shops": Estate("001..700", 'filter: "orders.', 'filter: "order.'),
+    "buses": Estate("001..300", 'screen/#", strip: "{op}/city/{n}/"', 'screen/#", strip: "{op}/city/"'),
+    "ring": Estate("01..10", "max_hops: 5", "max_hops: 4"),
+    "vans": Estate("0001..1000", "kind: leaf}", "kind: leaf, topics: [fleet.state]}"),
+    "routers": Estate("01..33", '"pop-{z}-{p}-*"]', '"pop-{z}-{p}-a"]', "examples/estates"),
+}
+
+
+class Run(NamedTuple):
+    """The cost of one command, and its verdict or exit code. The status is "stopped" if it reached the limit."""
+
+    seconds: float
+    megabytes: float
+    status: str
+
+
+def estate_text(name: str, size: float, *, has_mistake: bool = False) -> str:
+    """Return the topology file of an estate with `size` times its leaves."""
+    estate = ESTATES[name]
+    text = (CHECKOUT / estate.folder / f"{name}.yaml").read_text(encoding="utf-8")
+    first, last = estate.leaves.split("..")
+    text = text.replace(estate.leaves, f"{first}..{max(1, round(int(last) * size)):0{len(first)}}")
+    return text.replace(estate.right, estate.wrong) if has_mistake else text
+
+
+def momlint(checkout: Path, path: Path, limit: int, *arguments: str) -> tuple[bytes | None, Run]:
+    """Run the momlint of a checkout on a file. The output is None if the run needs over `limit` CPU seconds."""
+    command_line = [sys.executable, "-P", "-m", "momlint", *arguments, path.name]
+    environment = {**os.environ, "PYTHONPATH": str(checkout)}
+    with tempfile.TemporaryFile() as output:
+        process = subprocess.Popen(command_line, env=environment, cwd=path.parent, stdout=output)
+        resource.prlimit(process.pid, resource.RLIMIT_CPU, (limit, limit))
+        _, status, usage = os.wait4(process.pid, 0)
+        process.returncode = os.waitstatus_to_exitcode(status)
+        output.seek(0)
+        run = Run(usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024, f"exit {process.returncode}")
+        if process.returncode < 0:
+            return None, run._replace(status="stopped")
+        return output.read(), run
+
+
+def command(checkout: Path, path: Path, limit: int, *arguments: str) -> Run:
+    """Run any command on a file, and discard its output."""
+    return momlint(checkout, path, limit, *arguments)[1]
+
+
+def check(checkout: Path, path: Path, limit: int, *options: str) -> Run:
+    """Check a file. The time limit of a query counts elapsed time, so it is set far above `limit`."""
+    arguments = ["check", "--no-cache", "--jobs", "1", "--format", "json", "--timeout", str(100 * limit)]
+    output, run = momlint(checkout, path, limit, *arguments, *options)
+    return run._replace(status=json.loads(output)["verdict"]["status"]) if output else run
+
+
+def long_form(path: Path, limit: int) -> str:
+    """Return an estate in the language of version 0.4.0, with one document for each item of `tolerate`."""
+    rendered, _ = momlint(CHECKOUT, path, limit, "render", "--to", "yaml")
+    if rendered is None:
+        raise SystemExit(f"{path.name}: the expansion takes over {limit} CPU seconds")
+    topology = yaml.load(rendered, yaml.CSafeLoader)
+
+    @cache
+    def matching(selector: str) -> list[str]:
+        return fnmatch.filter(topology["brokers"], selector) if "*" in selector else [selector]
+
+    topics = {key: entry for key, entry in topology["topics"].items() if "topic" not in entry}
+    for entry in topics.values():
+        entry.pop("never_others", None)
+        for role in ("publishers", "subscribers"):
+            entry[role] = [broker for selector in entry[role] for broker in matching(selector)]
+    return "---\n".join(map(_document_text, _documents({**topology, "topics": topics})))
+
+
+def _documents(topology: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Yield a topology for each item of `tolerate`. A group of one broker stands for each broker of `among`."""
+    if "failures" not in topology:
+        yield topology
+        return
+    tolerate = topology["failures"]["tolerate"]
+    cases = tolerate if isinstance(tolerate, list) else [tolerate]
+    for case in cases:
+        document = {**topology, "failures": {**topology["failures"], "tolerate": case}}
+        if "among" in case:
+            document["groups"] = {f"only-{broker}": [broker] for broker in case.pop("among")}
+            case["groups"] = case.pop("brokers")
+        if set(case) == {"links"}:
+            document["failures"].pop("takeover", None)
+        yield document
+
+
+def _document_text(document: dict[str, Any]) -> str:
+    """Return a document with one line for each broker, link and topic."""
+    lines = []
+    for section, content in document.items():
+        if isinstance(content, list):
+            lines += [f"{section}:", *(f"  - {json.dumps(item)}" for item in content)]
+        elif isinstance(content, dict):
+            lines += [f"{section}:", *(f"  {json.dumps(key)}: {json.dumps(value)}" for key, value in content.items())]
+        else:
+            lines.append(f"{section}: {content}")
+    return "\n".join(lines) + "\n"
+
+
+def print_row(name: str, size: float, form: str, run: Run, remark: str = "") -> None:
+    """Print the result of one run."""
+    print(f"{name:8} {size:5g} {form:13} {run.seconds:8.2f} {run.megabytes:6.0f}  {run.status:11} {remark}", flush=True)
+
+
+def time_estate(name: str, folder: Path, options: argparse.Namespace) -> bool:
+    """Print the rows of one estate. Return whether every finished check has the expected verdict."""
+    smaller, is_right = None, True
+    for size in map(float, options.sizes.split(",")):
+        path = folder / f"{name}-{size:g}.yaml"
+        path.write_text(estate_text(name, size), encoding="utf-8")
+        sound = check(CHECKOUT, path, options.limit)
+        growth = ""
+        if smaller is not None:
+            growth = f"to smaller: {sound.seconds / smaller.seconds:.1f}, {sound.megabytes / smaller.megabytes:.1f}"
+        print_row(name, size, "sound", sound, growth)
+        if sound.status == "stopped":
+            break
+        smaller = sound
+        is_right &= sound.status == "proved"
+        if not options.sound_only:
+            wrong_path = path.with_suffix(".mistake.yaml")
+            wrong_path.write_text(estate_text(name, size, has_mistake=True), encoding="utf-8")
+            wrong = check(CHECKOUT, wrong_path, options.limit)
+            print_row(name, size, "mistake", wrong, f"to sound: {wrong.seconds / sound.seconds:.2f}")
+            is_right &= wrong.status != "proved"
+        if options.before is not None:
+            long_path = path.with_suffix(".long.yaml")
+            long_path.write_text(long_form(path, options.limit), encoding="utf-8")
+            before = check(options.before.resolve(), long_path, options.limit)
+            print_row(name, size, "long, before", before)
+            after = check(CHECKOUT, long_path, options.limit)
+            print_row(name, size, "long", after, f"to before: {after.seconds / before.seconds:.2f}")
+    return is_right
+
+
+def main() -> int:
+    """Print one row for each run, and return 1 if a verdict is wrong."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("estates", nargs="*", metavar="ESTATE", help=f"some of {', '.join(ESTATES)}")
+    parser.add_argument("--sizes", default="0.1,1,10", help="the multiples of the number of leaves")
+    parser.add_argument("--limit", type=int, default=120, help="the most CPU seconds of a run")
+    parser.add_argument("--before", type=Path, metavar="CHECKOUT", help="another version to pair with")
+    parser.add_argument("--sound-only", action="store_true", help="leave out the mistakes")
+    parser.add_argument("--keep", type=Path, metavar="FOLDER", help="a folder for the topology files")
+    options = parser.parse_args()
+    if unknown := [name for name in options.estates if name not in ESTATES]:
+        parser.error(f"unknown estate {', '.join(unknown)}; choose from {', '.join(ESTATES)}")
+    print("estate    size form             CPU s     MB  verdict")
+    with tempfile.TemporaryDirectory() as temporary:
+        folder = options.keep or Path(temporary)
+        folder.mkdir(parents=True, exist_ok=True)
+        results = [time_estate(name, folder, options) for name in options.estates or ESTATES]
+    return int(not all(results))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
