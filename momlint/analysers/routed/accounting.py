@@ -1,7 +1,7 @@
 """Record whether each entry of ``topics`` is violated, unchecked or exempt in a routed topology.
 
 The `Ledger` holds one result for each declared requirement, and the report lists them. `analyser` calls these functions
-while it runs the rules. A *colour* is a failure scenario.
+while it runs the rules.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Prepare a routed topology for ``momlint render``: its routes and budgets, and the failures that they survive.
-
-A *colour* is a failure scenario.
-"""
+"""Prepare a routed topology for ``momlint render``: its routes and budgets, and the failures that they survive."""
 
 from __future__ import annotations
 

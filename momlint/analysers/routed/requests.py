@@ -2,8 +2,6 @@
 
 `momlint.analysers.routed.query_runner.QueryRunner.decide` handles engine choice, distribution, cross-checking and
 statistics for all kinds. A new kind of request needs only a new class here.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Ask the solver to derive a proof of delivery from the topology, and record what it took as given otherwise.
 
 The solver's answers to the rules' queries rest on the overlay, which the graph engine's side has built. They cannot
-reveal a bug in healing, failover or a reduction. A *colour* is a failure scenario.
+reveal a bug in healing, failover or a reduction.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 A *block* is a range of destinations and a range of colours. `momlint.run.workers.tables` checks each block and merges
 the reports. A worker reads its own block of Parquet tables. It receives the routes of other tables as arrays.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Build the input of a packet-level simulation: brokers, links, traffic, colours and protocol settings.
-
-A *colour* is a failure scenario.
-"""
+"""Build the input of a packet-level simulation: brokers, links, traffic, colours and protocol settings."""
 
 from __future__ import annotations
 

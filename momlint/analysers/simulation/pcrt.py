@@ -1,6 +1,6 @@
 """Simulate pre-calculated routing tables (PCRT): brokers flood the current colour and switch to its table.
 
-A *colour* is a failure scenario. Every broker holds a routing table for each colour, so recovery needs no computation.
+Every broker holds a routing table for each colour, so recovery needs no computation.
 """
 
 from __future__ import annotations

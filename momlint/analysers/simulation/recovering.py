@@ -2,8 +2,6 @@
 
 Start with `recover`. The protocols are pre-calculated routing tables (`pcrt`), `ospf` and resilient routing layers
 (`rrl`). An *incident* is one failure or recovery in the script.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Define the jobs that check latency and hop budgets, in blocks of routes, topics and destinations.
 
-Each unit calls the function that a single process calls for all blocks together. A *colour* is a failure scenario.
+Each unit calls the function that a single process calls for all blocks together.
 """
 
 from __future__ import annotations

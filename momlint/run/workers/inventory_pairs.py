@@ -1,7 +1,4 @@
-"""Build the inventory rows for the broker pairs of a routed topology.
-
-A *colour* is a failure scenario.
-"""
+"""Build the inventory rows for the broker pairs of a routed topology."""
 
 from __future__ import annotations
 

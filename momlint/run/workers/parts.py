@@ -2,8 +2,6 @@
 
 Queries split by destination, and also by colour if one destination exceeds a shard. Failure surveys split by element
 and latencies by destination. The merged result is the union of the parts, from which the caller derives root causes.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,8 +1,6 @@
 """Plan recovery tables in parallel. Each worker computes and writes one block of destinations.
 
 A block covers all colours, so its routes need no merging. No process holds the complete tables.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

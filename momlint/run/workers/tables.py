@@ -4,8 +4,6 @@
 The driver merges the reports into an `Excerpt`, and a last task writes the findings from it.
 
 The lead of a divided check reads any other table itself, and sends its arrays with `CheckRoutes`.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Collect the longest paths of all budgets, and the witness of their lengths, here or on workers.
 
 A *subscription* is a budget with one broker that may serve its subscribers. `search` takes any run of subscriptions,
-and the results of consecutive runs add up to that of the whole. A *colour* is a failure scenario.
+and the results of consecutive runs add up to that of the whole.
 """
 
 from __future__ import annotations

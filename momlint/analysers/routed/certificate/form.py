@@ -14,8 +14,6 @@ compact and deterministic, and unlike compression it cannot expand into a huge i
 Version 1 also has a *legacy* record, which earlier releases wrote. It has only the `LEGACY_CLAIMS` and covers only the
 declared colours. If there are none, it covers the no-failure state and counts that as one colour. Any further change
 to the format needs a new version number.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 For each failure colour, the section lists the destinations that can loop, with an example cycle. It then gives a
 loop-free order for updating the brokers, or explains why none exists.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

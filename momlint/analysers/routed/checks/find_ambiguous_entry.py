@@ -1,7 +1,4 @@
-"""MOM404: report a broker that has two routes for the same destination and colour.
-
-A *colour* is a failure scenario.
-"""
+"""MOM404: report a broker that has two routes for the same destination and colour."""
 
 from __future__ import annotations
 

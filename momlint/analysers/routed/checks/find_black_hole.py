@@ -1,7 +1,4 @@
-"""MOM303: report messages that are dropped before they reach their destination.
-
-A *colour* is a failure scenario.
-"""
+"""MOM303: report messages that are dropped before they reach their destination."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""MOM305: report routes that are longer than the shortest path.
-
-A *colour* is a failure scenario.
-"""
+"""MOM305: report routes that are longer than the shortest path."""
 
 from __future__ import annotations
 

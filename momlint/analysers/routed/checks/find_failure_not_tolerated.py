@@ -3,8 +3,6 @@
 An *element* is a link, broker or shared-risk group, and a failure is a tuple of element ids. ``context.cutting`` is the
 `FailureImpact`, which computes the pairs that a failure disconnects. A bool[P] mask has one value for each required
 pair. An argument named ``promise`` is the ``tolerate`` requirement.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

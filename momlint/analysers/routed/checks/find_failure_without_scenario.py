@@ -1,6 +1,6 @@
 """MOM402: report failures that `tolerate` covers but that have no colour.
 
-A *colour* is a failure scenario. Routes that heal need none: `recovery.implied` checks their tolerated failures.
+Routes that heal need none: `recovery.implied` checks their tolerated failures.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""MOM601: report messages whose worst-case latency exceeds their topic's limit.
-
-A *colour* is a failure scenario.
-"""
+"""MOM601: report messages whose worst-case latency exceeds their topic's limit."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""MOM405: report a missing recovery route to a destination that is reachable in that colour.
-
-A *colour* is a failure scenario.
-"""
+"""MOM405: report a missing recovery route to a destination that is reachable in that colour."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""MOM407: report transient loops that can occur while brokers switch colours.
-
-A *colour* is a failure scenario.
-"""
+"""MOM407: report transient loops that can occur while brokers switch colours."""
 
 from __future__ import annotations
 

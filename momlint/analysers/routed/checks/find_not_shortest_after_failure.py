@@ -1,7 +1,4 @@
-"""MOM406: report recovery routes that are longer than the shortest remaining path.
-
-A *colour* is a failure scenario.
-"""
+"""MOM406: report recovery routes that are longer than the shortest remaining path."""
 
 from __future__ import annotations
 

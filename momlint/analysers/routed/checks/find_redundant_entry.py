@@ -1,7 +1,4 @@
-"""MOM408: report routes that no message uses.
-
-A *colour* is a failure scenario.
-"""
+"""MOM408: report routes that no message uses."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""MOM403: report routes that use a link or broker that has failed in the route's own colour.
-
-A *colour* is a failure scenario.
-"""
+"""MOM403: report routes that use a link or broker that has failed in the route's own colour."""
 
 from __future__ import annotations
 

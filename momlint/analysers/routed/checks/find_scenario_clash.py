@@ -1,7 +1,4 @@
-"""MOM401: report two colours that describe the same failure, or one colour that merges separate failures.
-
-A *colour* is a failure scenario.
-"""
+"""MOM401: report two colours that describe the same failure, or one colour that merges separate failures."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""MOM604: report budgets that hold only because of the way in which momlint breaks a tie between equal paths.
-
-A *colour* is a failure scenario.
-"""
+"""MOM604: report budgets that hold only because of the way in which momlint breaks a tie between equal paths."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""MOM307: report routes that deliver only because of the way in which momlint breaks a tie between next hops.
-
-A *colour* is a failure scenario.
-"""
+"""MOM307: report routes that deliver only because of the way in which momlint breaks a tie between next hops."""
 
 from __future__ import annotations
 

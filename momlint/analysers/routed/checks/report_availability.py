@@ -3,8 +3,6 @@
 Colours are disjoint events in which exactly the listed elements have failed. The lower bound is the total probability
 of the colours in which the message arrives in time, allowing for failover. The upper bound adds the probability of all
 cases that no colour covers.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

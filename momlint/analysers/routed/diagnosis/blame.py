@@ -2,8 +2,6 @@
 
 If a message does not arrive, some broker either dropped it or forwarded it to a broker that is no closer to the
 destination. This module finds that broker's entry. `causes` then groups the entries by route, hop or broker.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Give the budget rules the results of a `RouteSearch`, and an overlay in which to replay their examples.
 
 That overlay has the declared colours under their own numbers, followed by the failures that a finding may show. It has
-next hops only along the paths of those findings. A *colour* is a failure scenario.
+next hops only along the paths of those findings.
 """
 
 from __future__ import annotations

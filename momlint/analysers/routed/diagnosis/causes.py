@@ -5,8 +5,6 @@ broker is broken, the broker is the cause. The `find_*` checks turn causes into 
 
 A *hop* is a step from one broker to the next, and a *row* is the index of a configured route. A *key* is a failed
 delivery, packed as ``(colour * n + dest) * n + source``.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Find the required broker pairs that lose delivery once their clients have failed over.
 
-A client's *home* is the broker that it uses in normal operation. A *colour* is a failure scenario.
+A client's *home* is the broker that it uses in normal operation.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 The analysis uses the condensed tables and never expands them to colours × brokers². It supports MOM403 to MOM406 and
 MOM408. Those rules report routes, and list any lost deliveries in `Affected`.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@
 brokers), ``broker`` (all its hops), ``entry`` (a broker's entries for a destination), ``colour`` (all entries of a
 colour without routes) and ``element`` (a failed link, broker or group). ``repeated-colour`` and
 ``merged-failure`` identify faults in colour definitions, and ``budget`` is the latency or hop budget of a topic.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

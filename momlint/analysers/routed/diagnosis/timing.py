@@ -2,8 +2,6 @@
 
 Here a publisher and a subscriber on the same broker also count as a pair, because they depend on that broker's
 processing time and availability.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

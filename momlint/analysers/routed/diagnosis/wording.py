@@ -1,7 +1,4 @@
-"""Provide the message fragments that several checks share.
-
-A *colour* is a failure scenario.
-"""
+"""Provide the message fragments that several checks share."""
 
 from __future__ import annotations
 

@@ -7,8 +7,6 @@ broker *shuts* a port when it detects that the link is dead. A *strike* is one f
 Notices from different origins propagate independently. The search therefore enumerates only the orders of failures and
 detections, and keeps a separate set of reachable states for each origin. It applies the limit on lost messages when it
 combines their final states.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Build the models for the recovery check: the whole network if it is small, otherwise its small subnetworks.
-
-A *colour* is a failure scenario.
-"""
+"""Build the models for the recovery check: the whole network if it is small, otherwise its small subnetworks."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Run the bounded check of a topology's recovery protocol and record how each query was decided.
-
-A *colour* is a failure scenario.
-"""
+"""Run the bounded check of a topology's recovery protocol and record how each query was decided."""
 
 from __future__ import annotations
 

@@ -4,7 +4,7 @@ This interpreter follows docs/routed/simulate-traffic.md without any state-space
 model with the search engines. `world` describes the kinds of step.
 
 A *port* is one end of a link: ``port // 2`` is the link and ``port ^ 1`` is the other end. A broker *shuts* a port when
-it detects that the link is dead. A *colour* is a failure scenario.
+it detects that the link is dead.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Turn a counterexample of the recovery protocol into a MOM410 finding with a trace.
-
-A *colour* is a failure scenario.
-"""
+"""Turn a counterexample of the recovery protocol into a MOM410 finding with a trace."""
 
 from __future__ import annotations
 

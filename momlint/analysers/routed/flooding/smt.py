@@ -9,8 +9,6 @@ A solver variable is named by a prefix and the id of a notice or of one transmit
 - ``ts``, ``tr``, ``tk``: when the copy is sent, when it is received, and when its acknowledgement is received.
 - ``ar``, ``nw``, ``lo``: whether the copy arrives, is new to its receiver, or is lost.
 - ``aw``, ``ul``: whether its acknowledgement arrives, or is lost.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

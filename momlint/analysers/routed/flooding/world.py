@@ -2,8 +2,6 @@
 
 docs/routed/simulate-traffic.md describes the protocol. The engines `explore` and `smt` share only these types. `replay`
 validates their counterexamples.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 A message uses only the entries for its own destination. Blocks can therefore be sized to fit the CPU cache or
 distributed to workers (`momlint.run.workers`).
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 With 3 links and 2 brokers, elements 0 to 2 are the links, 3 and 4 are the brokers, and 5 is the first group. An
 argument named ``promise`` is the topology's ``tolerate`` requirement: how many of each kind may fail at once.
 A site is a group here.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 A message uses only the routes to its own destination. Each block therefore reports which of its destinations have a
 fault, and the rules then read only the routes to those destinations.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""List the colours in which a route need not deliver. A *colour* is a failure scenario."""
+"""List the colours in which a route need not deliver."""
 
 from __future__ import annotations
 

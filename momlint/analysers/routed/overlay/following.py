@@ -1,8 +1,6 @@
 """Follow messages through the routing tables, singly to replay a counterexample or in bulk to measure paths.
 
 In a partial overlay, each call computes the entries that it lacks. Call `with_routes` first to share that work.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

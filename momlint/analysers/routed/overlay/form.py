@@ -2,8 +2,6 @@
 
 Next hops are stored as a base matrix plus the entries that differ in each colour (deltas). They are never expanded to
 colours × brokers². Each entry records its configured route, so that a finding can point to a source line.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

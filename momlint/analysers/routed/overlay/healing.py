@@ -8,7 +8,7 @@ batches, and never expanded to colours × brokers².
 No path crosses a non-transit broker, or *leaf*. The transit brokers are therefore recomputed first, and a leaf only if
 its hop has failed or its next hop is now further from the destination.
 
-A *colour* is a failure scenario. A *hop* leads from a broker to a neighbour, over one or more parallel arcs. An *entry*
+A *hop* leads from a broker to a neighbour, over one or more parallel arcs. An *entry*
 is the next hop of the broker ``loc`` towards the broker ``dest``. The module `keys` numbers an entry in two ways: its
 *cell* is ``dest * n + loc``, and its *key* in a colour is ``colour * n * n + cell``.
 """

@@ -15,8 +15,6 @@ name        number                                 meaning
 
 Sorting keys groups them by colour and then by column. The certificate checker does not use this module, because it
 must share no code with the engines.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

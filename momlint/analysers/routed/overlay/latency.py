@@ -8,8 +8,6 @@ Values are integer multiples of a common unit, so links of 0.1 and 0.2 ms meet a
 
 Each pair is followed once in the base tables. It is followed again only in colours that change an entry on its path, or
 fail one of its links or endpoints.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

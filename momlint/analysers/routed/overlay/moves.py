@@ -2,8 +2,6 @@
 
 Every broker has exactly one successor per destination and colour. A delivered or dropped message stays at its broker.
 The function is stored as a base plus per-colour differences.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

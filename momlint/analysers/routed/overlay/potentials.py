@@ -6,8 +6,6 @@ such entries equals the total length of the base paths, regardless of the number
 
 No path crosses a non-transit broker, or *leaf*. The transit brokers are therefore measured first, and a leaf only if it
 is a turn or the cost of its next hop changes.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

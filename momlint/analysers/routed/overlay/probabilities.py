@@ -3,8 +3,6 @@
 Links and brokers fail independently, each with probability 1 - ``availability``. Floating-point products of that many
 factors would lose precision, so probabilities are integer multiples of one unit. Each colour's weight follows from the
 no-failure weight by a few multiplications and exact divisions.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Divide a partial overlay into small ones, for a scan that reads every destination but only the brokers that relay.
 
-A broker *relays* if it is the next hop of a message for another broker. A *colour* is a failure scenario.
+A broker *relays* if it is the next hop of a message for another broker.
 """
 
 from __future__ import annotations

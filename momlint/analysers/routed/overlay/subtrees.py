@@ -3,8 +3,6 @@
 The next hops to a destination form trees. In depth-first order, the entries whose path leads through a given entry are
 one run: its *subtree*. A colour can change a path only within the subtrees of the entries that it changes, so an
 entry's position in them follows from a subtraction. The *cell* of an entry is ``row * n + loc``.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Compute shortest paths to one destination in one colour, for diagnosing individual faulty routes.
-
-A *colour* is a failure scenario.
-"""
+"""Compute shortest paths to one destination in one colour, for diagnosing individual faulty routes."""
 
 from __future__ import annotations
 

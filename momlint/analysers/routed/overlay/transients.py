@@ -7,8 +7,6 @@ enumerated.
 Only changed entries have two next hops. Both are followed through the base to the next changed entry, for all colours
 and destinations at once. Entries without a successor or predecessor are then removed repeatedly (*peeling*). The
 remaining *core* contains the cycles.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Apply the rule of ``failures.unprotected`` to many routes at once. `momlint.analysers.unprotected` states the rule.
-
-A *colour* is a failure scenario.
-"""
+"""Apply the rule of ``failures.unprotected``, which `momlint.analysers.unprotected` states, to many routes at once."""
 
 from __future__ import annotations
 

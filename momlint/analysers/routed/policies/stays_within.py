@@ -2,8 +2,6 @@
 
 The check runs a delivery query on an overlay in which disallowed brokers drop all messages. It then follows each
 undelivered message to see whether it reached a disallowed broker. `alternatives` adds the other uplinks and ties.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

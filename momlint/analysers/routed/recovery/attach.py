@@ -1,7 +1,4 @@
-"""Add the rows of ``recovery: {file: …}`` to a loaded topology.
-
-A *colour* is a failure scenario.
-"""
+"""Add the rows of ``recovery: {file: …}`` to a loaded topology."""
 
 from __future__ import annotations
 

@@ -7,7 +7,7 @@ In a `RecoveryTable` of N brokers, a default route has the destination N. It app
     - {to: hub-2, via: hub-2, except: [hub-2-down]}
 
 Every reachable destination keeps its planned next hop. A message for an unreachable one takes the default route, and
-the next broker drops it. It cannot loop, because no path crosses a leaf. A *colour* is a failure scenario.
+the next broker drops it. It cannot loop, because no path crosses a leaf.
 """
 
 from __future__ import annotations

@@ -2,8 +2,6 @@
 
 A failure must get the same verdict whether a colour declares it or ``tolerate`` covers it. Without recovery tables,
 tolerated failures are therefore checked as unnamed colours.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Build the array that finds a broker's route by destination and colour in constant time.
-
-A *colour* is a failure scenario.
-"""
+"""Build the array that finds a broker's route by destination and colour in constant time."""
 
 from __future__ import annotations
 

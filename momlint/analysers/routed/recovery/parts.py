@@ -1,7 +1,4 @@
-"""Provide name resolution, column checks and problem records for the CSV and Parquet readers.
-
-A *colour* is a failure scenario.
-"""
+"""Provide name resolution, column checks and problem records for the CSV and Parquet readers."""
 
 from __future__ import annotations
 

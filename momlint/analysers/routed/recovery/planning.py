@@ -1,7 +1,4 @@
-"""Compute the next hops for every failure that a topology must tolerate.
-
-A *colour* is a failure scenario.
-"""
+"""Compute the next hops for every failure that a topology must tolerate."""
 
 from __future__ import annotations
 

@@ -2,8 +2,6 @@
 
 The columns are ``broker``, ``to``, ``via``, ``colours`` and optionally ``except``, in any order. Files are read in
 batches and each colour set is compacted at once, so a file does not have to fit into memory.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

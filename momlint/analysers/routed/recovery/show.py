@@ -1,6 +1,6 @@
 """Format the tables that ``momlint plan --show`` prints.
 
-A *colour* is a failure scenario. A broker's *super routing table* merges its tables for all colours: each row lists the
+A broker's *super routing table* merges its tables for all colours: each row lists the
 colours in which it applies.
 """
 

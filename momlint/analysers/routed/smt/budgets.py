@@ -1,6 +1,6 @@
 """Decide latency and hop budgets with an SMT solver, with one script for each destination that a budget names.
 
-`refuted` lets the solver search ``distances.smt2.j2`` and ``budgets.smt2.j2``. A *colour* is a failure scenario.
+`refuted` lets the solver search ``distances.smt2.j2`` and ``budgets.smt2.j2``.
 """
 
 from __future__ import annotations

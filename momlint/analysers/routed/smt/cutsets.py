@@ -3,8 +3,6 @@
 `survey` checks connectivity (``cut.smt2.j2``) with one colour per failed element. `first_failure` limits the number of
 true failure variables (``failures.smt2.j2``). One query decides all failures of a size, and a few more find the
 lexicographically first.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -2,7 +2,6 @@
 
 One script shows that each required route has a path. That settles the destinations whose messages always take shortest
 working paths. Each other destination gets a script that derives its next hops, as the scripts of the budgets do.
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -4,8 +4,6 @@ A colour differs from the base table in only a few entries, and a message follow
 Colours therefore need no selector. Each entry has a Boolean for "a message that reaches this entry is trapped", and
 each hop is one implication. One script covers all colours of several destinations.
 
-A *colour* is a failure scenario.
-
 A selector would take most of the solver's time. In a colour, a broker's *deciding variable* is that of the first
 changed entry on its path, or else its base one. An entry may be marked as trapped only if its next hop is missing, down
 or marked too. The destination is never marked. A delivery therefore fails exactly when the solver can mark its source.

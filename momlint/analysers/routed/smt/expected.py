@@ -1,7 +1,4 @@
-"""Estimate the SMT engine's running time, so that `--engine smt` can divide a query among workers.
-
-A *colour* is a failure scenario.
-"""
+"""Estimate the SMT engine's running time, so that `--engine smt` can divide a query among workers."""
 
 from __future__ import annotations
 

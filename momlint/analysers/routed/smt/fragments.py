@@ -2,8 +2,6 @@
 
 The links of the forest that work in a colour join its brokers into a few fragments. Only the links between different
 fragments need a clause, so a single failure costs a few lines instead of a copy of the network.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -3,8 +3,6 @@
 The solver searches for a set of brokers that a message cannot leave. Its Boolean variables are named by a prefix and an
 id: ``b3`` means that broker 3 is in the set, and ``a3`` that it is also up. ``x3`` selects colour 3, and ``d3`` selects
 destination 3. ``k0`` and ``m0`` are bits of the selected colour's and destination's number.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Render routing queries as SMT-LIB text.
-
-A *colour* is a failure scenario.
-"""
+"""Render routing queries as SMT-LIB text."""
 
 from __future__ import annotations
 

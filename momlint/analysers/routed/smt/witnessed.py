@@ -4,8 +4,6 @@ A *witness* labels a graph: it gives the hop count of every routing entry, or th
 broker. The encoders build their graphs from the overlay without the graph engine's code. The solver checks the labels,
 and the verdict follows from them.
 
-A *colour* is a failure scenario.
-
 The solver searches by itself unless the sizes of a query predict that this would more than double the run. Each hop
 count must follow from the next entry's. No live link may join two parts, and no closed set may split one. A wrong
 witness cannot pass, but the encoder is trusted. The solver always searches under `--engine smt`, for combinations of

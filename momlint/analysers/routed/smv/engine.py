@@ -1,7 +1,4 @@
-"""Decide arrival queries with NuSMV and replay its counterexamples.
-
-A *colour* is a failure scenario.
-"""
+"""Decide arrival queries with NuSMV and replay its counterexamples."""
 
 from __future__ import annotations
 

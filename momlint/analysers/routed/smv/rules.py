@@ -1,4 +1,4 @@
-"""Write `ForwardingRules` as NuSMV expressions. A *colour* is a failure scenario."""
+"""Write `ForwardingRules` as NuSMV expressions."""
 
 from __future__ import annotations
 

@@ -9,8 +9,6 @@ state has exactly one successor, so each temporal operator takes a few array pas
 The checker simplifies the formula for each destination and for each class of colours and sources that it cannot
 distinguish. Most specifications name their endpoints, which leaves one routing column. The module `states` merges the
 paths that a colour shares with normal operation, so that they are checked once.
-
-A *colour* is a failure scenario.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 A broker whose normal path meets no changed next hop has the same path in a colour, and so satisfies the same formulas.
 The graph therefore has one state for each broker in normal operation, and a further state only where a colour changes
-the broker's path. A *colour* is a failure scenario.
+the broker's path.
 """
 
 from __future__ import annotations
