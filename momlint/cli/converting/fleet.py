@@ -29,7 +29,8 @@ def inventory(
     """Write the inventory tables of the inputs at `paths` and return the exit code."""
     from momlint.run.workers.choose import on_spark
     from momlint.run.workers.guard import DEADLINE, ShardLimits
-    from momlint.run.workers.inventory import TABLES, check_output, write_inventory
+    from momlint.run.workers.inventory import check_output, write_inventory
+    from momlint.run.workers.inventory_rows import TABLES
 
     if discover.STDIN in paths:
         raise UsageError("an inventory cannot read standard input; name files or folders")
