@@ -1,7 +1,8 @@
-"""Writes the links of NATS clusters with ``kind``, in place of a link for each pair of servers and direction.
+"""Writes the links of NATS clusters and of MirrorMaker in the terms of their product.
 
-The result is used only if linking it gives the same links as the configuration files. Imports between accounts, streams
-and mappings therefore keep the long form.
+That replaces a link for each pair of NATS servers and direction, and the filters that MirrorMaker adds by itself. The
+result is used only if linking it gives the same links as the configuration files. Imports between accounts, streams,
+mappings and other replication policies therefore keep the long form.
 """
 
 from __future__ import annotations
@@ -12,20 +13,18 @@ from itertools import combinations, product
 from typing import NamedTuple
 
 from momlint.base.components import connected
-from momlint.model.facts.forwarding import KindName
+from momlint.model.facts.forwarding import LINK_READERS, KindName
 from momlint.model.network.designed import DesignedLink
 from momlint.model.network.export import KindLines, Quote, source_line
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.network import Link, Network
 from momlint.readers.inputs.topology_files.designed_links import link_design
 
-_PRODUCT = "nats"
-
 
 class _Entry(NamedTuple):
     """An entry of ``links`` that joins each of its `first` ends with each of its `second` ends."""
 
-    kind: KindName
+    kind: KindName | None
     first: Sequence[str]
     second: Sequence[str]
     #: The configured link whose line the entry names.
@@ -33,23 +32,55 @@ class _Entry(NamedTuple):
     standbys: tuple[str, ...] = ()
     allowed: tuple[str, ...] | None = None
     denied: tuple[str, ...] = ()
+    is_one_way: bool = False
 
 
 def kind_lines(joined: Lowered, quote: Quote) -> KindLines | None:
-    """Return the links of a network with routes or gateways, or None if ``kind`` cannot state them."""
-    links = [link for link in joined.network.all_links() if not link.route.is_shortcut]
-    kinds = {link.route.kind for link in links}
-    if not kinds <= {"route", "gateway", "leaf"} or kinds <= {"leaf"}:
-        return None
+    """Return the links of a network in the terms of its product, or None if those cannot state them."""
     # `ignore` finds a suppressed link by the comment on its own line.
     if any(source.suppressions for source in joined.sources):
         return None
-    leaves = [_leaf(link, joined.network) for link in links if link.route.kind == "leaf" and link.route.outward]
-    entries = [*_meshes(links), *leaves]
-    designed = link_design(_PRODUCT, [*_designed_links(entries)], ())
-    if designed.problems or not _are_alike(joined.network, designed.network):
+    network = joined.network
+    links = [link for link in network.all_links() if not link.route.is_shortcut]
+    kinds = {link.route.kind for link in links}
+    if links and all(link.owner.kind == LINK_READERS["kafka"] for link in links):
+        product, entries = "kafka", [*map(_flow, links)]
+    elif kinds <= {"route", "gateway", "leaf"} and not kinds <= {"leaf"}:
+        leaves = [_leaf(link, network) for link in links if link.route.kind == "leaf" and link.route.outward]
+        product, entries = "nats", [*_meshes(links), *leaves]
+    else:
         return None
-    return KindLines(_PRODUCT, [_line(entry, quote) for entry in entries])
+    designed = link_design(product, [*_designed_links(entries)], ())
+    if designed.problems or not _are_alike(network, designed.network):
+        return None
+    if product == "kafka" and not _flows_are_alike(network, designed.network):
+        return None
+    return KindLines(product, [_line(entry, quote) for entry in entries])
+
+
+def _flow(link: Link) -> _Entry:
+    """Return the entry for a flow of MirrorMaker, with the filters that its settings state."""
+    route = link.route
+    entry = _Entry(route.kind, [link.tail], [link.head], link, is_one_way=True)
+    allowed = tuple(rule.pattern for rule in route.filters if not rule.denied and not rule.is_built_in)
+    # A written list of exclusions may repeat a default one. Only the filters without a setting lie at the flow.
+    denied = tuple(
+        rule.pattern for rule in route.filters if rule.denied and not (rule.is_built_in and rule.at == route.at)
+    )
+    return entry if (allowed, denied) == (("*",), ()) else entry._replace(allowed=allowed, denied=denied)
+
+
+def _flows_are_alike(configured: Network, designed: Network) -> bool:
+    """Return whether the flows of two networks also agree in their loop prevention and durability."""
+    traits = []
+    for network in (configured, designed):
+        by_ends = {}
+        for link in network.all_links():
+            if (link.tail, link.head) in by_ends:
+                return False  # In a design, parallel flows each send a copy, whereas processes share their work.
+            by_ends[link.tail, link.head] = link.route.max_hops, link.route.durability.state, link.route.certain
+        traits.append(by_ends)
+    return traits[0] == traits[1]
 
 
 def _meshes(links: Sequence[Link]) -> Iterator[_Entry]:
@@ -92,7 +123,7 @@ def _designed_links(entries: Sequence[_Entry]) -> Iterator[DesignedLink]:
                 kind=entry.kind,
                 tail=tail,
                 head=head,
-                one_way=False,
+                one_way=entry.is_one_way,
                 standbys=entry.standbys,
                 allowed=entry.allowed,
                 denied=entry.denied,
@@ -132,8 +163,10 @@ def _line(entry: _Entry, quote: Quote) -> str:
     def listed(names: Sequence[str]) -> str:
         return f"[{', '.join(map(quote, names))}]"
 
-    ends = (quote(names[0]) if len(names) == 1 else listed(names) for names in (entry.first, entry.second))
-    fields = [f"between: [{', '.join(ends)}]", f"kind: {entry.kind}"]
+    first, second = (quote(names[0]) if len(names) == 1 else listed(names) for names in (entry.first, entry.second))
+    fields = [f"from: {first}, to: {second}" if entry.is_one_way else f"between: [{first}, {second}]"]
+    if entry.kind is not None:
+        fields.append(f"kind: {entry.kind}")
     if entry.standbys:
         fields.append(f"alternatives: {{{quote(entry.second[0])}: {listed(entry.standbys)}}}")
     if entry.allowed is not None:

@@ -29,6 +29,10 @@ class LoweredConfiguration(Protocol):
     """Broker configuration that was converted to the topology language."""
 
     @property
+    def network(self) -> Network:
+        """Return the network that was converted."""
+
+    @property
     def sources(self) -> Sequence[Source]:
         """Return the converted files, each with one document."""
 

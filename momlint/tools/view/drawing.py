@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Literal
 
 from momlint.base.components import DisjointSets
-from momlint.base.phrasing import arrow, joined
+from momlint.base.phrasing import arrow, counted, joined
 from momlint.findings.masking import mask
 from momlint.tools.view.form import DrawnBroker, DrawnLink, DrawnTopic, Picture, Shape, SourceLocations
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Broker, Link, Topic, Topology
+    from momlint.model.topology.resolved import Broker, Link, LinkFilter, Topic, Topology
 
 #: The maximum number of topics in a page.
 MAX_TOPICS = 3_000
@@ -21,6 +21,8 @@ MAX_TOPICS = 3_000
 _MAX_FILTERS = 6
 #: More brokers that stand in for each other are a tier, and no team.
 _MAX_TEAM = 6
+#: The filter that a reader writes for a NATS connection without permissions, or a Kafka flow without a list of topics.
+_EVERYTHING = {"nats": ">", "kafka": "*"}
 #: The shape for each noun. Any other noun is drawn as a resource.
 _SHAPES: dict[str, Shape] = {
     "broker": "broker",
@@ -49,14 +51,16 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
         for place in (broker.place, broker.place.key):
             picture.broker_sources.setdefault(places.position(loaded, place), set()).add(number)
     entries: dict[object, int] = {}
+    built_in = _built_in_filters(loaded)
     for number, link in enumerate(topology.links):
         at = places.of(loaded, link.place)
-        filters = _filters(link, topology) if kind == "relayed" and not is_content else ()
+        own = _own_filters(link, built_in.get((topology.brokers[link.tail].id, topology.brokers[link.head].id), ()))
+        filters = _filters(own, topology) if kind == "relayed" and not is_content else ()
         id_ = arrow(picture.brokers[end].id for end in (link.tail, link.head)) if is_content else link.id
         source = places.position(loaded, link.place)
         entry_number = entries.setdefault(source, len(entries))
         drawn_link = DrawnLink(
-            id_, link.tail, link.head, link.one_way, _about_link(link), at, filters=filters, entry=entry_number
+            id_, link.tail, link.head, link.one_way, _about_link(link, own), at, filters=filters, entry=entry_number
         )
         if link.has_latency:
             forth, back = link.latency_ms, link.latency_ms_back
@@ -64,10 +68,10 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
             drawn_link = drawn_link._replace(latency=f"{_both(forth, back)} ms", latencies_ms=latencies)
         picture.links.append(drawn_link)
         picture.link_sources.setdefault(source, set()).add(number)
-        for row, entry in enumerate(link.filters or ()):
-            position = places.position(loaded, entry.place)
-            picture.link_sources.setdefault(position, set()).add(number)
-            picture.filter_sources.setdefault(position, set()).add((number, row))
+        for entry in link.filters or ():
+            picture.link_sources.setdefault(places.position(loaded, entry.place), set()).add(number)
+        for row, entry in enumerate(own or ()):
+            picture.filter_sources.setdefault(places.position(loaded, entry.place), set()).add((number, row))
     picture.teams, picture.failure_units = _teams(topology), _failure_units(topology)
     if topology.uplinks == "one":
         degrees = Counter(end for link in topology.links for end in (link.tail, link.head))
@@ -106,12 +110,30 @@ def _failure_units(topology: Topology) -> dict[str, tuple[tuple[int, ...], tuple
     return groups | {name: (tuple(links), ()) for name, links in by_connection.items()}
 
 
-def _filters(link: Link, topology: Topology) -> tuple[str, ...]:
+def _built_in_filters(loaded: LoadedTopology) -> dict[tuple[str, str], set[tuple[str, bool]]]:
+    """Return the filters that a product adds without a setting, as (pattern, denied), by the ends of their link."""
+    linked = loaded.designed or loaded.configuration
+    by_ends: dict[tuple[str, str], set[tuple[str, bool]]] = defaultdict(set)
+    for link in linked.network.all_links() if linked else ():
+        for entry in link.route.filters:
+            if entry.is_built_in:
+                by_ends[link.tail, link.head].add((entry.pattern, entry.denied))
+    return by_ends
+
+
+def _own_filters(link: Link, built_in: Collection[tuple[str, bool]]) -> Sequence[LinkFilter] | None:
+    """Return the filters of a link without those that are `built_in`."""
+    if not built_in or link.filters is None:
+        return link.filters
+    return [entry for entry in link.filters if (entry.filter, entry.deny) not in built_in]
+
+
+def _filters(filters: Sequence[LinkFilter] | None, topology: Topology) -> tuple[str, ...]:
     """Describe each filter of a link and its remapping, such as ``status → site/1/status``. Omit the default."""
-    if link.filters is None:
+    if filters is None:
         return ()
     descriptions = []
-    for entry in link.filters:
+    for entry in filters:
         text, strip, add = mask(entry.filter), mask(entry.strip), mask(entry.add)
         if entry.deny:
             text = f"not {text}"
@@ -122,8 +144,8 @@ def _filters(link: Link, topology: Topology) -> tuple[str, ...]:
         elif strip != add:
             text += f" → {add}{text.removeprefix(strip)}"
         descriptions.append(text)
-    if descriptions == [">"] and (link.filters[0].syntax or topology.syntax) == "nats":
-        return ()  # A reader writes this for a route, a gateway or a leaf node without permissions.
+    if filters and descriptions == [_EVERYTHING.get(filters[0].syntax or topology.syntax)]:
+        return ()
     return tuple(descriptions) or ("no topics",)
 
 
@@ -155,8 +177,8 @@ def _about_broker(broker: Broker) -> str:
     return ", ".join(parts)
 
 
-def _about_link(link: Link) -> str:
-    """Describe a link's cost, latency, availability, hop limit and filters. Omit the default values."""
+def _about_link(link: Link, own: Sequence[LinkFilter] | None) -> str:
+    """Describe a link's cost, latency, availability, hop limit and `own` filters. Omit the default values."""
     parts = []
     if link.cost != 1 or link.cost_back is not None:
         parts.append(f"cost {_both(link.cost, link.cost_back)}")
@@ -166,9 +188,9 @@ def _about_link(link: Link) -> str:
         parts.append(f"availability {link.availability:g}")
     if link.max_hops is not None:
         parts.append(f"at most {link.max_hops} hops")
-    if link.filters is not None:
+    if own is not None:
         filters = []
-        for entry in link.filters[:_MAX_FILTERS]:
+        for entry in own[:_MAX_FILTERS]:
             words = f"{'not ' if entry.deny else ''}{entry.filter}"
             if entry.strip:
                 words += f" (strips prefix {entry.strip})"
@@ -177,9 +199,11 @@ def _about_link(link: Link) -> str:
             if entry.to is not None:
                 words += f" (as {entry.to})"
             filters.append(words)
-        if len(link.filters) > _MAX_FILTERS:
-            filters.append(f"{len(link.filters) - _MAX_FILTERS:,} more")
+        if len(own) > _MAX_FILTERS:
+            filters.append(f"{len(own) - _MAX_FILTERS:,} more")
         parts.append(f"forwards {'; '.join(filters)}" if filters else "forwards nothing")
+        if hidden := len(link.filters or ()) - len(own):
+            parts.append(f"plus {counted(hidden, 'built-in filter')}")
     return ", ".join(parts)
 
 
