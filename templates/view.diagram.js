@@ -64,7 +64,7 @@ function draw() {
   frameNode.append(canvas);
   // The frame grows if a layout does not fit the screen, until its labels are readable.
   const scale = Math.min(READABLE_SCALE, frameNode.clientWidth / sheet.width);
-  frameNode.style.minHeight = `${Math.min(TALLEST_FRAME, Math.max(sheet.height, 440) * scale) + 2}px`;
+  frameNode.style.minHeight = `${Math.min(TALLEST_FRAME, wholeView()[3] * scale) + 2}px`;
   fit();
 }
 
@@ -116,10 +116,22 @@ function tooltip(elements, members) {
   return title;
 }
 
+// Return the area that shows a whole layout. A small diagram is not enlarged to fill the frame.
+function wholeView() {
+  // A case of an overview keeps the view of the opening picture, as far as it fits.
+  const main = estate.brokerSets.length && !openedSets.length ? estate : sheet;
+  const range = (length, least, start, extent) => {
+    const margin = Math.max(0, least - length) / 2;
+    const [from, to] = [Math.min(-margin, start), Math.max(length + margin, start + extent)];
+    return [from, to - from];
+  };
+  const [left, width] = range(main.width, 640, sheet.corner[0], sheet.width);
+  const [top, height] = range(main.height, 440, sheet.corner[1], sheet.height);
+  return [left, top, width, height];
+}
+
 function fit() {
-  // Do not enlarge a small diagram to fill the frame.
-  const [width, height] = [Math.max(sheet.width, 640), Math.max(sheet.height, 440)];
-  box = [(sheet.width - width) / 2, (sheet.height - height) / 2, width, height];
+  box = wholeView();
   look();
 }
 

@@ -1,5 +1,6 @@
 // Open the boxes of an overview. The boxes and counts follow the rules of momlint/tools/view/overview.py.
-// Graphviz has laid out only the opening picture and the first findings, so this file arranges every other one in rows.
+// Python has laid out only the opening picture and the first findings, so the script arranges every other one.
+// Once the reader has opened a stack, the boxes stand in rows. Until then, view.anchoring.js keeps them in place.
 
 const [MOST_FAILED_BROKERS, MOST_FAILED_LINKS, MOST_NAMED] = [8, 2, 3];
 const ROW = { width: 930, margin: 30, gap: 16, tierGap: 100 };
@@ -102,9 +103,11 @@ function overviewSheet(alone, failed) {
     const inside = loops.filter(({ ends }) => ends[0] === shape).flatMap(({ members }) => members);
     Object.assign(shape, sized(boxTexts(shape, inside), 22, 12));
   }
+  if (!openedSets.length) return anchoredSheet(boxes, lines);
   const height = placeInRows(boxes);
   for (const shape of boxes) shape.label = placedTexts(shape);
-  return { ...estate, width: ROW.width, height, boxes, connectors: connectorsOf(lines, boxes, height), sites: [] };
+  const bounds = { x: ROW.width / 2, y: height / 2, width: ROW.width, height };
+  return { ...estate, width: ROW.width, height, boxes, connectors: connectorsOf(lines, boxes, bounds), sites: [] };
 }
 
 // -- labels ---------------------------------------------------------------------------------------------------------
@@ -232,16 +235,16 @@ function curveOf([tail, head], bend) {
   return { bend, points, path: `M${start.x} ${start.y}Q${control.x} ${control.y} ${end.x} ${end.y}` };
 }
 
-const isOutside = (area, height) => area.width > 2 * Math.min(area.x, ROW.width - area.x) || area.height > 2 * Math.min(area.y, height - area.y);
+const isOutside = (area, bounds) => 2 * Math.abs(area.x - bounds.x) + area.width > bounds.width || 2 * Math.abs(area.y - bounds.y) + area.height > bounds.height;
 
 // Return a curve for each line that avoids the most boxes, and differs from its parallel lines.
-function curvesOf(lines, boxes, height) {
+function curvesOf(lines, boxes, bounds, labels) {
   const usedBends = new Set();
   return lines.map(({ ends }) => {
     const [tail, head] = ends;
     if (tail === head) return { points: [], path: `M${tail.x + tail.width / 2 - 12} ${tail.y - tail.height / 2}a12 12 0 1 1 12 12` };
     const bendKey = (bend) => `${[tail.number, head.number].sort()} ${bend}`;
-    const isHidden = (point) => isOutside(point, height) || boxes.some((shape) => overlaps(shape, point) && !ends.includes(shape));
+    const isHidden = (point) => isOutside(point, bounds) || [...boxes, ...labels].some((shape) => overlaps(shape, point) && !ends.includes(shape));
     let best = null;
     for (const bend of BENDS) {
       const curve = curveOf(ends, bend);
@@ -254,19 +257,20 @@ function curvesOf(lines, boxes, height) {
   });
 }
 
-// Label each line that has room. Those lines come last, so that no other hides a label.
-function connectorsOf(lines, boxes, height) {
-  const taken = [...boxes];
-  const curves = curvesOf(lines, boxes, height);
+// Label each line that has room. Those lines come last, so that no other hides a label. They avoid the `kept` lines.
+function connectorsOf(lines, boxes, bounds, kept = []) {
+  const labels = kept.filter(({ frame: area }) => area).map(({ frame: area }) => centred(area));
+  const taken = [...boxes, ...labels];
+  const curves = [...curvesOf(lines, boxes, bounds, labels), ...kept.map(({ path }) => ({ points: pointsOn(path) }))];
   return lines.map(({ members, ends, isPaired }, number) => {
     const { path, points } = curves[number];
     const { x, y } = points[BADGE_SHARE] || { x: ends[0].x + ends[0].width / 2, y: ends[0].y - ends[0].height / 2 };
     const line = { members, path, badge: [x, y], is_paired: isPaired, is_loop: ends[0] === ends[1] };
     const label = sized(lineTexts({ members, ends }), 8, 4);
     const areas = label.texts.length ? points.map((point) => ({ ...point, ...label })) : [];
-    const free = areas.filter((candidate) => !isOutside(candidate, height) && !taken.some((other) => overlaps(other, candidate)));
+    const free = areas.filter((candidate) => !isOutside(candidate, bounds) && !taken.some((other) => overlaps(other, candidate)));
     const isClear = (candidate) => curves.every((curve, other) => other === number || !curve.points.some((point) => overlaps(point, candidate)));
-    const area = free.find(isClear) || (lines.length <= FEW_LINES && free[0]);
+    const area = free.find(isClear) || (curves.length <= FEW_LINES && !kept.length && free[0]);
     if (!area) return { ...line, label: [] };
     taken.push(area);
     return { ...line, label: placedTexts(area), frame: [area.x - area.width / 2, area.y - area.height / 2, area.width, area.height] };

@@ -169,6 +169,7 @@ function updateWalk() {
       return cable < 0 ? s("path", { class: "none", d: `M${one.x} ${one.y}L${other.x} ${other.y}` }) : null;
     }).filter(Boolean)));
   }
+  explainAmber();
   updateHops(all, current);
 }
 

@@ -17,18 +17,45 @@ function brokerBadge(kind, broker) {
   return badge(kind, [x + side * width / 2, y + side * height / 2], { "data-at": broker });
 }
 
+function signNode(kind, text) {
+  const isBadge = BADGES.includes(kind);
+  const sample = s("svg", { viewBox: isBadge ? "-10 -10 20 20" : "0 -10 38 20", class: isBadge ? "round" : "", "aria-hidden": "true" });
+  sample.append(isBadge ? s("use", { href: `#badge-${kind}` }) : s("path", { class: `stroke ${kind}`, d: "M0 0H38" }));
+  return h("li", {}, sample, text);
+}
+
+// Explain amber if the diagram shows it. Other marks can hide it, so this asks the browser after all of them are set.
+function explainAmber() {
+  $("risk-key").replaceChildren(signNode("risk", data.riskMeaning));
+  const amber = getComputedStyle($("risk-key").querySelector(".stroke")).stroke;
+  const candidates = canvas ? [...canvas.querySelectorAll(":is(.risk, .broken) :is(.link, .outline)")] : [];
+  if (!candidates.some((node) => getComputedStyle(node).stroke === amber)) $("risk-key").replaceChildren();
+}
+
+// Point the arrowheads on the displayed paths in the direction of the message.
+function markDirections() {
+  const [forth, back] = [new Set(), new Set()];
+  for (const { cables, stops } of view.ways) {
+    cables.forEach((link, hop) => {
+      if (link < 0) return;
+      const { tail, head } = estate.links[estate.links[link].members[0]];
+      if (brokers[tail] !== brokers[head]) (brokers[stops[hop + 1]] === brokers[head] ? forth : back).add(link);
+    });
+  }
+  mark(links, "forth", forth);
+  mark(links, "back", back);
+}
+
 function markCase() {
   const shown = selectedCase();
-  $("case-key").replaceChildren(...(shown ? shown.legend : []).map(([kind, text]) => {
-    const isBadge = BADGES.includes(kind);
-    const sample = s("svg", { viewBox: isBadge ? "-10 -10 20 20" : "0 -10 38 20", class: isBadge ? "round" : "", "aria-hidden": "true" });
-    sample.append(isBadge ? s("use", { href: `#badge-${kind}` }) : s("path", { class: `stroke ${kind}`, d: "M0 0H38" }));
-    return h("li", {}, sample, text);
-  }));
+  // The path of a note is not red.
+  const strokeOf = (kind) => (kind === "path" && data.findings[view.finding].severity === "note" ? "walk" : kind);
+  $("case-key").replaceChildren(...(shown ? shown.legend : []).map(([kind, text]) => signNode(strokeOf(kind), text)));
   mark(links, "used", new Set(shown ? shown.used : []));
   mark(links, "usual", new Set(shown && shown.usual ? shown.usual.cables : []));
   mark(brokers, "goal", new Set(shown && shown.goal !== null ? [shown.goal] : []));
   if (!canvas) return;
+  markDirections();
   const failed = failing();
   const [failedLinks, failedBrokers] = [new Set(failed.links), new Set(failed.brokers)];
   badges.replaceChildren(

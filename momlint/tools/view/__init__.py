@@ -9,7 +9,7 @@ chooses their detail, and `momlint.tools.view.page` and `momlint.tools.view.imag
   the page, because the record has no result for a single route. A route shows as "not proved" unless the record agrees.
 - Graphviz lays out the diagram, because it reserves room for labels and ships in a wheel, whereas ELK needs Java or
   JavaScript. It receives only numbers, so it never parses a user's text. It cannot keep boxes in place, so each edit
-  gets a new layout, and the page holds one layout for each way to expand brokers, and for the first findings. The
-  stacks of an overview open in too many ways for that, so the script arranges those in rows.
+  gets a new layout, and the page holds one layout for each way to expand brokers. `momlint.tools.view.anchoring` fits
+  the case of a finding into the opening picture of an overview. The script arranges opened stacks in rows.
 - The diagram is SVG, which has tooltips and style sheets, although a canvas would be faster for thousands of brokers.
 """

@@ -6,16 +6,17 @@ A *part* is an exchange, queue, topic or cluster member inside a broker. An *exp
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import NamedTuple
 
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
+from momlint.tools.view.anchoring import KeptFrame, Piece, lay_out_anchored
 from momlint.tools.view.clients import client_groups
 from momlint.tools.view.compact import lay_out_compactly
-from momlint.tools.view.curves import Area, Piece, Point, area_around, enters, middle_of, pieces_of
-from momlint.tools.view.forks import with_forks
+from momlint.tools.view.connecting import Wire
+from momlint.tools.view.curves import Area, Point, area_around, enters, grown, overlap, point_at
 from momlint.tools.view.form import (
     ClientConnector,
     ClientLink,
@@ -38,6 +39,10 @@ _BOX_PADDING, _LINK_PADDING = (22, 12), (8, 4)
 _SITE_MARGIN, _TEAM_MARGIN = 26, 10
 #: The distance between the positions that are tried for a caption.
 _CAPTION_STEP = 8
+#: Where along a link its badge may stand, in the order of preference.
+_BADGE_SHARES, _BADGE_RADIUS = (0.5, 0.3, 0.7, 0.2, 0.8, 0.1), 8
+#: A diagram with this many boxes has room for tiers.
+_FEW_BOXES = 4
 #: A layout shows this many parts at most. The others of each shape share a box.
 MAX_PARTS = 60
 
@@ -111,12 +116,6 @@ class Arrangement:
     def _candidate_teams(self) -> list[list[int]]:
         return self._picture.teams
 
-    def _fork_key(self, line: _Line) -> Hashable | None:
-        """Return what the lines that share a label have in common: their text and their entry."""
-        if not line.label.lines or line.is_directed:
-            return None
-        return tuple(line.label.lines), frozenset(line.label.faulty), self._picture.links[line.members[0]].entry
-
     def _is_paired(self, line: _Line) -> bool:
         links = self._picture.links
         return links[line.members[0]].one_way and self._box_of[links[line.members[-1]].tail] != line.tail
@@ -125,12 +124,9 @@ class Arrangement:
         """Set the shapes and the size of `sheet`. With `may_compact`, give up frames and labels to fit `height`."""
         picture, uses, bindings = self._picture, self._uses(), self._bindings()
         nodes = [*self._brokers, *self._clients, *self._parts]
-        others = [*(line for line, _ in uses), *bindings]
-        lines = [*self._links, *others]
+        lines = [*self._links, *(line for line, _ in uses), *bindings]
         sizes = tuple(node.label.size((_BOX_PADDING[0] + extra_width(node.shape), _BOX_PADDING[1])) for node in nodes)
-        one_way = [picture.links[line.members[0]].one_way and not self._is_paired(line) for line in self._links]
-        forked = with_forks([*map(_edge, self._links)], [*map(self._fork_key, self._links)], one_way)
-        edges = (*forked, *map(_edge, others), *self._ties([line for line, _ in uses]))
+        edges = (*map(_edge, lines), *self._ties([line for line, _ in uses]))
         layout = self._lay_out(sizes, edges, height)
         sheet.sites, is_legible = self._site_frames(layout)
         layout = layout._replace(has_crossed_caption=not is_legible)
@@ -141,8 +137,9 @@ class Arrangement:
             DrawnBox(node.members, *centre, *size, node.label.placed(centre), outline(node.shape, centre, size))
             for node, centre, size in zip(nodes, layout.centres, sizes, strict=True)
         )
-        connectors = map(_connector, lines, edges, layout.paths, layout.labels)
+        connectors = map(_connector, lines, layout.paths, layout.labels)
         sheet.width, sheet.height = layout.width, layout.height
+        sheet.corner, sheet.is_top_down = layout.corner, layout.is_top_down
         sheet.frames = layout.frames if self._expanded else ()
         # Each list takes its share from the two iterators, in the order of `nodes` and `lines`.
         sheet.boxes = [*islice(boxes, len(self._brokers))]
@@ -178,14 +175,11 @@ class Arrangement:
     def _placed(
         self, sizes: tuple[Point, ...], edges: tuple[Edge, ...], frames: tuple[Frame, ...], height: float
     ) -> DiagramLayout:
-        return lay_out(sizes, edges, frames, height)
+        is_small = len(sizes) <= _FEW_BOXES and not any(edge.is_directed for edge in edges)
+        return lay_out(sizes, _in_tiers(edges) if is_small else edges, frames, height)
 
     def _site_frames(self, layout: DiagramLayout) -> tuple[list[DrawnZone], bool]:
         """Return the frames of the sites and teams, and whether each caption has a place that no link crosses."""
-        pieces: list[Piece] = []
-        if self._sites and layout.frames:
-            for path in layout.paths:
-                pieces += pieces_of(path)
         frames, is_legible = [], True
         named = [*self._sites.items(), *(("", boxes) for boxes in self._teams)]
         for (site, boxes), area in zip(named, layout.frames, strict=False):
@@ -193,7 +187,7 @@ class Arrangement:
             frames.append(DrawnZone(members, area, [], is_fixed=True))
             if site:
                 caption = Label([shortened(site, fitting_characters(area[2] - _BOX_PADDING[0]))])
-                centre, is_free = _caption_centre(caption, area, pieces)
+                centre, is_free = _caption_centre(caption, area, layout.paths)
                 frames[-1].label.extend(caption.placed(centre))
                 is_legible &= is_free
         return frames, is_legible
@@ -310,7 +304,7 @@ class Arrangement:
         steps = {(read, written_by[client]) for client, read in read_by.items() if client in written_by}
         for read, written in sorted(steps):
             if self._broker_at[read] == self._broker_at[written] and (written, read) not in steps:
-                yield Edge(read, written, is_directed=True, layers=2)
+                yield Edge(read, written, is_directed=True, layers=2, is_hidden=True)
 
 
 class OverviewArrangement(Arrangement):
@@ -344,20 +338,10 @@ class OverviewArrangement(Arrangement):
         small = [brokers.members for brokers in self._overview.closed_sets if len(brokers.members) <= MAX_NAMED]
         return [*self._picture.teams, *small]
 
-    def _fork_key(self, line: _Line) -> Hashable | None:
-        """Ignore the entries, of which a line may have several. Keep the path and the failure of a focus apart."""
-        focus, first = self._overview.focus, self._picture.links[line.members[0]]
-        if not line.label.lines or {first.tail, first.head} <= focus.brokers:
-            return None
-        return tuple(line.label.lines), frozenset(line.label.faulty), first.kind, line.members[0] in focus.failed_links
-
     def _placed(
         self, sizes: tuple[Point, ...], edges: tuple[Edge, ...], frames: tuple[Frame, ...], height: float
     ) -> DiagramLayout:
-        """Leave a layer for a label in each link, so that the boxes stand in tiers."""
-        if any(edge.label for edge in edges):
-            edges = tuple(edge._replace(layers=2) for edge in edges)
-        return lay_out(sizes, edges, frames, height, may_spread=True)
+        return lay_out(sizes, _in_tiers(edges), frames, height, may_spread=True)
 
     def _broker_node(self, members: list[int]) -> _Node:
         node = super()._broker_node(members[:1])
@@ -370,7 +354,82 @@ class OverviewArrangement(Arrangement):
         return super()._link_line(members[:1])._replace(members=members, label=label)
 
 
-def _caption_centre(caption: Label, frame: Area, pieces: Sequence[Piece]) -> tuple[Point, bool]:
+class CaseArrangement(OverviewArrangement):
+    """The nodes and lines of an overview with a focus, at their positions in the opening picture."""
+
+    def __init__(self, picture: Picture, overview: Overview) -> None:
+        self._origin_of = {member: number for number, box in enumerate(picture.boxes) for member in box.members}
+        self._opening_lines = {tuple(connector.members): connector for connector in picture.connectors}
+        self._opening_frames = {member: frame for frame in picture.sites for member in frame.members}
+        super().__init__(picture, overview, is_brief=picture.is_brief)
+        # The links of the path come first, so that they are straight and have their labels.
+        self._links.sort(key=lambda line: not self._is_in_focus(line))
+
+    def fill(self, sheet: Sheet, height: float, *, may_compact: bool = False) -> DiagramLayout:
+        """Fill `sheet`, without the frames that have grown over other boxes."""
+        layout = super().fill(sheet, height, may_compact=may_compact)
+        sheet.sites = [frame for frame in sheet.sites if not _covers_others(frame, sheet.boxes)]
+        return layout
+
+    def _is_in_focus(self, line: _Line) -> bool:
+        link = self._picture.links[line.members[0]]
+        return {link.tail, link.head} <= self._overview.focus.brokers
+
+    def _site_boxes(self) -> dict[str, list[int]]:
+        sites = {}
+        for frame in self._picture.sites:
+            if frame.label:
+                sites[self._picture.brokers[frame.members[0]].site] = self._boxes_in(frame)
+        return sites
+
+    def _team_boxes(self) -> list[list[int]]:
+        return [self._boxes_in(frame) for frame in self._picture.sites if not frame.label]
+
+    def _boxes_in(self, frame: DrawnZone) -> list[int]:
+        return sorted({self._box_of[member] for member in frame.members})
+
+    def _opening_line(self, members: list[int]) -> DrawnConnector | None:
+        """Return the line of some links in the opening picture, if the boxes at its ends stay whole."""
+        link = self._picture.links[members[0]]
+        for end in (link.tail, link.head):
+            if self._brokers[self._box_of[end]].members != self._picture.boxes[self._origin_of[end]].members:
+                return None
+        return self._opening_lines.get(tuple(members))
+
+    def _link_line(self, members: list[int]) -> _Line:
+        line = super()._link_line(members)
+        if (opening := self._opening_line(members)) is None:
+            return line
+        faulty = {text.text for text in opening.label if text.is_faulty}
+        return line._replace(label=Label([text.text for text in opening.label], faulty))
+
+    def _placed(
+        self, sizes: tuple[Point, ...], edges: tuple[Edge, ...], frames: tuple[Frame, ...], height: float
+    ) -> DiagramLayout:
+        pieces = []
+        for node, size in zip(self._brokers, sizes, strict=True):
+            pieces.append(Piece(self._origin_of[node.members[0]], size, len(node.members)))
+        kept_frames = []
+        for frame in frames:
+            area = self._opening_frames[self._brokers[frame.boxes[0]].members[0]].frame
+            kept_frames.append(KeptFrame(area, frame.boxes, frame.margin))
+        openings = (self._opening_line(line.members) for line in self._links)
+        wires = [Wire(opening.path, opening.frame) if opening else None for opening in openings]
+        return lay_out_anchored(self._picture, pieces, edges, kept_frames, wires)
+
+
+def _in_tiers(edges: tuple[Edge, ...]) -> tuple[Edge, ...]:
+    """Leave a layer for a label in each link if any has one, so that no box stands among the labels."""
+    return tuple(edge._replace(layers=2) for edge in edges) if any(edge.label for edge in edges) else edges
+
+
+def _covers_others(frame: DrawnZone, boxes: Sequence[DrawnBox]) -> bool:
+    """Return whether a frame covers a box whose brokers are not its members."""
+    others = (box for box in boxes if box.members[0] not in frame.members)
+    return any(overlap(frame.frame, area_around((box.x, box.y), (box.width, box.height))) for box in others)
+
+
+def _caption_centre(caption: Label, frame: Area, paths: Sequence[str]) -> tuple[Point, bool]:
     """Return the first place at the top or the bottom of a frame that no link crosses, and whether there is one."""
     left, top, width, height = frame
     padded = caption.size(_BOX_PADDING)[0]
@@ -379,7 +438,7 @@ def _caption_centre(caption: Label, frame: Area, pieces: Sequence[Piece]) -> tup
         for y in (top + _SITE_MARGIN / 2, top + height - _SITE_MARGIN / 2):
             centres.append((round(left + offset + padded / 2, 1), round(y, 1)))
     for centre in centres:
-        if not any(enters(piece, area_around(centre, caption.size((2, 0)))) for piece in pieces):
+        if not any(enters(path, area_around(centre, caption.size((2, 0)))) for path in paths):
             return centre, True
     return centres[0], False
 
@@ -410,12 +469,12 @@ def _edge(line: _Line) -> Edge:
     return Edge(line.tail, line.head, size, is_directed=line.is_directed, is_reversed=line.is_reversed)
 
 
-def _connector(line: _Line, edge: Edge, path: str, centre: Point | None) -> DrawnConnector:
-    pieces = pieces_of(path)
-    badge = middle_of(pieces[-1] if edge.hub == edge.tail else pieces[0])
+def _connector(line: _Line, path: str, centre: Point | None) -> DrawnConnector:
+    places = [point_at(path, share) for share in _BADGE_SHARES]
     if centre is None:
-        return DrawnConnector(line.members, path, badge=badge)
+        return DrawnConnector(line.members, path, badge=places[0])
     frame = area_around(centre, line.label.size(_LINK_PADDING))
+    badge = next((place for place in places if not overlap(grown(frame, _BADGE_RADIUS), (*place, 0, 0))), places[-1])
     return DrawnConnector(line.members, path, line.label.placed(centre), frame, badge)
 
 

@@ -2,9 +2,9 @@
 
     "shop-{r}-{n}": {for_each: {r: [eu, us], n: 1..9}}
 
-is one *broker set*, which contains the sets ``shop-eu-{n}`` and ``shop-us-{n}``. Brokers without such an entry are
+is one *broker set*, which contains the sets ``shop-eu-*`` and ``shop-us-*``. Brokers without such an entry are
 *listed*. They form a set if they are alike: the members of a cluster, or brokers whose names start with the same word
-and whose links have the same ends and filters.
+and whose links have the same ends and filters. A standby address shares no set with the brokers that it stands in for.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from __future__ import annotations
 import math
 import re
 from collections import defaultdict
-from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from momlint.base.name_patterns import VARIABLE
@@ -31,6 +31,7 @@ MAX_VALUES = 6
 #: A set with more parts is divided into ranges.
 _MAX_PARTS = 40
 _SMALLEST_FAMILY = 3
+_SEVERAL_STARS = re.compile(r"\*([-_./ ]?\*)+")
 _FIRST_WORD = re.compile(r"[^\W\d_]*")
 
 
@@ -40,7 +41,8 @@ def add_broker_sets(picture: Picture, loaded: LoadedTopology | None) -> None:
         return
     entries = broker_entries(loaded) if loaded else []
     for entry in entries:
-        _add_set(picture, entry.label, entry.members, parent=-1)
+        for role in _by_role(picture, entry.members):
+            _add_set(picture, entry.label, {member: entry.members[member] for member in role}, parent=-1)
     in_entries = {member for brokers in picture.broker_sets for member in brokers.members}
     families: dict[str, list[int]] = defaultdict(list)
     for number, broker in enumerate(picture.brokers):
@@ -50,14 +52,23 @@ def add_broker_sets(picture: Picture, loaded: LoadedTopology | None) -> None:
     has_many_classes = len(picture.brokers) > MAX_BOXES and sum(map(len, classes)) > FEW_BROKERS
     for (word, family), of_family in zip(families.items(), classes, strict=True):
         is_whole = has_many_classes and len(family) >= _SMALLEST_FAMILY
-        for members in _stacks(of_family, family if is_whole else None):
+        for members in _stacks(picture, [family] if is_whole else of_family):
             name = common_text([mask(picture.brokers[member].id) for member in members])
             _add_brokers(picture, BrokerSet(name, word or "broker", members, -1, parts=len(members)))
 
 
-def _stacks(classes: Iterable[list[int]], family: list[int] | None) -> list[list[int]]:
-    """Return a whole `family`, or else its classes with several brokers."""
-    return [family] if family else [members for members in classes if members[1:]]
+def _stacks(picture: Picture, classes: Iterable[list[int]]) -> Iterator[list[int]]:
+    """Yield the parts of some classes of listed brokers that have one role and several brokers."""
+    for members in classes:
+        yield from (role for role in _by_role(picture, members) if role[1:])
+
+
+def _by_role(picture: Picture, members: Iterable[int]) -> list[list[int]]:
+    """Separate the standby addresses among some brokers from the others. The members of a cluster stay together."""
+    roles: dict[bool, list[int]] = defaultdict(list)
+    for member in members:
+        roles[member in picture.spares and not _is_member(picture, member)].append(member)
+    return [*roles.values()]
 
 
 def _add_set(picture: Picture, label: str, members: Mapping[int, Mapping[str, str]], parent: int) -> None:
@@ -72,14 +83,26 @@ def _add_set(picture: Picture, label: str, members: Mapping[int, Mapping[str, st
         by_label[label.replace(variable[0], value)][member] = values
     parents = [parent]
     if len(by_label) > 1:
-        noun = label[: variable.start()].rstrip("-_./ ") or label
-        brokers = BrokerSet(mask(label), mask(noun), [*members], parent, parts=len(by_label))
+        noun = label[: variable.start()].rstrip("-_./ ") or picture.noun.singular
+        name = _name(label, members, [picture.brokers[member].id for member in members])
+        brokers = BrokerSet(mask(name), mask(noun), [*members], parent, parts=len(by_label))
         if len(by_label) == len(members):
             _add_by_site(picture, brokers)
             return
         parents = _add_with_ranges(picture, brokers, by_label)
     for (part_label, part), part_parent in zip(by_label.items(), parents, strict=True):
         _add_set(picture, part_label, part, part_parent)
+
+
+def _name(label: str, members: Mapping[int, Mapping[str, str]], names: Sequence[str]) -> str:
+    """Return the pattern that selects some brokers of an entry, such as ``hub-*-b``, or else their range."""
+
+    def common_value(variable: re.Match[str]) -> str:
+        values = {own_values.get(variable[1], "") for own_values in members.values()}
+        return values.pop() if len(values) == 1 else "*"
+
+    pattern = _SEVERAL_STARS.sub("*", VARIABLE.sub(common_value, label))
+    return f"{names[0]} to {names[-1]}" if pattern == "*" else pattern
 
 
 def _add_by_site(picture: Picture, brokers: BrokerSet) -> None:

@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from functools import lru_cache
 from itertools import combinations
 
-from momlint.tools.view.curves import Piece, Point, area_around, enters, overlap, pieces_of
+from momlint.tools.view.curves import Point, area_around, enters, overlap, points_of
 from momlint.tools.view.layout import (
     CASE_HEIGHT,
     INCH,
@@ -48,8 +48,7 @@ def lay_out_compactly(sizes: tuple[Point, ...], edges: tuple[Edge, ...]) -> Diag
         points = [complex(*map(float, text.split(","))) for text in spline]
         texts = [f"{point.real:.1f} {point.imag:.1f}" for point in points]
         paths.append(f"M{texts[0]}C{' '.join(texts[1:])}" if points else straight(centres, sizes, edge))
-    curves = [pieces_of(path)[0] for path in paths]
-    labels = _label_centres([*zip(centres, sizes, strict=True)], edges, curves)
+    labels = _label_centres([*zip(centres, sizes, strict=True)], edges, paths)
     lacks_labels = any(edge.label and centre is None for edge, centre in zip(edges, labels, strict=True))
     return DiagramLayout(centres, paths, labels, _WIDTH, _HEIGHT, lacks_labels=lacks_labels)
 
@@ -109,16 +108,16 @@ def _assigned(rows: Sequence[Sequence[Point]], count: int, edges: Sequence[Edge]
 
 
 def _label_centres(
-    boxes: Sequence[tuple[Point, Point]], edges: Sequence[Edge], curves: Sequence[Piece]
+    boxes: Sequence[tuple[Point, Point]], edges: Sequence[Edge], paths: Sequence[str]
 ) -> list[Point | None]:
     """Place each label near the middle of its link, where it covers no box, label or other link."""
     taken = [area_around(*box) for box in boxes]
     centres: list[Point | None] = [None] * len(edges)
-    for number, (edge, curve) in enumerate(zip(edges, curves, strict=True)):
+    for number, (edge, path) in enumerate(zip(edges, paths, strict=True)):
         if edge.label is None:
             continue
         width, height = edge.label
-        others = [other for other in curves if other is not curve]
+        curve, others = points_of(path), [*paths[:number], *paths[number + 1 :]]
         for _, (x, y) in sorted((abs(2 * index - len(curve)), point) for index, point in enumerate(curve)):
             area = area_around((x, y), (width + 4, height + 4))
             is_inside = width <= 2 * min(x, _WIDTH - x) and height <= 2 * min(y, _HEIGHT - y)

@@ -1,6 +1,6 @@
 """Measure the SVG paths of links: where they cross each other, and which areas they enter. Lengths are in pixels.
 
-A *piece* is an unbroken part of a path, as a list of points. The path of a link is interrupted at its label.
+A path is measured by some of its points.
 """
 
 from __future__ import annotations
@@ -15,7 +15,6 @@ from typing import TypeAlias
 Point: TypeAlias = tuple[float, float]
 #: The left, top, width and height of a rectangle.
 Area: TypeAlias = tuple[float, float, float, float]
-Piece: TypeAlias = tuple[Point, ...]
 
 #: A curve is measured in straight steps of about this length.
 _STEP = 16
@@ -23,20 +22,20 @@ _COMMAND = re.compile(r"([MLC])([^MLC]*)")
 
 
 @lru_cache(maxsize=1_000)
-def pieces_of(path: str) -> tuple[Piece, ...]:
-    """Return the pieces of a path that has only the commands ``M``, ``L`` and ``C``."""
-    pieces: list[list[Point]] = []
+def points_of(path: str) -> tuple[Point, ...]:
+    """Return points along a path that starts with ``M``, and then has only the commands ``L`` and ``C``."""
+    points: list[Point] = []
     for command, text in _COMMAND.findall(path):
         numbers = [float(number) for number in text.split()]
-        points = [*zip(numbers[::2], numbers[1::2], strict=True)]
+        controls = [*zip(numbers[::2], numbers[1::2], strict=True)]
         if command == "M":
-            pieces.append(points)
+            points += controls
         elif command == "L":
-            pieces[-1] += _along([pieces[-1][-1], *points])
+            points += _along([points[-1], *controls])
         else:
-            for first in range(0, len(points), 3):
-                pieces[-1] += _along([pieces[-1][-1], *points[first : first + 3]])
-    return tuple(map(tuple, pieces))
+            for first in range(0, len(controls), 3):
+                points += _along([points[-1], *controls[first : first + 3]])
+    return tuple(points)
 
 
 def _along(controls: Sequence[Point]) -> list[Point]:
@@ -54,10 +53,44 @@ def _along(controls: Sequence[Point]) -> list[Point]:
     return points
 
 
-def middle_of(piece: Piece) -> Point:
-    """Return the point halfway along a piece."""
-    (x, y), (other_x, other_y) = piece[(len(piece) - 1) // 2], piece[len(piece) // 2]
-    return round((x + other_x) / 2, 1), round((y + other_y) / 2, 1)
+def point_at(path: str, share: float) -> Point:
+    """Return the point after a `share` of a path's steps."""
+    points = points_of(path)
+    position = share * (len(points) - 1)
+    (x, y), (next_x, next_y) = points[math.floor(position)], points[math.ceil(position)]
+    rest = position % 1
+    return round(x + (next_x - x) * rest, 1), round(y + (next_y - y) * rest, 1)
+
+
+def bend_of(path: str) -> float:
+    """Return the largest distance of a path from the straight line through its ends."""
+    points = points_of(path)
+    (x, y), (end_x, end_y) = points[0], points[-1]
+    spans = (abs((end_x - x) * (point[1] - y) - (end_y - y) * (point[0] - x)) for point in points)
+    return max(spans) / max(1, math.dist(points[0], points[-1]))
+
+
+def grown(area: Area, margin: float) -> Area:
+    """Return a rectangle with a margin on each side."""
+    left, top, width, height = area
+    return left - margin, top - margin, width + 2 * margin, height + 2 * margin
+
+
+def around_all(areas: Iterable[Area]) -> Area:
+    """Return the smallest rectangle that contains some others."""
+    corners: list[Point] = []
+    for left, top, width, height in areas:
+        corners += ((left, top), (left + width, top + height))
+    left, top, width, height = _bounds(corners)
+    return round(left, 1), round(top, 1), round(width, 1), round(height, 1)
+
+
+def contains(area: Area, inner: Area) -> bool:
+    """Return whether a rectangle contains another."""
+    left, top, width, height = area
+    inner_left, inner_top, inner_width, inner_height = inner
+    is_level = top <= inner_top and inner_top + inner_height <= top + height
+    return is_level and left <= inner_left and inner_left + inner_width <= left + width
 
 
 def area_around(centre: Point, size: Point) -> Area:
@@ -73,28 +106,28 @@ def overlap(area: Area, other: Area) -> bool:
     return is_level and left <= other_left + other_width and other_left <= left + width
 
 
-def enters(piece: Piece, area: Area) -> bool:
-    """Return whether a piece may enter an area. One that passes within a few pixels of a corner counts too."""
-    return overlap(_bounds(piece), area) and any(overlap(_bounds(step), area) for step in pairwise(piece))
+def enters(path: str, area: Area) -> bool:
+    """Return whether a path may enter an area. One that passes within a few pixels of a corner counts too."""
+    points = points_of(path)
+    return overlap(_bounds(points), area) and any(overlap(_bounds(step), area) for step in pairwise(points))
 
 
 def crossings(paths: Iterable[str]) -> int:
-    """Count the pairs of pieces that cross. The links of a fork share a piece, which counts once."""
-    pieces = {piece: _bounds(piece) for path in paths for piece in pieces_of(path)}
+    """Count the pairs of paths that cross."""
+    bounds = {points: _bounds(points) for points in map(points_of, paths)}
     count = 0
-    for piece, other in combinations(pieces, 2):
-        if not overlap(pieces[piece], pieces[other]):
+    for points, other in combinations(bounds, 2):
+        if not overlap(bounds[points], bounds[other]):
             continue
-        steps = [step for step in pairwise(piece) if overlap(_bounds(step), pieces[other])]
-        other_steps = [step for step in pairwise(other) if overlap(_bounds(step), pieces[piece])]
+        steps = [step for step in pairwise(points) if overlap(_bounds(step), bounds[other])]
+        other_steps = [step for step in pairwise(other) if overlap(_bounds(step), bounds[points])]
         count += any(_divides(step, rival) and _divides(rival, step) for step in steps for rival in other_steps)
     return count
 
 
 def total_length(paths: Iterable[str]) -> float:
-    """Return the length of some paths. A shared piece counts once."""
-    pieces = dict.fromkeys(piece for path in paths for piece in pieces_of(path))
-    return sum(math.dist(*step) for piece in pieces for step in pairwise(piece))
+    """Return the length of some paths."""
+    return sum(math.dist(*step) for path in paths for step in pairwise(points_of(path)))
 
 
 def _bounds(points: Sequence[Point]) -> Area:

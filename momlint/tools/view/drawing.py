@@ -73,6 +73,7 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
         for row, entry in enumerate(own or ()):
             picture.filter_sources.setdefault(places.position(loaded, entry.place), set()).add((number, row))
     picture.teams, picture.failure_units = _teams(topology), _failure_units(topology)
+    picture.spares = _spares(topology)
     if topology.uplinks == "one":
         degrees = Counter(end for link in topology.links for end in (link.tail, link.head))
         edges = (number for number, broker in enumerate(topology.brokers) if not broker.transit)
@@ -101,6 +102,18 @@ def _teams(topology: Topology) -> list[list[int]]:
     return [team for team in teams if team[1:]]
 
 
+def _spares(topology: Topology) -> frozenset[int]:
+    """Return the standby addresses that no link with a standby dials first."""
+    standbys: set[int] = set()
+    first: set[int] = set()
+    for link in topology.links:
+        for end, others in link.alternatives:
+            first.add(end)
+            # If the system picks an address, any of them can be the first.
+            (first if link.address_choices else standbys).update(others)
+    return frozenset(standbys - first)
+
+
 def _failure_units(topology: Topology) -> dict[str, tuple[tuple[int, ...], tuple[int, ...]]]:
     by_connection: dict[str, list[int]] = defaultdict(list)
     for number, link in enumerate(topology.links):
@@ -113,8 +126,10 @@ def _failure_units(topology: Topology) -> dict[str, tuple[tuple[int, ...], tuple
 def _built_in_filters(loaded: LoadedTopology) -> dict[tuple[str, str], set[tuple[str, bool]]]:
     """Return the filters that a product adds without a setting, as (pattern, denied), by the ends of their link."""
     linked = loaded.designed or loaded.configuration
+    if linked is None:
+        return {}
     by_ends: dict[tuple[str, str], set[tuple[str, bool]]] = defaultdict(set)
-    for link in linked.network.all_links() if linked else ():
+    for link in linked.network.all_links():
         for entry in link.route.filters:
             if entry.is_built_in:
                 by_ends[link.tail, link.head].add((entry.pattern, entry.denied))

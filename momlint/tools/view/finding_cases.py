@@ -33,6 +33,8 @@ _MEANINGS: Final[dict[Sign, str]] = {
     "failed": "failed",
     "stop": "stops here",
 }
+#: The meaning of amber, which does not depend on the case.
+RISK: Final = "warning or risk"
 
 
 class FindingCase(NamedTuple):
@@ -61,12 +63,15 @@ class FindingCase(NamedTuple):
     @property
     def legend(self) -> list[tuple[Sign, str]]:
         """Return the signs that the drawing has, each with its meaning."""
+        # A link has only one stroke. That of a link in use hides any other, and that of a path hides the usual one.
+        passed = {link for way in self.ways for link in way.cables[: -1 if way.refused else None]}
+        refused = {way.cables[-1] for way in self.ways if way.refused}
         is_drawn: dict[Sign, bool] = {
             "start": self.start is not None,
-            "path": any(way.cables[: -1 if way.refused else None] for way in self.ways),
-            "refused": any(way.refused and way.cables[-1] not in self.focus.failed_links for way in self.ways),
+            "path": bool(passed.difference(self.used, [-1])),
+            "refused": bool(refused.difference(self.used, self.focus.failed_links)),
             "used": bool(self.used),
-            "usual": self.usual is not None,
+            "usual": self.usual is not None and bool(set(self.usual.cables).difference(self.used, passed)),
             "failed": bool(self.focus.failed_links or self.focus.failed_brokers),
             "stop": self.stop is not None,
         }

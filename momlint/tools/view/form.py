@@ -264,6 +264,9 @@ class Sheet:
 
     width: float = 0.0
     height: float = 0.0
+    #: The top left corner. A case has the coordinates of the opening picture, and may extend beyond it.
+    corner: tuple[float, float] = (0, 0)
+    is_top_down: bool = False
     boxes: list[DrawnBox] = field(default_factory=list)
     connectors: list[DrawnConnector] = field(default_factory=list)
     client_boxes: list[DrawnBox] = field(default_factory=list)
@@ -465,12 +468,16 @@ class Picture(Sheet):
     broker_sets: list[BrokerSet] = field(default_factory=list)
     #: The brokers of each cluster, and those that stand in for each other.
     teams: list[list[int]] = field(default_factory=list)
+    #: The brokers that links dial only after another address has failed.
+    spares: frozenset[int] = frozenset()
     #: The brokers that keep one of several uplinks.
     choosers: frozenset[int] = frozenset()
     #: The links and the brokers of each group and connection, by its name.
     failure_units: dict[str, tuple[tuple[int, ...], tuple[int, ...]]] = field(default_factory=dict)
     #: The message of each witness that names no path.
     lost_messages: dict[Witness, LostMessage] = field(default_factory=dict)
+    #: Whether the labels of an overview have only their counts, because more would not fit.
+    is_brief: bool = False
     #: The layouts of an overview for the first findings.
     case_sheets: dict[Focus, Sheet] = field(default_factory=dict)
     first_error: Finding | None = None

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import textwrap
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import fields, is_dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 from momlint.base.escaping import printable
 from momlint.base.phrasing import listed
 from momlint.base.rendering import template
 from momlint.findings.masking import mask
-from momlint.tools.view.finding_cases import FindingCase, case_of, failure_of
+from momlint.tools.view.finding_cases import RISK, FindingCase, case_of, failure_of
 from momlint.tools.view.form import Focus, Picture, Sheet
 from momlint.tools.view.labels import CHARACTER
 from momlint.tools.view.levels import case_sheet
@@ -19,8 +21,11 @@ from momlint.tools.view.showing import Index, faults_in
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
-    from momlint.tools.view.form import DrawnPath, DrawnScenario
+    from momlint.tools.view.form import DrawnConnector, DrawnPath, DrawnScenario
 
+#: How a link is drawn. ``walk`` is a path, and ``path`` is one that is at fault.
+Stroke: TypeAlias = Literal["used", "usual", "failed", "refused", "path", "walk", "fault", "risk", ""]
+_BADGES = ("start", "stop", "failed")
 #: An image with a caption is at least this many pixels wide.
 _CAPTION_WIDTH = 720
 _MARGIN = 24
@@ -44,6 +49,20 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
     if finding is not None and case.ways:
         faulty_links = {link for path in case.ways for link in path.cables}.difference(failure.links)
         faulty_brokers = stops if case.goal is None else {*stops, case.goal}
+    risky_brokers = {number for number, broker in enumerate(picture.brokers) if broker.fault == "risk"}
+    links_with: dict[Stroke, Collection[int]] = {
+        "used": case.used,
+        "usual": set(case.usual.cables if case.usual else ()) - cables,
+        "failed": failure.links,
+        "refused": {path.cables[-1] for path in case.ways if path.refused and finding},
+        "path": cables.intersection(faulty_links),
+        "walk": cables,
+        "fault": faulty_links,
+        "risk": {number for number, link in enumerate(picture.links) if link.fault == "risk"},
+    }
+    strokes = [_stroke(connector, links_with) for connector in sheet.connectors]
+    amber_brokers = risky_brokers.difference(faulty_brokers, failure.brokers)
+    has_amber = "risk" in strokes or _has_amber_box(picture, sheet, amber_brokers, faulty_brokers)
     width = max(sheet.width, _CAPTION_WIDTH if finding else 0)
     # The template needs only the names and the attributes of the elements.
     elements = Picture(picture.name, picture.file, picture.kind, picture.brokers, picture.links, noun=picture.noun)
@@ -54,26 +73,76 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
         width=width,
         caption=_caption(finding, case, failure, picture, width) if finding else [],
         case=case,
-        signs=case.legend if finding else [],
+        signs=_signs(case, strokes, has_amber=has_amber),
+        strokes=strokes,
+        arrows=_arrows(picture, sheet, case),
         failed_links=set(failure.links),
         idle_links={*failure.idle, *case.idle},
         active_links=set(failure.active),
-        used_links=set(case.used),
-        usual_links=set(case.usual.cables if case.usual else ()),
-        refused_links={path.cables[-1] for path in case.ways if path.refused and finding},
         failed_parts={
             number for number, part in enumerate(picture.parts) if part.shape == "member" and part.id in failure.members
         },
         failed_brokers=set(failure.brokers),
-        risky_links={number for number, link in enumerate(picture.links) if link.fault == "risk"},
-        risky_brokers={number for number, broker in enumerate(picture.brokers) if broker.fault == "risk"},
+        risky_brokers=risky_brokers,
         faulty_links=faulty_links,
         faulty_brokers=faulty_brokers,
         on_way=stops,
-        cables=cables,
         says=printable(mask(way.says)) if way else "",
         state=_printable(failure._replace(name=mask(failure.name))),
     )
+
+
+def _stroke(connector: DrawnConnector, links_with: Mapping[Stroke, Collection[int]]) -> Stroke:
+    """Return the first stroke that one of a line's links has. A line has failed only if all its links have."""
+    members = set(connector.members)
+    for stroke, links in links_with.items():
+        if members.issubset(links) if stroke == "failed" else not members.isdisjoint(links):
+            return stroke
+    return ""
+
+
+def _has_amber_box(picture: Picture, sheet: Sheet, amber: set[int], red: set[int]) -> bool:
+    """Return whether a client, a part or a box of brokers is amber. One `red` broker makes a stack red."""
+    clients = (picture.clients[box.members[0]] for box in sheet.client_boxes)
+    return (
+        any(amber.intersection(box.members) and red.isdisjoint(box.members) for box in sheet.boxes)
+        or any(picture.parts[box.members[0]].fault == "risk" for box in sheet.part_boxes)
+        or any(client.state == "broken" and not client.fault for client in clients)
+        or any(shape.state == "broken" for shape in sheet.client_connectors)
+    )
+
+
+def _signs(case: FindingCase, strokes: Sequence[Stroke], *, has_amber: bool) -> list[tuple[str, str]]:
+    """Return the badges and strokes of the image, each with its meaning."""
+    signs: list[tuple[str, str]] = []
+    for sign, meaning in case.legend:
+        if sign == "path" and "walk" in strokes:
+            signs.append(("walk", meaning))
+        if sign in _BADGES or sign in strokes:
+            signs.append((sign, meaning))
+    return [*signs, ("risk", RISK)] if has_amber else signs
+
+
+def _arrows(picture: Picture, sheet: Sheet, case: FindingCase) -> list[set[str]]:
+    """Return the ends of each line that have an arrowhead. On a path, they show where the message goes."""
+    box_of = {member: number for number, box in enumerate(sheet.boxes) for member in box.members}
+    arrivals: dict[int, set[int]] = defaultdict(set)
+    for way in case.ways:
+        for link, stop in zip(way.cables, way.stops[1:], strict=False):
+            arrivals[link].add(box_of[stop])
+    arrows = []
+    for connector in sheet.connectors:
+        first = picture.links[connector.members[0]]
+        reached = {box for member in connector.members for box in arrivals.get(member, ())}
+        if connector.is_loop:
+            arrows.append(set())
+        elif reached:
+            arrows.append({"end" if box == box_of[first.head] else "start" for box in reached})
+        elif connector.is_paired or (picture.kind == "relayed" and not first.one_way):
+            arrows.append({"start", "end"})
+        else:
+            arrows.append({"end"} if first.one_way else set())
+    return arrows
 
 
 def _chosen_case(picture: Picture, state: int, way: DrawnPath | None) -> FindingCase:
@@ -81,7 +150,9 @@ def _chosen_case(picture: Picture, state: int, way: DrawnPath | None) -> Finding
         return FindingCase()
     failure = picture.states[state]
     focus = Focus(frozenset(way.stops if way else ()), frozenset(failure.links), frozenset(failure.brokers))
-    return FindingCase(state, ways=(way,) if way else (), focus=focus)
+    return FindingCase(
+        state, ways=(way,) if way else (), start=way.stops[0] if way and way.stops else None, focus=focus
+    )
 
 
 def _sheet_for(picture: Picture, case: FindingCase, failure: DrawnScenario) -> Sheet:

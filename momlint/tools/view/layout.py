@@ -7,19 +7,23 @@ result. All lengths are in pixels.
 from __future__ import annotations
 
 import math
-from collections import Counter, defaultdict
+import os
+import threading
+from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import lru_cache
 from itertools import pairwise, product, starmap
 from typing import Any, NamedTuple
 
-from momlint.tools.view.curves import Area, Point, crossings, total_length
+from momlint.tools.view.connecting import Board, Request, Wire
+from momlint.tools.view.curves import Area, Point, area_around, crossings, total_length
 
 #: Above this many links or boxes, routing with `dot` is too slow for dense topologies.
 MAX_ROUTED = 400
 #: Above this many boxes, the distance matrix of `neato` is too slow.
 _MAX_STRESS = 1_000
-_MARGIN, _GAP, INCH = 24.0, 30.0, 72.0
+MARGIN, _GAP, INCH = 24.0, 30.0, 72.0
 #: The space between a frame and its boxes.
 FRAME_MARGIN = 14
 #: In a browser window of 1,400 by 900, a layout of this size has labels of 11 pixels and needs no scrolling. The text
@@ -29,15 +33,21 @@ WIDTH, HEIGHT, CASE_HEIGHT = 1_000, 640, 560
 _MAX_COMPARED = 60
 #: A crossing makes a layout as much worse as links that are this many pixels longer.
 _CROSSING = 200
-#: The values of `_Style.room` to try, and the share of the width that such a layout may fill.
-_ROOMS, _ROOMY = ((2.4, 2), (2.4, 1.4), (2.4, 1), (1.6, 1)), 0.96
+#: A simple path may cost this much more than the one from Graphviz (see `momlint.tools.view.connecting`).
+_DETOUR = 15
+#: A layout that starts at another box than the first counts as this much longer.
+_OTHER_ROOT = 1.5
+#: The values of `_Style.room` to try. The brokers of a case need room beside their stacks.
+_ROOMS_IN_LAYER, _ROOMS_BETWEEN_LAYERS = (7, 4.5, 2.4, 1.6), (2, 1.4)
+#: The share of the width that such a layout may fill.
+_ROOMY = 0.96
+_STDERR, _STDERR_LOCK = 2, threading.Lock()
 
 
 class Edge(NamedTuple):
     """A link between two boxes, with the width and height of its label.
 
-    If it `is_directed`, the tail is at least `layers` layers before the head, or after it if it `is_reversed`. The
-    edges with the same `fork` share their label, and the way from there to the box `hub`.
+    If it `is_directed`, the tail is at least `layers` layers before the head, or after it if it `is_reversed`.
     """
 
     tail: int
@@ -46,8 +56,13 @@ class Edge(NamedTuple):
     is_directed: bool = False
     is_reversed: bool = False
     layers: int = 1
-    fork: int = -1
-    hub: int = -1
+    #: Whether it only keeps its ends apart, and is not drawn.
+    is_hidden: bool = False
+
+    @property
+    def request(self) -> Request:
+        """Return what a `Board` needs to draw the link."""
+        return Request(self.tail, self.head, self.label)
 
 
 class DiagramLayout(NamedTuple):
@@ -66,6 +81,9 @@ class DiagramLayout(NamedTuple):
     frames: Sequence[Area] = ()
     lacks_labels: bool = False
     has_crossed_caption: bool = False
+    is_top_down: bool = False
+    #: The top left corner of the layout.
+    corner: Point = (0, 0)
 
     def fits(self, height: float) -> bool:
         """Return whether all labels are legible in a frame of `WIDTH` and some height."""
@@ -108,14 +126,24 @@ def lay_out(
     """
     if max(len(sizes), len(edges)) > MAX_ROUTED:
         return _on_grid(sizes, edges)
+    layout = _best_layered(sizes, edges, frames, height, may_spread=may_spread)
+    return _straightened(layout, sizes, edges) if len(edges) <= _MAX_COMPARED else layout
+
+
+def _best_layered(
+    sizes: Sequence[Point], edges: Sequence[Edge], frames: Sequence[Frame], height: float, *, may_spread: bool
+) -> DiagramLayout:
+    """Return the clearest of several layouts in layers."""
 
     def shrinkage(layout: DiagramLayout) -> float:
         return max(layout.width / WIDTH, layout.height / height)
 
-    def flaws(layout: DiagramLayout) -> tuple[float, float]:
+    def flaws(layout: DiagramLayout, style: _Style) -> tuple[float, float]:
         if shrinkage(layout) > 1:
             return shrinkage(layout), 0
-        return 1, crossings(layout.paths) * _CROSSING + total_length(layout.paths)
+        covered = sum(edge.label[1 if layout.is_top_down else 0] for edge in edges if edge.label)
+        length = (total_length(layout.paths) - covered) * (_OTHER_ROOT if style.root else 1)
+        return 1, crossings(layout.paths) * _CROSSING + length
 
     across = _layered(sizes, edges, frames, _Style("LR"))
     # A flow through topics and queues reads best from left to right, so it may shrink a little.
@@ -130,15 +158,60 @@ def lay_out(
         return across
     layouts = {style: _layered(sizes, edges, frames, style) for style in _other_styles(len(sizes), edges, frames)}
     layouts = {_Style("LR"): across} | layouts
-    style = min(layouts, key=lambda candidate: flaws(layouts[candidate]))
+    style = min(layouts, key=lambda candidate: flaws(layouts[candidate], candidate))
     best = layouts[style]
-    for room in _ROOMS:
-        if not may_spread or shrinkage(best) > 1:
-            break
-        spread = _layered(sizes, edges, frames, style._replace(room=room))
-        if spread.width <= max(_ROOMY * WIDTH, best.width) and spread.height <= height:
-            return spread
-    return best
+    if not may_spread or shrinkage(best) > 1:
+        return best
+    widest = max(_ROOMY * WIDTH, best.width)
+
+    def first_that_fits(styles: Iterable[_Style]) -> tuple[_Style, DiagramLayout] | None:
+        for candidate in styles:
+            spread = _layered(sizes, edges, frames, candidate)
+            if spread.width <= widest and spread.height <= height:
+                return candidate, spread
+        return None
+
+    style, best = first_that_fits(style._replace(room=(room, 1)) for room in _ROOMS_IN_LAYER) or (style, best)
+    deeper = first_that_fits(style._replace(room=(style.room[0], room)) for room in _ROOMS_BETWEEN_LAYERS)
+    return deeper[1] if deeper else best
+
+
+def _straightened(layout: DiagramLayout, sizes: Sequence[Point], edges: Sequence[Edge]) -> DiagramLayout:
+    """Redraw the links that make a detour to their label, or that run along a frame, wherever there is room."""
+    if not layout.frames and not any(layout.labels):
+        return layout
+    boxes = [*map(area_around, layout.centres, sizes)]
+    board = Board(boxes, layout.frames, (0, 0, layout.width, layout.height), needs_labels=True)
+    wires = []
+    for edge, path, centre in zip(edges, layout.paths, layout.labels, strict=True):
+        wires.append(Wire(path, area_around(centre, edge.label) if centre and edge.label else None))
+    flawed = []
+    for number, edge in enumerate(edges):
+        if edge.is_hidden:
+            continue
+        if edge.tail != edge.head and (edge.label or board.runs_along_frame(wires[number].path)):
+            flawed.append(number)
+        else:
+            board.add(wires[number])
+
+    choices = board.connect([edges[number].request for number in flawed])
+    if all(choice.is_clear for choice in choices):
+        for number, choice in zip(flawed, choices, strict=True):
+            wires[number] = choice.wire
+    else:
+        # Some links need the room that Graphviz has reserved, so start from its paths and replace one at a time.
+        for number, choice in zip(flawed, choices, strict=True):
+            board.remove(choice.wire)
+            board.add(wires[number])
+        # A link may get room once the label of another has moved.
+        for number in flawed * 2:
+            board.remove(wires[number])
+            choice = board.best(edges[number].request)
+            current = board.judge(wires[number], edges[number].tail, edges[number].head)
+            if choice.is_clear and (choice.cost <= current.cost + _DETOUR or not current.is_clear):
+                wires[number] = choice.wire
+            board.add(wires[number])
+    return layout._replace(paths=[wire.path for wire in wires], labels=[wire.label_centre for wire in wires])
 
 
 def _other_styles(count: int, edges: Sequence[Edge], frames: Sequence[Frame]) -> Iterator[_Style]:
@@ -192,8 +265,22 @@ def run_graphviz(program: str, statements: Iterable[str]) -> Any:
     import pygraphviz
 
     graph = pygraphviz.AGraph(string='digraph {node [shape=box fixedsize=true label=""];' + ";".join(statements) + "}")
-    graph.layout(program)
+    with _without_warnings():
+        graph.layout(program)
     return graph
+
+
+@contextmanager
+def _without_warnings() -> Iterator[None]:
+    """Discard what Graphviz writes to standard error. It warns about trial layouts, and has no setting to stop that."""
+    with _STDERR_LOCK, open(os.devnull, "wb") as null:
+        original = os.dup(_STDERR)
+        try:
+            os.dup2(null.fileno(), _STDERR)
+            yield
+        finally:
+            os.dup2(original, _STDERR)
+            os.close(original)
 
 
 def _layered(sizes: Sequence[Point], edges: Sequence[Edge], frames: Sequence[Frame], style: _Style) -> DiagramLayout:
@@ -214,18 +301,13 @@ def _layered(sizes: Sequence[Point], edges: Sequence[Edge], frames: Sequence[Fra
     statements = [f"graph [rankdir={style.direction} {gaps} nslimit=8]", "edge [dir=none]"]
     statements += [node(box, sizes[box]) for box in order]
     framed = [[*frame.boxes] for frame in frames]
-    forks: dict[int, list[Edge]] = defaultdict(list)
-    for number, edge in enumerate(edges):
-        forks[number if edge.fork < 0 else edge.fork].append(edge)
     routes = []
     hops: dict[tuple[int, int], int] = {}
     for number, edge in enumerate(edges):
-        first = number if edge.fork < 0 else edge.fork
-        route = _in_order(edge, forks[first], order)
-        ends = {end for branch in forks[first] for end in (branch.tail, branch.head)}
+        route, ends = _in_order(edge, order), {edge.tail, edge.head}
         around = [boxes for boxes in framed if ends.issubset(boxes)]
         if edge.label or parallel[frozenset(route)] > 1:
-            route.insert(1, len(sizes) + first)
+            route.insert(1, len(sizes) + number)
             statements.append(node(route[1], edge.label or (2, 2)))
             for boxes in around:
                 boxes.append(route[1])
@@ -246,7 +328,7 @@ def _layered(sizes: Sequence[Point], edges: Sequence[Edge], frames: Sequence[Fra
 
     def point(text: str) -> Point:
         x, y = map(float, text.split(","))
-        return round(x - left + _MARGIN, 1), round(top - y + _MARGIN, 1)
+        return round(x - left + MARGIN, 1), round(top - y + MARGIN, 1)
 
     def area(number: int) -> Area:
         west, south, east, north = graph.get_subgraph(f"cluster{number}").graph_attr["bb"].split(",")
@@ -255,31 +337,46 @@ def _layered(sizes: Sequence[Point], edges: Sequence[Edge], frames: Sequence[Fra
 
     centres = [point(graph.get_node(box).attr["pos"]) for box in range(len(sizes))]
     paths, labels = [], []
-    for number, (edge, route) in enumerate(zip(edges, routes, strict=True)):
+    for edge, route in zip(edges, routes, strict=True):
         splines = [(graph.get_edge(*hop).attr["pos"] or "").split() for hop in pairwise(route)]
         if route[0] != edge.tail:
             splines = [spline[::-1] for spline in reversed(splines)]
-        curves = [[f"{x:g} {y:g}" for x, y in map(point, spline)] for spline in splines]
+        curves = [[*map(point, spline)] for spline in splines]
         if all(curves):
-            joint = "M" if edge.label else "L"  # A label interrupts its link.
-            paths.append("M" + joint.join(f"{start}C{' '.join(rest)}" for start, *rest in curves))
+            paths.append(_joined(curves, is_smooth=edge.label is not None))
         else:
-            # Graphviz warns and omits the position if it cannot route a link.
+            # Graphviz omits the position if it cannot route a link.
             paths.append(straight(centres, sizes, edge))
-        has_label = edge.label and edge.fork in (-1, number)
-        labels.append(point(graph.get_node(route[1]).attr["pos"]) if has_label else None)
-    width, height = round(right - left + 2 * _MARGIN, 1), round(top - bottom + 2 * _MARGIN, 1)
-    return DiagramLayout(centres, paths, labels, width, height, frames=[*map(area, range(len(frames)))])
+        labels.append(point(graph.get_node(route[1]).attr["pos"]) if edge.label else None)
+    width, height = round(right - left + 2 * MARGIN, 1), round(top - bottom + 2 * MARGIN, 1)
+    areas = [*map(area, range(len(frames)))]
+    return DiagramLayout(centres, paths, labels, width, height, frames=areas, is_top_down=style.direction == "TB")
 
 
-def _in_order(edge: Edge, fork: Sequence[Edge], order: dict[int, int]) -> list[int]:
-    """Return the ends of an edge, first the one in the earlier layer. All edges of its `fork` point the same way."""
+def _joined(curves: Sequence[Sequence[Point]], *, is_smooth: bool) -> str:
+    """Return one path through the cubic curves of a link. If it `is_smooth`, it has no corner between them."""
+
+    def written(points: Iterable[Point]) -> str:
+        return " ".join(f"{round(x, 1):g} {round(y, 1):g}" for x, y in points)
+
+    def beyond(point: Point, before: Point, distance: float) -> Point:
+        share = distance / max(1, math.dist(before, point))
+        return point[0] + (point[0] - before[0]) * share, point[1] + (point[1] - before[1]) * share
+
+    path = f"M{written(curves[0][:1])}C{written(curves[0][1:])}"
+    for last, curve in pairwise(curves):
+        reach = math.dist(last[-1], curve[0]) / 3
+        controls = beyond(last[-1], last[-2], reach), beyond(curve[0], curve[1], reach)
+        path += f"C{written((*controls, curve[0]))}" if is_smooth else f"L{written(curve[:1])}"
+        path += f"C{written(curve[1:])}"
+    return path
+
+
+def _in_order(edge: Edge, order: dict[int, int]) -> list[int]:
+    """Return the ends of an edge, first the one in the earlier layer."""
     if edge.is_directed:
         return [edge.head, edge.tail] if edge.is_reversed else [edge.tail, edge.head]
-    if edge.fork < 0:
-        return sorted((edge.tail, edge.head), key=order.__getitem__)
-    later = sum(max(order[branch.tail], order[branch.head]) > order[edge.hub] for branch in fork)
-    return sorted((edge.tail, edge.head), key=lambda end: end == edge.hub, reverse=2 * later > len(fork))
+    return sorted((edge.tail, edge.head), key=order.__getitem__)
 
 
 def rough_positions(count: int, edges: Sequence[Edge]) -> list[tuple[float, ...]]:

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from momlint.tools.view.arranging import MAX_PARTS, Arrangement, OverviewArrangement
+from momlint.tools.view.arranging import MAX_PARTS, Arrangement, CaseArrangement, OverviewArrangement
 from momlint.tools.view.broker_sets import MAX_BOXES, MAX_VALUES
 from momlint.tools.view.curves import crossings
 from momlint.tools.view.form import Focus, Picture, Sheet
@@ -29,7 +29,7 @@ _MAX_LABELS_OF_ENTRY = 3
 
 
 class _Limits(NamedTuple):
-    """The most lines, labels of lines and crossings in a clear layout."""
+    """The most lines, different labels of lines and crossings in a clear layout."""
 
     lines: int
     labels: int
@@ -38,8 +38,6 @@ class _Limits(NamedTuple):
 
 _OF_BROKERS = _Limits(lines=16, labels=10, crossings=1)
 _OF_OVERVIEW = _Limits(lines=24, labels=10, crossings=4)
-#: The brokers of a case need more lines, and the reader knows the opening picture.
-_OF_CASE = _Limits(lines=40, labels=16, crossings=16)
 
 
 def arrange(picture: Picture, foci: Sequence[Focus]) -> None:
@@ -49,7 +47,7 @@ def arrange(picture: Picture, foci: Sequence[Focus]) -> None:
     brokers, links = groups(picture)
     height = CASE_HEIGHT if foci else HEIGHT
     if picture.broker_sets and not _shows_brokers(picture, brokers, links, height):
-        _add_notes(picture, _fill_overview(picture, picture, Focus(), _levels(picture), HEIGHT))
+        _add_notes(picture, _fill_overview(picture, height))
         picture.case_sheets = {focus: case_sheet(picture, focus) for focus in dict.fromkeys(foci)}
         return
     picture.broker_sets.clear()
@@ -64,9 +62,8 @@ def case_sheet(picture: Picture, focus: Focus) -> Sheet:
     """Return the layout of an overview in which the brokers of a `focus` have a box each."""
     if focus in picture.case_sheets:
         return picture.case_sheets[focus]
-    levels = [level for level in _levels(picture) if set(level) <= set(picture.opened_sets)]
-    sheet = Sheet()
-    _fill_overview(picture, sheet, focus, levels, CASE_HEIGHT)
+    sheet = Sheet(opened_sets=picture.opened_sets)
+    CaseArrangement(picture, Overview(picture, picture.opened_sets, focus)).fill(sheet, CASE_HEIGHT)
     return sheet
 
 
@@ -92,27 +89,27 @@ def _levels(picture: Picture) -> list[tuple[int, ...]]:
     return [level for level in levels if Overview(picture, level, Focus()).is_useful()]
 
 
-def _fill_overview(
-    picture: Picture, sheet: Sheet, focus: Focus, levels: Sequence[tuple[int, ...]], height: float
-) -> DiagramLayout:
-    """Fill `sheet` with the first level that is clear. If none is, the last one gives up labels until it fits."""
-    limits = _OF_OVERVIEW if sheet is picture else _OF_CASE
+def _fill_overview(picture: Picture, height: float) -> DiagramLayout:
+    """Lay out the first level that is clear. If none is, the last one gives up labels until it fits."""
+    levels = _levels(picture)
     for level in levels:
-        sheet.opened_sets = level
-        overview = Overview(picture, level, focus)
-        if level != levels[-1] and len(overview.between) > limits.lines:
+        picture.opened_sets = level
+        overview = Overview(picture, level, Focus())
+        if level != levels[-1] and len(overview.between) > _OF_OVERVIEW.lines:
             continue
-        layout = OverviewArrangement(picture, overview, is_brief=False).fill(sheet, height)
-        if _is_clear(sheet, layout, limits, height) and (sheet is not picture or not _repeats_entry(picture)):
+        layout = OverviewArrangement(picture, overview, is_brief=False).fill(picture, height)
+        if _is_clear(picture, layout, _OF_OVERVIEW, height) and not _repeats_entry(picture):
             return layout
     if layout.fits(height):
         return layout
-    return OverviewArrangement(picture, overview, is_brief=True).fill(sheet, height, may_compact=True)
+    picture.is_brief = True
+    return OverviewArrangement(picture, overview, is_brief=True).fill(picture, height, may_compact=True)
 
 
 def _is_clear(sheet: Sheet, layout: DiagramLayout, limits: _Limits, height: float) -> bool:
-    labels = sum(bool(connector.label) for connector in sheet.connectors)
-    return layout.fits(height) and labels <= limits.labels and crossings(layout.paths) <= limits.crossings
+    # Equal labels are read only once.
+    labels = {tuple(line.text for line in connector.label) for connector in sheet.connectors if connector.label}
+    return layout.fits(height) and len(labels) <= limits.labels and crossings(layout.paths) <= limits.crossings
 
 
 def _repeats_entry(picture: Picture) -> bool:

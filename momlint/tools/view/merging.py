@@ -129,6 +129,7 @@ class _Part:
         for number, own in enumerate(self.scenarios):
             if own in picture.route_counts:
                 whole.route_counts.setdefault(number, Counter()).update(picture.route_counts[own])
+        whole.spares |= frozenset(self.brokers(picture.spares))
         whole.teams += ([*self.brokers(team)] for team in picture.teams)
         for name, (unit_links, unit_brokers) in picture.failure_units.items():
             links_before, brokers_before = whole.failure_units.get(name, ((), ()))

@@ -128,7 +128,7 @@ class Overview:
                 inside += (self._picture.links[link] for link in line)
         if inside:
             is_complete = len(_pairs(inside)) == len(members) * (len(members) - 1) // 2
-            links = f"{_link_range(_degrees(members, inside))} each inside"
+            links = f"{_link_range(_degrees(members, inside), 'link')} each inside"
             if is_complete and len(members) <= MAX_NAMED:
                 links = "linked"
             texts.append(f"({', '.join([links, *_times(inside)])})")
@@ -157,6 +157,7 @@ class Overview:
         sizes = [len(box.members) for box in ends]
         if len(_pairs(links)) == sizes[0] * sizes[1] and (max(sizes) <= MAX_NAMED or links[0].kind == "standby"):
             return []
+        noun = "standby" if links[0].kind == "standby" else "link"
         nouns = [box.within.noun for box in ends if box.within]
         of_all, of_some = [], []
         for members, within in sorted(ends, key=lambda box: -len(box.members)):
@@ -164,14 +165,14 @@ class Overview:
                 continue
             degrees = [degree for degree in _degrees(members, links) if degree]
             is_plain = nouns.count(within.noun) == 1
-            text = f"{_link_range(degrees)} per {within.noun if is_plain else within.name}"
+            text = f"{_link_range(degrees, noun)} per {within.noun if is_plain else within.name}"
             if len(degrees) == len(members):
                 of_all.append(text)
             elif len(nouns) == 2:
                 of_some.append(f"{text} ({len(degrees):,} of {len(members):,})")
         texts = of_all + of_some
         if nouns and (not texts or max(sizes) <= MAX_NAMED):
-            return [counted(len(_pairs(links)), "link")]
+            return [counted(len(_pairs(links)), noun, f"{noun}s")]
         return texts if min(sizes) > MAX_NAMED else texts[:1]
 
     def _filter_label(self, links: Sequence[DrawnLink]) -> Label:
@@ -218,9 +219,9 @@ def _times(links: Sequence[DrawnLink]) -> list[str]:
     return [f"{_range([latency for link in links for latency in link.latencies_ms])} ms"]
 
 
-def _link_range(degrees: Sequence[int]) -> str:
+def _link_range(degrees: Sequence[int], noun: str) -> str:
     text = _range(degrees)
-    return "1 link" if text == "1" else f"{text} links"
+    return f"1 {noun}" if text == "1" else f"{text} {noun}s"
 
 
 def _range(numbers: Sequence[float]) -> str:

@@ -21,7 +21,7 @@ from momlint.findings.masking.variables import excerpt
 from momlint.report.causes import by_cause, summary_by_cause
 from momlint.report.requirements import worst_first
 from momlint.report.wording import verdict_lines
-from momlint.tools.view.finding_cases import FindingCase, case_of
+from momlint.tools.view.finding_cases import RISK, FindingCase, case_of
 from momlint.tools.view.image import svg  # noqa: F401  earlier releases have it here
 from momlint.tools.view.masking import masked
 from momlint.tools.view.showing import Index
@@ -50,6 +50,7 @@ _SCRIPTS = (
     "matrix",
     "parts",
     "overview",
+    "anchoring",
     "clients",
     "controls",
 )
@@ -115,6 +116,7 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
     return {
         "title": title,
         "version": __version__,
+        "riskMeaning": RISK,
         "summary": {key: getattr(summary, key) for key in ("errors", "warnings", "notes", "undecided")},
         "verdict": verdict_lines(gathered.report),
         "deployments": _deployments(gathered.report),
@@ -217,6 +219,8 @@ def _sheet(sheet: Sheet) -> dict[str, Any]:
     data = {
         "width": sheet.width,
         "height": sheet.height,
+        "corner": sheet.corner,
+        "isTopDown": sheet.is_top_down,
         "boxes": [box._asdict() for box in sheet.boxes],
         "connectors": [connector._asdict() for connector in sheet.connectors],
         "expanded": sheet.expanded,

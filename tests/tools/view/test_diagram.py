@@ -23,7 +23,7 @@ def test_a_loop_marks_the_parallel_bridge_that_carries_it(tmp_path: Path) -> Non
     (picture,) = gather(ring(tmp_path), OPTIONS).pictures
     assert [link.filters[0] for link in picture.links if link.fault == "fault"] == ["alarm/#"] * 3
     assert [broker.id for broker in picture.brokers if broker.fault] == ["a", "b", "c"]
-    assert svg(picture).count('class="link walk fault"') == 3
+    assert svg(picture).count('class="link path"') == 4  # One is in the legend.
 
 
 def red_filters(picture: Picture) -> list[str]:

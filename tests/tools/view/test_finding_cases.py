@@ -61,9 +61,9 @@ def test_the_opening_picture_is_legible(browser, estate, name, has_mistake):
     assert bool(find(browser, "#drawing .badge.stop")) == has_mistake
 
 
-def test_each_entry_has_one_label_and_a_default_has_none(estate):
+def test_each_link_has_its_label_and_a_default_has_none(estate):
     (picture,) = estate("pipeline", has_mistake=False)[0].pictures
-    assert texts(picture.connectors) == ["1 link per station / 650 ms", "2 ms", "2 ms"]
+    assert texts(picture.connectors) == ["1 link per station / 650 ms", *["2 ms"] * 4]
 
 
 def test_the_brokers_of_a_city_lie_together(estate):
@@ -71,7 +71,7 @@ def test_the_brokers_of_a_city_lie_together(estate):
     assert "lon-primary / lon-backup / (linked, 1 ms)" in texts(picture.boxes)
     (frame,) = picture.sites
     assert {picture.brokers[member].id for member in frame.members} == {"syd-primary", "syd-backup", "syd-dr"}
-    assert texts(picture.connectors) == ["1 ms", "1 ms", "100 ms", "35 ms", "60 ms", "95 ms"]
+    assert texts(picture.connectors) == [*["1 ms"] * 3, "100 ms", "100 ms", "35 ms", "60 ms", "60 ms", "95 ms"]
 
 
 def test_an_unsafe_uplink_draws_its_case(browser, estate):

@@ -65,7 +65,8 @@ def gathered(folder: Path, topology: str) -> PageContent:
 
 def labels(folder: Path, topology: str) -> set[str | None]:
     image = ElementTree.fromstring(svg(gathered(folder, topology).pictures[0]))
-    return {node.text for node in image.findall(".//{*}text")}
+    legend = {node.text for node in image.findall(".//{*}g[@class='legend']/{*}text")}
+    return {node.text for node in image.findall(".//{*}text")} - legend
 
 
 def show(browser: Browser, folder: Path, topology: str) -> None:
@@ -80,13 +81,13 @@ def assert_readable(browser: Browser) -> None:
 
 
 def test_a_spreadsheet_is_one_box(tmp_path: Path) -> None:
-    boxes = {"hq", "hub-{i}", "8 brokers", "store-{id}", "48 brokers"}
+    boxes = {"hq", "hub-*", "8 brokers", "store-*", "48 brokers"}
     lines = {"1 link per hub", "5 ms", "2 links per store", "12 links per hub", "1–49 ms"}
     assert labels(tmp_path, STORES) == boxes | lines
 
 
 def test_a_first_variable_with_few_values_has_a_box_for_each(tmp_path: Path) -> None:
-    boxes = {"plant-east", "plant-far-west", "line-east-{n}", "line-far-west-{n}", "11 brokers"}
+    boxes = {"plant-east", "plant-far-west", "line-east-*", "line-far-west-*", "11 brokers"}
     assert labels(tmp_path, PLANTS) == boxes | {"1 link per line-east", "1 link per line-far-west", "data/…/#"}
 
 
