@@ -18,6 +18,18 @@ class UsageError(MomlintError):
     """The command line or the configuration is invalid (exit code 2)."""
 
 
+class InputTooLarge(UsageError):
+    """Some arrays cannot fit. A check reports the `reason` as MOM901, and any other command stops."""
+
+    def __init__(self, reason: str, advice: str) -> None:
+        super().__init__(reason, advice)
+        self.reason, self.advice = reason, advice
+
+
+class TooLarge(Exception):
+    """A search exceeded its size limit."""
+
+
 class InternalError(MomlintError):
     """A bug in momlint (exit code 2). The message explains how to report it."""
 

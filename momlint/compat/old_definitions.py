@@ -140,10 +140,9 @@ RENAMED_IN = {
     "momlint.analysers.routed.smt.scripts": {"Names": "CommentNames"},
     "momlint.analysers.routed.smv.models": {"Arrival": "ArrivalSpec", "Model": "SmvPathModel"},
     "momlint.analysers.routed.specs.properties": {"Property": "FailoverProperty"},
-    "momlint.analysers.routed.walk_ends": {"circumstances": "describe_scenario"},
     "momlint.analysers.routed.why.answers": {"Answer": "DeliveryExplanation"},
     "momlint.analysers.routed.why.graph": {"Fix": "DeliveryFix"},
-    "momlint.analysers.routed.why.lines": {"Line": "ConfigLine"},
+    "momlint.analysers.config_lines": {"Line": "ConfigLine"},
     "momlint.analysers.routed.why.question": {"Question": "WhyQuery"},
     "momlint.analysers.sites.checks.find_sequencer_out_of_reach": {"Cut": "SequencerCut"},
     "momlint.analysers.sites.explore.state": {

@@ -18,12 +18,11 @@ from momlint.analysers.catalogue import SECTIONS_OF_FAMILY, Check, rule_names
 from momlint.analysers.checks import checks_of
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.ledger import Ledger
-from momlint.analysers.routed.overlay.sizes import TooLarge
 from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, Disagreement, QueryRunner, UndecidedScope
 from momlint.analysers.scopes import specifications_without_failures, tolerated_loss
 from momlint.analysers.stopping import stopped_analysis
 from momlint.base.clock import limited
-from momlint.base.errors import ReplayError
+from momlint.base.errors import InputTooLarge, ReplayError
 from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
 from momlint.findings import CheckedRequirement, Draft, Place, Proof, Summary
@@ -74,7 +73,7 @@ def analyse(loaded: LoadedTopology, request: Request) -> Analysis:
     announce_step("building the routing tables")
     try:
         analysis = limited(request.timeout or QUESTION_SECONDS, lambda: RoutedAnalysis(loaded, request))
-    except TooLarge as refusal:
+    except InputTooLarge as refusal:
         return _UndecidedAnalysis(loaded, request, refusal.reason, refusal.advice)
     return analysis or _UndecidedAnalysis(loaded, request, _time_limit_reason(request))
 
@@ -237,7 +236,7 @@ class RoutedAnalysis:
                     scope = UndecidedScope(topics, MORE_TIME)
                 subject = phrase("whether-rule-applies", code=code)
                 self.context.ask.leave_undecided(subject, _time_limit_reason(self.request), scope)
-        except TooLarge as refusal:
+        except InputTooLarge as refusal:
             subject = phrase("whether-rule-applies", code=code)
             self.context.ask.leave_undecided(subject, refusal.reason, UndecidedScope(advice=refusal.advice))
         except ReplayError as error:

@@ -13,7 +13,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.analysers.routed.forks import Forks
-from momlint.analysers.routed.overlay.sizes import TooLarge
+from momlint.base.errors import InputTooLarge
 from momlint.base.phrasing import phrase
 from momlint.model.facts.distribution import DistributionRule, RouterDistribution
 from momlint.model.network.topics import (
@@ -123,14 +123,14 @@ class Routers:
     def competition(
         self, filter_: str, publishers: Collection[int], subscribers: Collection[int]
     ) -> Competition | None:
-        """Return the most certain competition for any address of a topic or filter. May raise `TooLarge`."""
+        """Return the most certain competition for any address of a topic or filter. May raise `InputTooLarge`."""
         pattern = self._pattern(filter_)
         if pattern is None:
             return None
         try:
             addresses = self._addresses(pattern)
         except TooMany as error:
-            raise TooLarge(phrase("too-many-address-patterns", topic=filter_), "narrow the filter") from error
+            raise InputTooLarge(phrase("too-many-address-patterns", topic=filter_), "narrow the filter") from error
         found = (self._of_address(address, publishers, subscribers) for address in addresses)
         return min(filter(None, found), key=lambda competition: competition.certainty, default=None)
 

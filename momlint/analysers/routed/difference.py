@@ -1,8 +1,8 @@
 """Compare message delivery in two versions of a topology, under every failure that both support.
 
 This implements ``momlint diff`` for routed topologies, and tells ``momlint fix`` which routes an edit would break.
-Brokers and links are matched by name. `RouteOutcomes` decides whether each route holds, and each reported path is
-verified by replay. In a large topology, ``diff`` compares only some failures and subscribers, and relies on ``check``.
+Brokers and links are matched by name. The arrays of a `RouteTable` select the changed routes, and `RoutedAnswers` gives
+their paths. In a large topology, ``diff`` compares only some failures and subscribers, and relies on ``check``.
 
 A *colour* is a failure scenario.
 """
@@ -11,20 +11,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
-from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 import numpy as np
 
+from momlint.analysers.answers import Failure, Route, Scenario, Walk, describe_uplinks
+from momlint.analysers.routed.answers.routes import RoutedAnswers
+from momlint.analysers.routed.answers.table import RouteTable
 from momlint.analysers.routed.compared_scope import compared_destinations, routes_to, serving_brokers
-from momlint.analysers.routed.outcomes import RouteOutcome, RouteOutcomes, required_routes
-from momlint.analysers.routed.overlay.build import build
-from momlint.analysers.routed.overlay.following import walk
-from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
+from momlint.analysers.routed.outcomes import required_routes
+from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.keys import Keys
+from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.tables import hops_towards
-from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
-from momlint.analysers.routed.walk_ends import served_ends
 from momlint.base.errors import InternalError
 from momlint.findings.change_records import KINDS, ComparedPath, Comparison, FailureScenario, Kind, RoutedChange
 from momlint.model.topology.covered_failures import is_tolerated
@@ -33,7 +32,6 @@ from momlint.model.topology.takeover import split_brokers
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.analysers.routed.overlay.needs import Needs
     from momlint.findings import Witness
     from momlint.model.topology.resolved import Topic, Topology
 
@@ -108,54 +106,45 @@ class _Side:
         for index, link in enumerate(topology.links):
             self.ids.setdefault(("link", link.id), index)
         self.ids.update({("broker", name): index for index, name in enumerate(self.brokers)})
-        self.declared: dict[_Names, int] = {}
+        self.declared: dict[_Names, None] = {}
         self.colour_names: dict[_Names, str] = {}
         self.failure_of: dict[str, _Names] = {}
-        for index, colour in enumerate(topology.colours):
+        for colour in topology.colours:
             if not colour.incomplete:
-                names = self.names(FailedElements(tuple(colour.failed_links), tuple(colour.failed_brokers)))
-                self.declared.setdefault(names, index)
+                names = self.names(Failure.of(colour.failed_links, colour.failed_brokers))
+                self.declared.setdefault(names)
                 if topology.colours_declared:
                     self.colour_names.setdefault(names, colour.name)
                     self.failure_of[colour.name] = names
         if not topology.colours:
-            self.declared[frozenset()] = 0
-        tolerate = topology.tolerate
-        number = 0
-        if tolerate is not None and topology.recovery_rows is None:
-            number = count_tolerated(len(topology.links), len(self.brokers), tolerate, len(topology.groups))
-        self.promised_count = number
-        #: The overlay's colour for each compared failure.
-        self.colour_of: dict[_Names, int] = {}
+            self.declared[frozenset()] = None
+        self.answers = RoutedAnswers(topology)
+        self.promised_count = self.answers.count_tolerated() if topology.recovery_rows is None else 0
+        #: The scenario of each compared failure.
+        self.scenarios: dict[_Names, Scenario] = {}
 
-    def names(self, failure: FailedElements) -> _Names:
+    def names(self, failure: Failure) -> _Names:
         """Return the kind and name of each failed link or broker."""
         links = {("link", self.topology.links[link].id) for link in failure.links}
         return frozenset(links | {("broker", self.brokers[broker]) for broker in failure.brokers})
 
+    def failure(self, failed: _Names) -> Failure:
+        """Return the failure of some elements that the topology has."""
+        links = (self.ids[element] for element in failed if element[0] == "link")
+        return Failure.of(links, (self.ids[element] for element in failed if element[0] == "broker"))
+
     def promised(self) -> Iterator[_Names]:
         """Yield the failures that ``tolerate`` covers, unless the topology uses recovery tables."""
-        tolerate = self.topology.tolerate
-        if tolerate is None or self.topology.recovery_rows is not None:
-            return
-        for failure in tolerated(len(self.topology.links), len(self.brokers), tolerate, groups_of(self.topology)):
-            yield self.names(failure)
+        if self.promised_count:
+            yield from map(self.names, self.answers.tolerated())
 
     def requires(self, failed: _Names) -> bool:
         """Return whether the routes must hold under a failure whose elements the topology has."""
-        if not failed or failed in self.declared:
-            return True
-        links = [self.ids[element] for element in failed if element[0] == "link"]
-        brokers = [self.ids[element] for element in failed if element[0] == "broker"]
-        return is_tolerated(self.topology, links, brokers)
+        return not failed or failed in self.declared or is_tolerated(self.topology, *self.failure(failed))
 
-    def named(self, names: Collection[str]) -> _Names:
+    def named(self, names: Sequence[str]) -> _Names:
         """Return the elements that fail with some links, brokers and groups."""
-        failed = {(kind, name) for kind in ("link", "broker") for name in names if (kind, name) in self.ids}
-        for group in self.topology.groups:
-            if group.name in names:
-                failed |= self.names(FailedElements(group.links, group.brokers))
-        return frozenset(failed)
+        return self.names(self.answers.scenario(names).failure)
 
     def can(self, failed: _Names) -> bool:
         """Return whether next hops are defined for this failure. Recovery tables cover only declared colours."""
@@ -165,39 +154,26 @@ class _Side:
 
     def build(self, failures: Sequence[_Names], names: Sequence[str], dests: Collection[str]) -> None:
         """Build the routes towards `dests`, with one colour per failure. `names` lists the brokers of both versions."""
-        beyond: list[FailedElements] = []
-        first = max(1, len(self.topology.colours))
-        for failed in dict.fromkeys(failures):
-            if failed in self.declared:
-                self.colour_of[failed] = self.declared[failed]
-                continue
-            self.colour_of[failed] = first + len(beyond)
-            links = sorted(self.ids[element] for element in failed if element[0] == "link")
-            brokers = sorted(self.ids[element] for element in failed if element[0] == "broker")
-            beyond.append(FailedElements(tuple(links), tuple(brokers)))
-        homes = [index for index, name in enumerate(self.brokers) if name in dests]
-        routed = serving_brokers(self.topology, homes)
-        # `RouteOutcomes` has its own routes, so the overlay needs the required pairs of only one destination.
-        self.overlay: Overlay = build(self.topology, None, beyond, dests=range(1), routed=routed)[0]
+        self.scenarios = {failed: self.answers.scenario_of(self.failure(failed)) for failed in failures}
+        homes = np.array([index for index, name in enumerate(self.brokers) if name in dests], np.int64)
+        self.table = RouteTable(self.topology, self._routes(homes), [*self.scenarios.values()])
+        self.answers.use(self.table)
+        # The other version may require a route that this one does not, so `next_hops` needs every broker's entry.
+        self._overlay = with_routes(self.table.overlay, sorted(serving_brokers(self.topology, homes.tolist())))
         index = {name: place for place, name in enumerate(names)}
         #: The index of each broker in `names`.
         self.places = np.array([index[name] for name in self.brokers], np.int64)
         self._own_index = np.full(len(names), -1, np.int64)
         self._own_index[self.places] = np.arange(self.places.size)
-        self.outcomes = RouteOutcomes(self.topology, self.overlay, self._routes(np.array(homes, np.int64)))
-        source, dest = self.overlay.keys.split_pair(self.outcomes.routes)
-        #: The routes of `outcomes`, packed from indices into `names`.
+        source, dest = self._overlay.keys.split_pair(self.table.pairs)
+        #: The routes of `table`, packed from indices into `names`.
         self.routes = Keys(len(names)).pair(self.places[source], self.places[dest])
 
-    @cached_property
-    def needs(self) -> Needs:
-        """Return the routes that the topics require."""
-        return required_routes(self.topology)
-
     def _routes(self, homes: NDArray[np.int64]) -> NDArray[np.int64]:
-        count, keys = len(self.brokers), self.overlay.keys
+        count, keys = len(self.brokers), Keys(len(self.brokers))
         if self.topology.topics:
-            return self.needs.pairs[np.isin(keys.split_pair(self.needs.pairs)[1], homes)]
+            pairs = required_routes(self.topology).pairs
+            return pairs[np.isin(keys.split_pair(pairs)[1], homes)]
         source, dest = np.repeat(np.arange(count), homes.size), np.tile(homes, count)
         is_route = (source != dest) | np.isin(source, split_brokers(self.topology.takeover))
         routes: NDArray[np.int64] = keys.pair(source[is_route], dest[is_route])
@@ -205,29 +181,46 @@ class _Side:
 
     def next_hops(self, failed: _Names, dests: NDArray[np.int64]) -> NDArray[np.int64]:
         """Return the next hops towards `dests` as int64[len(dests), loc]. Brokers are indices into `names`."""
-        hops, _ = hops_towards(self.overlay, self.colour_of[failed], self._own_index[dests])
+        hops, _ = hops_towards(self._overlay, self.table.colour_of(self.scenarios[failed]), self._own_index[dests])
         by_name = np.full((dests.size, self._own_index.size), NO_HOP, np.int64)
         by_name[:, self.places] = np.where(hops == NO_HOP, NO_HOP, self.places[hops])
         return by_name
 
-    def way(self, failed: _Names, source: str, dest: str) -> ComparedPath:
-        """Replay one message after any takeover, and return its path."""
-        if ("broker", source) not in self.ids or ("broker", dest) not in self.ids:
-            return ComparedPath((), "absent")
-        colour = self.colour_of[failed]
-        homes = self.ids["broker", source], self.ids["broker", dest]
-        start, goal, _ = served_ends(self.topology, self.overlay, colour, *homes)
-        if self.overlay.failed_broker[colour, [start, goal]].any():
-            return ComparedPath((), "failed")
-        taken = walk(self.overlay, colour, start, goal)
-        return ComparedPath(tuple(self.brokers[broker] for broker in taken.brokers), taken.end)
-
-    def topics(self, source: str, dest: str) -> tuple[str, ...]:
+    def topics(self, source: str, dest: str) -> list[Topic]:
         """Return the topics that require delivery from `source` to `dest`."""
-        if not self.topology.topics or ("broker", source) not in self.ids or ("broker", dest) not in self.ids:
-            return ()
-        pair = self.ids["broker", source] * len(self.brokers) + self.ids["broker", dest]
-        return tuple(self.topology.topics[topic].name for topic in self.needs.topics_of_pair(pair).tolist())
+        route = self._route(source, dest)
+        return [] if route is None else self.answers.topics_of(route)
+
+    def _route(self, source: str, dest: str) -> Route | None:
+        if ("broker", source) not in self.ids or ("broker", dest) not in self.ids:
+            return None
+        return Route(self.ids["broker", source], self.ids["broker", dest])
+
+    def path(self, failed: _Names, source: str, dest: str, budgeted: Sequence[Topic]) -> ComparedPath:
+        """Return the path of a message. That of a required route has the measurements that some topics limit."""
+        route, scenario = self._route(source, dest), self.scenarios[failed]
+        if route is None:
+            return ComparedPath((), "absent")
+        if (position := self.table.position_of(route)) < 0:
+            return self._compared(self.answers.usual_walk(route, scenario))
+        answer = self.answers.of(route, scenario, is_brief=True)
+        if answer.arrives != self.table.outcomes.measure(self.table.colour_of(scenario)).has_arrived(position):
+            raise InternalError(f"the route from {source} to {dest} did not replay; please report it")
+        path = self._compared(answer.worst if answer.walks else None)
+        if not answer.arrives:
+            return path
+        hops, latency_ms = answer.measures
+        return path._replace(
+            latency_ms=latency_ms if any(topic.has_latency_budget for topic in budgeted) else None,
+            hops=hops if any(topic.max_hops is not None for topic in budgeted) else None,
+            overruns=answer.overruns,
+        )
+
+    def _compared(self, walk: Walk | None) -> ComparedPath:
+        if walk is None:
+            return ComparedPath((), "failed")
+        path = ComparedPath(tuple(self.brokers[broker] for broker in walk.brokers), walk.end)
+        return path._replace(condition=f"if {describe_uplinks(self.topology, walk.uplinks)}") if walk.uplinks else path
 
 
 class _Case(NamedTuple):
@@ -241,18 +234,19 @@ class _Case(NamedTuple):
 class _Results:
     """The results of one version under one failure, for the routes of both versions.
 
-    `positions` gives each route's position in the version's `RouteOutcomes`, or -1 if it does not require the route.
+    `positions` gives each route's position in the version's `RouteTable`, or -1 if it does not require the route.
     """
 
     def __init__(self, side: _Side, failed: _Names, positions: NDArray[np.int64]) -> None:
         self._side, self._positions = side, positions
-        self._colour = side.colour_of[failed]
-        self._measured = side.outcomes.measure(self._colour)
+        scenario, outcomes = side.scenarios[failed], side.table.outcomes
+        colour = side.table.colour_of(scenario)
+        self._measured, self._late = outcomes.measure(colour), outcomes.late_topics(colour)
         self.is_required = positions >= 0
         self.arrives = self._spread(self._measured.arrives)
         self.is_down = self._spread(self._measured.is_down)
-        self.is_cut_off = self._spread(side.outcomes.cut_off(self._colour))
-        self.is_late = self._spread(side.outcomes.late(self._colour))
+        self.is_cut_off = self._spread(side.table.exempt(scenario))
+        self.is_late = np.isin(positions, [*self._late])
 
     def _spread(self, mask: NDArray[np.bool_]) -> NDArray[np.bool_]:
         return np.append(mask, False)[self._positions]
@@ -264,10 +258,7 @@ class _Results:
 
     def late_topics(self, route: int) -> tuple[str, ...]:
         """Return the topics whose budget a route exceeds."""
-        if not self.is_late[route]:
-            return ()
-        outcome = self._side.outcomes.outcome(self._colour, int(self._positions[route]))
-        return tuple(dict.fromkeys(overrun.topic for overrun in outcome.overruns))
+        return tuple(self._late.get(int(self._positions[route]), ()))
 
 
 class _Change(NamedTuple):
@@ -359,7 +350,7 @@ class _Versions:
             for change in changes:
                 cases_of.setdefault(change, []).append(case)
         progress("verifying the changed paths")
-        # `RouteOutcomes` is fastest if it is asked about one failure after another.
+        # A table is fastest if it is asked about one failure after another.
         order = {case: number for number, case in enumerate(self.cases)}
         by_case = sorted(cases_of, key=lambda change: order[cases_of[change][0]])
         described = {change: self._describe(change, cases_of[change]) for change in by_case}
@@ -418,7 +409,7 @@ class _Versions:
         for kind, mask in masks.items():
             changes.update((route, _Change(kind, route)) for route in np.flatnonzero(mask).tolist())
         for route in np.flatnonzero(old.is_late & new.arrives).tolist():
-            holding = set(self.after.topics(*self._ends(route))).difference(new.late_topics(route))
+            holding = {topic.name for topic in self.after.topics(*self._ends(route))}.difference(new.late_topics(route))
             topics = tuple(topic for topic in old.late_topics(route) if topic in holding)
             if topics:
                 changes[route] = _Change("mended", route, topics)
@@ -449,39 +440,9 @@ class _Versions:
         return self.names[self._source[route]], self.names[self._dest[route]]
 
     def _describe(self, change: _Change, cases: Sequence[_Case]) -> RoutedChange:
-        """Replay a change in its first failure, and add the measurements that its budgets limit."""
+        """Describe a change by the paths in its first failure."""
         case, ends = cases[0], self._ends(change.route)
-        sides = (
-            (self.before, case.before, int(self._old_positions[change.route])),
-            (self.after, case.after, int(self._new_positions[change.route])),
-        )
-        budgeted = [topic for side, _, position in sides for topic in side.outcomes.budgeted_topics.get(position, ())]
-        paths = []
-        for side, failed, position in sides:
-            path = side.way(failed, *ends)
-            if position >= 0:
-                outcome = side.outcomes.outcome(side.colour_of[failed], position)
-                if (unsafe := side.outcomes.unsafe_uplinks(side.colour_of[failed]).get(position)) is not None:
-                    routes = side.outcomes.uplinks.routes
-                    path = ComparedPath(
-                        routes.names(unsafe),
-                        unsafe.path.end,
-                        condition=routes.condition(unsafe),
-                    )
-                if (path.end == "arrived") != (outcome.status in ("holds", "late")):
-                    raise InternalError(f"the route from {ends[0]} to {ends[1]} did not replay; please report it")
-                path = _measured(path, outcome, budgeted)
-            paths.append(path)
-        topics = change.topics or tuple(dict.fromkeys((*self.after.topics(*ends), *self.before.topics(*ends))))
+        needing = [*self.after.topics(*ends), *self.before.topics(*ends)]
+        paths = self.before.path(case.before, *ends, needing), self.after.path(case.after, *ends, needing)
+        topics = change.topics or tuple(dict.fromkeys(topic.name for topic in needing))
         return RoutedChange(change.kind, *ends, topics, tuple(dict.fromkeys(case.scenario for case in cases)), *paths)
-
-
-def _measured(path: ComparedPath, outcome: RouteOutcome, budgeted: Sequence[Topic]) -> ComparedPath:
-    """Add the latency and the hops to a path that arrives, if one of the topics limits them."""
-    if path.end != "arrived":
-        return path
-    return path._replace(
-        latency_ms=outcome.latency_ms if any(topic.has_latency_budget for topic in budgeted) else None,
-        hops=outcome.hops if any(topic.max_hops is not None for topic in budgeted) else None,
-        overruns=outcome.overruns,
-    )

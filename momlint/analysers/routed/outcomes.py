@@ -1,7 +1,7 @@
-"""Decide whether a required route holds in a colour: it arrives, within its budgets, after any takeover.
+"""Measure many routes at once, after any takeover, for the counts of the commands and for ``fix``.
 
-``diff``, ``fix``, ``why``, ``view`` and the studio all ask `RouteOutcomes`. It measures routes with `timings`, as the
-budget rules of ``check`` do. With ``uplinks: one``, a route that fails over some uplink takes the result of that one.
+`RouteOutcomes` measures routes with `timings`, as the budget rules of ``check`` do. With ``uplinks: one``, a route that
+fails over some uplink takes the result of that one.
 
 A *colour* is a failure scenario. A *route* is a pair of brokers, packed as ``source * n + dest``. They are the homes of
 its publishers and subscribers, which ``takeover`` may move to other brokers.
@@ -9,18 +9,17 @@ its publishers and subscribers, which ``takeover`` may move to other brokers.
 
 from __future__ import annotations
 
-from fractions import Fraction
+from collections import defaultdict
+from collections.abc import Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Literal, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
+from momlint.analysers.answers import has_budget
 from momlint.analysers.routed.overlay.latency import timings
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.tables import NEVER
-from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
-from momlint.base.decimals import decimal_of
-from momlint.findings.change_records import Overrun
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -29,18 +28,6 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.uplinks.faults import UplinkFaults
     from momlint.analysers.routed.uplinks.routes import UplinkRoute
     from momlint.model.topology.resolved import Topic, Topology
-
-#: ``late``: the message arrives but exceeds a budget. ``down``: an end has failed, and no broker takes it over.
-RouteStatus: TypeAlias = Literal["holds", "late", "lost", "down"]
-
-
-class RouteOutcome(NamedTuple):
-    """The result of one route in one colour. `hops` and `latency_ms` are 0 unless the message arrives."""
-
-    status: RouteStatus
-    hops: int = 0
-    latency_ms: Fraction = Fraction(0)
-    overruns: tuple[Overrun, ...] = ()
 
 
 class Measurements(NamedTuple):
@@ -60,6 +47,10 @@ class Measurements(NamedTuple):
         """Return the mask of the routes whose message arrives."""
         return np.not_equal(self.hops, NEVER)
 
+    def has_arrived(self, position: int) -> bool:
+        """Return whether the message of one route arrives."""
+        return bool(self.hops[position] != NEVER)
+
     @property
     def is_down(self) -> NDArray[np.bool_]:
         """Return the mask of the routes with an end that no broker serves."""
@@ -73,7 +64,7 @@ def required_routes(topology: Topology) -> Needs:
 
 
 class RouteOutcomes:
-    """The outcomes of some distinct `routes` in every colour of an overlay. Methods take a position in `routes`."""
+    """The outcomes of some sorted `routes` in every colour of an overlay. Methods take a position in `routes`."""
 
     def __init__(self, topology: Topology, overlay: Overlay, routes: NDArray[np.int64]) -> None:
         self.topology = topology
@@ -82,6 +73,7 @@ class RouteOutcomes:
         processing = [broker.processing_ms for broker in topology.brokers]
         sources, dests = overlay.keys.split_pair(routes)
         self._timings = timings(overlay, processing, sources, dests, topology.takeover)
+        self.delays = self._timings.delays
         # `Timings` lists the routes that differ from the base tables, sorted by route. Index them by colour.
         self._by_colour = np.argsort(self._timings.colour, kind="stable")
         self._colour_start = np.searchsorted(self._timings.colour[self._by_colour], np.arange(overlay.colours + 1))
@@ -121,72 +113,71 @@ class RouteOutcomes:
         self._last = colour, measured
         return measured
 
-    def outcome(self, colour: int, position: int) -> RouteOutcome:
-        """Return the result of one route in a colour. Ask about one colour after another, which is faster."""
-        measured = self.measure(colour)
-        if measured.source[position] < 0 or measured.dest[position] < 0:
-            return RouteOutcome("down")
-        hops = int(measured.hops[position])
-        if hops == NEVER:
-            return RouteOutcome("lost")
-        latency_ms = int(measured.latency[position]) * self._timings.delays.unit
-        is_normal = self._is_normal[colour]
-        overruns = []
-        for topic in self.budgeted_topics.get(position, ()):
-            budget = topic.latency_budget(has_failure=not is_normal)
-            if budget is not None and latency_ms > decimal_of(budget):
-                overruns.append(Overrun(topic.name, "max_latency_ms", decimal_of(budget)))
-            if topic.max_hops is not None and hops > topic.max_hops:
-                overruns.append(Overrun(topic.name, "max_hops", Fraction(topic.max_hops)))
-        return RouteOutcome("late" if overruns else "holds", hops, latency_ms, tuple(overruns))
+    def has_failure(self, colour: int) -> bool:
+        """Return whether anything is down in a colour."""
+        return bool(self.overlay.failed_link[colour].any() or self.overlay.failed_broker[colour].any())
 
-    def cut_off(self, colour: int) -> NDArray[np.bool_]:
-        """Return the mask of the ``lost`` routes that ``failures.unprotected`` exempts in a colour."""
-        return unprotected_cuts(self.topology, self.overlay, colour, self.routes).exempt
+    def late_topics(self, colour: int) -> dict[int, list[str]]:
+        """Return the topics whose budget each late route exceeds in a colour, by the position of the route."""
+        needs = self._budgeted_needs
+        is_late = needs.lengths(colour).is_late
+        late: dict[int, list[str]] = defaultdict(list)
+        for position, topic in zip(needs.position[is_late].tolist(), needs.topic[is_late].tolist(), strict=True):
+            late[position].append(needs.topics[topic].name)
+        return dict(late)
 
-    def late(self, colour: int) -> NDArray[np.bool_]:
-        """Return the mask of the routes whose `outcome` in a colour is ``late``."""
-        measured = self.measure(colour)
-        is_late = np.zeros(self.routes.size, np.bool_)
-        if self.budgeted_topics:
-            positions, most_hops, most_latency = self._limits[self._is_normal[colour]]
-            is_late[positions] = (measured.hops[positions] > most_hops) | (measured.latency[positions] > most_latency)
-        return is_late
+    @cached_property
+    def _budgeted_needs(self) -> TopicNeeds:
+        return TopicNeeds(self, [topic for topic in self.topology.topics if has_budget(topic)])
 
     @cached_property
     def budgeted_topics(self) -> dict[int, list[Topic]]:
         """Return the topics with a budget that need each route, by its position."""
-        topics = [topic for topic in self.topology.topics if topic.has_latency_budget or topic.max_hops is not None]
-        if not topics:
-            return {}
-        needs = Needs.of(self.overlay.n, topics, range(self.overlay.n))
-        position_of = {route: position for position, route in enumerate(self.routes.tolist())}
-        by_position: dict[int, list[Topic]] = {}
-        for route, topic in zip(needs.pair.tolist(), needs.topic.tolist(), strict=True):
-            if route in position_of:
-                by_position.setdefault(position_of[route], []).append(topics[topic])
-        return by_position
+        needs = self._budgeted_needs
+        by_position: dict[int, list[Topic]] = defaultdict(list)
+        for position, topic in zip(needs.position.tolist(), needs.topic.tolist(), strict=True):
+            by_position[position].append(needs.topics[topic])
+        return dict(by_position)
 
-    @cached_property
-    def _is_normal(self) -> list[bool]:
-        has_failures: NDArray[np.bool_] = np.logical_or(
-            self.overlay.failed_link.any(axis=1), self.overlay.failed_broker.any(axis=1)
-        )
-        return [not failed for failed in has_failures.tolist()]
 
-    @cached_property
-    def _limits(self) -> dict[bool, tuple[NDArray[np.intp], NDArray[Any], NDArray[Any]]]:
-        """Return the positions of the budgeted routes and their tightest budgets, for normal operation and failures."""
-        limits = {}
-        for is_normal in (True, False):
-            most_hops, most_latency = [], []
-            for topics in self.budgeted_topics.values():
-                hop_budgets = [topic.max_hops for topic in topics if topic.max_hops is not None]
-                most_hops.append(min([self.overlay.n, *hop_budgets]))
-                budgets = [topic.latency_budget(has_failure=not is_normal) for topic in topics]
-                tightest = min((budget for budget in budgets if budget is not None), default=None)
-                most_latency.append(np.inf if tightest is None else self._timings.delays.within(tightest))
-            # Python integers keep the comparison exact.
-            positions = np.array([*self.budgeted_topics], np.intp)
-            limits[is_normal] = positions, np.array(most_hops), np.array(most_latency, np.object_)
-        return limits
+class NeedLengths(NamedTuple):
+    """The lengths of some needs, their latency budgets, and whether they exceed a budget, as parallel arrays.
+
+    A need without that budget, or without an arrival, has the length -1.
+    """
+
+    hops: NDArray[Any]
+    latency: NDArray[Any]
+    most_latency: NDArray[Any]
+    is_late: NDArray[np.bool_]
+
+
+class TopicNeeds:
+    """The *needs* of some topics: each has the index of a `topic`, and the `position` of a route that it requires."""
+
+    def __init__(self, outcomes: RouteOutcomes, topics: Sequence[Topic]) -> None:
+        self.topics, self._outcomes = topics, outcomes
+        needs = Needs.of(outcomes.overlay.n, topics, range(outcomes.overlay.n))
+        positions = np.searchsorted(outcomes.routes, needs.pair)
+        is_measured = np.append(outcomes.routes, -1)[positions] == needs.pair
+        self.topic, self.position = needs.topic[is_measured], positions[is_measured]
+        self._most_hops = self._by_need([topic.max_hops for topic in topics])
+        self._most_latency = {}
+        for has_failure in (False, True):
+            budgets = [topic.latency_budget(has_failure=has_failure) for topic in topics]
+            delays = [None if budget is None else outcomes.delays.within(budget) for budget in budgets]
+            self._most_latency[has_failure] = self._by_need(delays)
+
+    def _by_need(self, limits: Sequence[int | None]) -> NDArray[Any]:
+        known = [-1 if limit is None else limit for limit in limits]
+        # Python integers keep the comparison with a huge limit exact.
+        return np.array(known, np.int64 if max(known, default=0) < 1 << 62 else np.object_)[self.topic]
+
+    def lengths(self, colour: int) -> NeedLengths:
+        """Compare the needs with their budgets in a colour."""
+        measured = self._outcomes.measure(colour)
+        most_latency = self._most_latency[self._outcomes.has_failure(colour)]
+        arrives = measured.arrives[self.position]
+        hops = np.where(arrives & (self._most_hops >= 0), measured.hops[self.position], -1)
+        latency = np.where(arrives & (most_latency >= 0), measured.latency[self.position], -1)
+        return NeedLengths(hops, latency, most_latency, (hops > self._most_hops) | (latency > most_latency))

@@ -12,7 +12,6 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
 
 from momlint.analysers.interface import EngineChoice
-from momlint.analysers.routed.overlay.sizes import TooLarge
 from momlint.analysers.routed.questions.failures import CutAnswer, CutSearch, FailureEngine, Survey
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, RoutingQuery, Verdict
 from momlint.analysers.routed.questions.witness import Witnesses, WrongWitness
@@ -28,6 +27,7 @@ from momlint.analysers.routed.requests import (
 )
 from momlint.analysers.solving.limits import QUICK_RLIMIT, QUICK_STEPS, StepBudget
 from momlint.base.clock import cpu_seconds, limited
+from momlint.base.errors import InputTooLarge
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Credit, Property, SolverCheck, Trusted, add_credit
 
@@ -444,7 +444,7 @@ def in_time(
     if seconds:
         try:
             answer = limited(seconds if engine == "graph" else _GRACE * seconds, ask)
-        except TooLarge as refusal:
+        except InputTooLarge as refusal:
             return QueryUndecided(refusal.reason, advice=refusal.advice)
     if answer is None:
         return QueryUndecided(phrase("engine-timeout", engine=engine, limit=limit or seconds))

@@ -16,8 +16,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final
 from xml.parsers import expat
 
-from momlint.analysers.routed.recovery.quoting import masked_yaml_name, yaml_name
 from momlint.base.errors import UsageError
+from momlint.base.quoting import masked_yaml_name, yaml_name
 from momlint.cli.converting.plain_graphml import plain_graphml
 from momlint.model.topology.masking import masked_names
 

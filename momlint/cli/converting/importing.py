@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.analysers.routed.recovery.quoting import masked_yaml_name
 from momlint.base.access import read_regular, reason
 from momlint.base.errors import UsageError
+from momlint.base.quoting import masked_yaml_name
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
 from momlint.findings.masking import mask_lines, mask_problem

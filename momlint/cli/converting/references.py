@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.quoting import yaml_name
 from momlint.base.drives import relative_path
 from momlint.model.units import Deployment
 from momlint.readers.inputs.grouping import deployments_named

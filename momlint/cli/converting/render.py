@@ -56,7 +56,7 @@ def _text(loaded: LoadedTopology, topology: Topology, arguments: RenderArguments
     if arguments.to == "cub":
         return _cub(loaded)
     if arguments.to == "yaml":
-        from momlint.analysers.routed.recovery.quoting import masked_yaml_name
+        from momlint.base.quoting import masked_yaml_name
         from momlint.model.topology.long_form import long_form
 
         return long_form(loaded, masked_yaml_name)

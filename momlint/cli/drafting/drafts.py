@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from momlint.analysers.bridged.analyser import check_only_requirements
 from momlint.analysers.interface import Request
-from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.phrasing import fields_of
+from momlint.base.quoting import yaml_name
 from momlint.base.read_cache import caching
 from momlint.cli.drafting.entries import DraftedTopic, labelled
 from momlint.findings import Report

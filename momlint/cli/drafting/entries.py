@@ -6,7 +6,7 @@ import json
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.quoting import yaml_name
 from momlint.findings.masking import mask
 from momlint.readers.products.mqtt.samples import SAMPLE
 from momlint.source.placeholders import find_placeholders

@@ -105,7 +105,7 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
 
     Files that are named one by one share a manifest, so that the user can join them with ``hosts``.
     """
-    from momlint.analysers.routed.recovery.quoting import yaml_name
+    from momlint.base.quoting import yaml_name
     from momlint.cli.converting.importing import deployments
     from momlint.model.network.export import manifest_lines
     from momlint.readers.products.registry import PRODUCTS

@@ -54,7 +54,7 @@ def view(arguments: Arguments, drawing: Drawing | None) -> int:
     if drawing is not None and drawing.source is not None and drawing.dest is not None:
         wanted = ((drawing.source, drawing.dest),)
     with Progress(not arguments.quiet) as progress, run.reading():
-        looking = PageOptions(part=drawing.topology if drawing else None)
+        looking = PageOptions(part=drawing.topology, is_overview=not wanted) if drawing else PageOptions()
         gathered = gather(files, options, piped, wanted, looking=looking, progress=progress)
     gathered.report.failures[:0] = failures
     refuse_input(outputs, chain(gathered.report.sources, input_files(gathered.places.units)))

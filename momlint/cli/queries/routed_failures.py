@@ -3,27 +3,24 @@
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.routed.recovery.colours import FailedElements
-from momlint.analysers.routed.walk_ends import describe_scenario
-from momlint.analysers.routed.why.question import overlay_towards
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import joined
 from momlint.cli import topologies
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.answers import Scenario
+    from momlint.analysers.routed.answers.routes import RoutedAnswers
     from momlint.cli.queries.query import QueryArguments
     from momlint.model.topology import Topology
 
 
-class RoutedScenario(NamedTuple):
-    """The scenario of a query, which is a `colour` of the `overlay`. `failed` holds the names that select it."""
+class SelectedScenario(NamedTuple):
+    """The scenario of a query. `failed` holds the names that select it."""
 
-    overlay: Overlay
-    colour: int
+    scenario: Scenario
     failed: Sequence[str]
     #: The end of the answer's title, the lines below that title, and the same facts for JSON.
     when: str
@@ -31,20 +28,25 @@ class RoutedScenario(NamedTuple):
     data: dict[str, object]
 
 
-def selected_scenario(topology: Topology, arguments: QueryArguments, subscribers: Iterable[int]) -> RoutedScenario:
-    """Return the scenario of a query. Its overlay has next hops towards the brokers that may serve `subscribers`."""
+def selected_scenario(answers: RoutedAnswers, arguments: QueryArguments) -> SelectedScenario:
+    """Return the scenario of a query. The default is the first declared one. Raise `UsageError` for an unknown name."""
+    topology = answers.topology
     groups = {group.name for group in topology.groups} - {colour.name for colour in topology.colours}
     fail = [arguments.colour] if arguments.colour in groups else arguments.fail
-    colour, beyond = _colour_of_failure(topology, fail) if fail else (topologies.colour(topology, arguments.colour), [])
-    overlay = overlay_towards(topology, subscribers, beyond)
-    when = describe_scenario(topology, colour) or (f" ({joined(fail)} failed)" if fail else "")
-    scenario = RoutedScenario(overlay, colour, fail, when, notes=[], data={})
-    if topology.colours_declared and colour < len(topology.colours):
-        scenario.data["colour"] = topology.colours[colour].name
-        if not fail and arguments.colour is None and topology.colours[colour].has_failures:
-            scenario.data["default_outage"] = True
-            scenario.notes.append(_default_outage_note(topology))
-    return scenario
+    if fail:
+        scenario = _with_failure(answers, fail)
+    else:
+        colour = topologies.colour(topology, arguments.colour)
+        scenario = (answers.declared() or [answers.scenario()])[colour]
+    if scenario.colour is None:
+        return SelectedScenario(scenario, fail, f" ({joined(fail)} failed)" if fail else "", notes=[], data={})
+    name = topology.colours[scenario.colour].name
+    when = f" in scenario {name}" + (f" ({joined(scenario.names)} failed)" if scenario.names else "")
+    selected = SelectedScenario(scenario, fail, when, notes=[], data={"colour": name})
+    if not fail and arguments.colour is None and scenario.names:
+        selected.data["default_outage"] = True
+        selected.notes.append(_default_outage_note(topology))
+    return selected
 
 
 def _default_outage_note(topology: Topology) -> str:
@@ -53,29 +55,17 @@ def _default_outage_note(topology: Topology) -> str:
     return f"The default is the first scenario, which is an outage. For normal operation, {advice}."
 
 
-def _colour_of_failure(topology: Topology, fail: Sequence[str]) -> tuple[int, list[FailedElements]]:
-    """Return the colour in which `fail` is down, and the failure to add if the topology does not declare it."""
+def _with_failure(answers: RoutedAnswers, fail: Sequence[str]) -> Scenario:
+    topology = answers.topology
     names = [*(broker.id for broker in topology.brokers), *(link.id for link in topology.links)]
     names += (group.name for group in topology.groups)
     fail = [name if name in names else _broker_name(topology, name) for name in fail]
     for name in fail:
         topologies.index_of(name, names, "--fail", "broker or link")
-    failed_links = {number for number, link in enumerate(topology.links) if link.id in fail}
-    failed_brokers = {number for number, broker in enumerate(topology.brokers) if broker.id in fail}
-    for group in topology.groups:
-        if group.name in fail:
-            failed_links.update(group.links)
-            failed_brokers.update(group.brokers)
-    links, brokers = tuple(sorted(failed_links)), tuple(sorted(failed_brokers))
-    for number, declared in enumerate(topology.colours):
-        if not declared.incomplete and (
-            tuple(declared.failed_links),
-            tuple(declared.failed_brokers),
-        ) == (links, brokers):
-            return number, []
-    if topology.recovery_rows is not None:
+    scenario = answers.scenario(fail)
+    if not answers.has_next_hops(scenario):
         raise UsageError(f"--fail: the recovery tables have no scenario for the failure of {joined(fail)}")
-    return max(1, len(topology.colours)), [FailedElements(links, brokers)]
+    return scenario
 
 
 def _broker_name(topology: Topology, name: str) -> str:

@@ -5,20 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-import numpy as np
-
-from momlint.analysers.routed.overlay.following import walk
-from momlint.analysers.routed.overlay.routing import with_routes
-from momlint.analysers.routed.walk_ends import end_of, have_failed, served_ends
+from momlint.analysers.answers import Route, RouteAnswer
 from momlint.base.phrasing import arrow, counted
 from momlint.cli import exits, topologies
-from momlint.cli.queries.distribution import distribution_answer
 from momlint.cli.queries.routed_failures import selected_scenario
-from momlint.cli.queries.uplinks import UplinkQueries
+from momlint.cli.queries.routed_parts import Distribution, choice_data
 from momlint.model.topology.covering import covers
+from momlint.tools.flow.wording import describe_choices, describe_end, describe_ties, have_failed, names_of
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.answers.routes import RoutedAnswers
     from momlint.cli.queries.query import FlowQuery
     from momlint.model.topology import Topology
 
@@ -40,17 +36,16 @@ def subscribers_of(topology: Topology, topic: str) -> list[int]:
     return sorted({broker for entry in entries for broker in entry.subscribers})
 
 
-def trace_topic(query: FlowQuery, *, is_verbose: bool) -> int:
+def trace_topic(query: FlowQuery, answers: RoutedAnswers, *, is_verbose: bool) -> int:
     """Print the paths to the subscribers of a topic. Return the exit code."""
     topology, arguments = query.topology, query.arguments
     assert arguments.topic is not None
-    overlay, scenario, fail, when, notes, data = selected_scenario(topology, arguments, ())
+    scenario, fail, when, notes, data = selected_scenario(answers, arguments)
     subscribers = subscribers_of(topology, arguments.topic)
-    routes = [served_ends(topology, overlay, scenario, query.start, subscriber) for subscriber in subscribers]
-    dests, sources = [route.dest for route in routes], [route.source for route in routes]
-    overlay = with_routes(overlay, dests, sources, np.array([scenario]))
-    paths = _Paths(topology, overlay, scenario, arguments.topic)
-    results = [*map(paths.follow, subscribers, sources, dests)]
+    routes = [Route(query.start, subscriber) for subscriber in subscribers]
+    answers.prepare(routes, [scenario])
+    paths = _Paths(topology, arguments.topic)
+    results = [paths.add(route.subscriber, answers.of(route, scenario)) for route in routes]
 
     title = f"{topologies.title(topology.name)}: a message on {arguments.topic} from {arguments.source}{when}"
     lines = [title, *notes]
@@ -58,7 +53,7 @@ def trace_topic(query: FlowQuery, *, is_verbose: bool) -> int:
         lines += (line for result in results for line in result.lines)
     else:
         lines += _folded(results)
-    distribution = distribution_answer(topology, arguments.topic, query.start, None)
+    distribution = Distribution.of(answers, arguments.topic, query.start, None)
     lines += distribution.lines
     if distribution.is_lost:
         lines.append(f"each message reaches only some of the {len(subscribers):,} subscribers")
@@ -73,38 +68,38 @@ def trace_topic(query: FlowQuery, *, is_verbose: bool) -> int:
 
 
 class _Paths:
-    """Follows the messages of a topic in one scenario, and collects the JSON data."""
+    """Formats the answers for the subscribers of a topic, and collects the JSON data."""
 
-    def __init__(self, topology: Topology, overlay: Overlay, scenario: int, topic: str) -> None:
-        self._topology, self._overlay, self._scenario, self._topic = topology, overlay, scenario, topic
-        self._uplinks = UplinkQueries(topology, overlay, scenario)
+    def __init__(self, topology: Topology, topic: str) -> None:
+        self._topology, self._topic = topology, topic
         self.deliveries: list[dict[str, object]] = []
         self.losses: list[dict[str, object]] = []
         self.loops = False
 
-    def follow(self, subscriber: int, source: int, dest: int) -> _Result:
-        """Follow the message for a subscriber between the brokers that serve its ends."""
-        topology, overlay, scenario = self._topology, self._overlay, self._scenario
-        name, ends = topology.brokers[subscriber].id, dict.fromkeys((source, dest))
-        if down := [topology.brokers[end].id for end in ends if overlay.failed_broker[scenario, end]]:
+    def add(self, subscriber: int, answer: RouteAnswer) -> _Result:
+        """Describe the answer for one subscriber."""
+        topology = self._topology
+        name = topology.brokers[subscriber].id
+        if answer.down:
             self.losses.append({"broker": name, "end": "failed", "walk": []})
-            return _Result([f"  to {name}: no path: {have_failed(down)}"], "with a failed end")
-        taken = walk(overlay, scenario, source, dest)
-        path = [topology.brokers[index].id for index in taken.brokers]
-        lines = [f"  to {name}: {arrow(path)}; {end_of(topology, overlay, scenario, taken, dest)}"]
-        if taken.end != "arrived":
-            self.loops |= taken.end == "looped"
-            self.losses.append({"broker": name, "end": taken.end, "walk": path})
-            return _Result(lines, f"whose message {taken.end} at {path[-1]}")
-        choices = self._uplinks.answer(source, dest)
-        if choices.is_lost:
-            self.losses.append({"broker": name, "end": "stopped", "walk": path} | choices.data)
-        else:
-            self.deliveries.append({"broker": path[-1], "topic": self._topic, "copies": 1, "walk": path} | choices.data)
-        if not choices.is_lost:
-            return _Result(lines, f"reached after {counted(len(path) - 1, 'hop')}", is_fault=False)
-        lines += (f"    {line}" for line in choices.lines)
-        return _Result(lines, "with an uplink that loses the message")
+            return _Result([f"  to {name}: no path: {have_failed(topology, answer.down)}"], "with a failed end")
+        walk = answer.walks[0]
+        path = names_of(topology, walk.brokers)
+        lines = [f"  to {name}: {arrow(path)}; {describe_end(topology, walk)}"]
+        if not walk.arrives:
+            self.loops |= walk.end == "looped"
+            self.losses.append({"broker": name, "end": walk.end, "walk": path})
+            return _Result(lines, f"whose message {walk.end} at {path[-1]}")
+        choices = choice_data(topology, answer)
+        if not answer.arrives:
+            self.losses.append({"broker": name, "end": "stopped", "walk": path} | choices)
+            lines += (f"    {line}" for line in describe_choices(topology, answer))
+            return _Result(lines, "with an uplink that loses the message")
+        self.deliveries.append({"broker": path[-1], "topic": self._topic, "copies": 1, "walk": path} | choices)
+        if answer.ties:
+            lines += (f"    {line}" for line in describe_ties(topology, answer))
+            return _Result(lines, "with a tie that puts the route in doubt")
+        return _Result(lines, f"reached after {counted(len(walk.hops), 'hop')}", is_fault=False)
 
 
 def _folded(results: Sequence[_Result]) -> Iterator[str]:

@@ -3,26 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from momlint.analysers.answers import ANSWER_SECONDS, Route, RouteAnswer, Scenario
+from momlint.analysers.config_lines import ConfigLine, Lines
 from momlint.base.decimals import written
-from momlint.base.errors import InternalError, UsageError
+from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, joined
 from momlint.cli import exits, topologies
 from momlint.cli.queries.answers import table
 from momlint.cli.queries.chains import Chain, broken_conditions, chain_data, chain_lines, chains_of
 from momlint.cli.queries.query import FlowQuery, QueryArguments
+from momlint.cli.queries.routed_failures import selected_scenario
+from momlint.cli.queries.routed_parts import Distribution, choice_data, tie_data
 from momlint.model.topology.takeover import split_brokers
+from momlint.report.changes import describe_overruns, overrun_object
 from momlint.run import config
 from momlint.tools.flow.conditions import Crossing
+from momlint.tools.flow.wording import describe_choices, describe_moves, describe_ties
 
 if TYPE_CHECKING:
-    from momlint.analysers.routed.outcomes import RouteOutcome
+    from momlint.analysers.routed.answers.routes import RoutedAnswers
     from momlint.analysers.routed.why.answers import DeliveryExplanation, Engine
-    from momlint.analysers.routed.why.lines import ConfigLine
-    from momlint.analysers.routed.why.question import WhyQuery
-    from momlint.cli.queries.distribution import DistributionAnswer
     from momlint.model.topology import Topology
     from momlint.model.topology.resolved import Link, Topic
 
@@ -49,32 +51,36 @@ def why(arguments: QueryArguments, engine: str | None) -> int:
             raise UsageError("--engine smt does not apply to `momlint why` on bridged topologies")
         return bridged.why(query)
     assert goal is not None
-    return _why_routed(query, (start, goal), chosen_engine)
+    return _why_routed(query, Route(start, goal), chosen_engine)
 
 
-def _why_routed(query: FlowQuery, homes: tuple[int, int], engine: Engine) -> int:
-    """Explain the route between the brokers that serve the clients of `homes`."""
-    from momlint.analysers.routed.walk_ends import describe_moves, served_ends
-    from momlint.analysers.routed.why.question import WhyQuery
-    from momlint.cli.queries.distribution import distribution_answer
-    from momlint.cli.queries.routed_failures import selected_scenario
+def _why_routed(query: FlowQuery, route: Route, engine: Engine) -> int:
+    """Explain a route of a routed topology."""
+    from momlint.analysers.routed.answers.routes import RoutedAnswers
+    from momlint.analysers.routed.why.answers import answers_without
 
     arguments, topology = query.arguments, query.topology
-    scenario = selected_scenario(topology, arguments, [homes[1]])
-    start, goal, moves = served_ends(topology, scenario.overlay, scenario.colour, *homes)
-    question = WhyQuery(topology, scenario.overlay, scenario.colour, start, goal)
-    answer = _explain(query, question, homes, engine)
+    answers = RoutedAnswers(topology)
+    selected = selected_scenario(answers, arguments)
+    scenario = selected.scenario
+    moves = answers.of(route, scenario).moves
+    answer = _explain(query, answers, route, scenario, engine)
     if answer.success and broken_conditions(answer.chains):
         # The routers route around the links that cannot connect.
         all_chains = chains_of(query.opened, (_crossing(topology, link, link.tail) for link in topology.links))
         broken = {chain.link for chain in all_chains if broken_conditions([chain])}
-        working = question.without_links(number for number, link in enumerate(topology.links) if link.id in broken)
-        answer = _explain(query, working, homes, engine) if working.arrives else _stopped_by_link(answer)
+        working = answers_without(answers, (number for number, link in enumerate(topology.links) if link.id in broken))
+        if working.of(route, scenario).walks[0].arrives:
+            answer = _explain(query, working, route, scenario, engine)
+        else:
+            answer = _stopped_by_link(answer)
     if answer.success:
-        answer = _with_distribution(answer, distribution_answer(topology, arguments.topic, *homes))
+        answer = _with_distribution(
+            answer, Distribution.of(answers, arguments.topic, route.publisher, route.subscriber)
+        )
     title = f"{topologies.title(topology.name)}: a message from {arguments.source} to {arguments.dest}"
-    data = ({"failed": [*scenario.failed]} if scenario.failed else {}) | scenario.data
-    lines = [title + scenario.when, *scenario.notes, *describe_moves(topology, moves)]
+    data = ({"failed": [*selected.failed]} if selected.failed else {}) | selected.data
+    lines = [title + selected.when, *selected.notes, *describe_moves(topology, moves)]
     lines += [*answer.lines, *chain_lines(answer.chains)]
     query.print(lines, data | answer.data | chain_data(answer.chains))
     return exits.OK if answer.success else exits.FINDINGS
@@ -89,7 +95,7 @@ class _Answer(NamedTuple):
     chains: list[Chain]
 
 
-def _with_distribution(answer: _Answer, distribution: DistributionAnswer) -> _Answer:
+def _with_distribution(answer: _Answer, distribution: Distribution) -> _Answer:
     """Add the distribution of the topics to the answer for a working path."""
     if not distribution.is_lost:
         return answer._replace(lines=[*answer.lines, *distribution.lines])
@@ -98,92 +104,101 @@ def _with_distribution(answer: _Answer, distribution: DistributionAnswer) -> _An
     return _Answer(success=False, lines=lines, data=data, chains=[])
 
 
-def _explain(query: FlowQuery, question: WhyQuery, homes: tuple[int, int], engine: Engine) -> _Answer:
-    from momlint.analysers.routed.why.answers import answer, needed_by_budgets, with_needed_links
+def _explain(query: FlowQuery, answers: RoutedAnswers, route: Route, scenario: Scenario, engine: Engine) -> _Answer:
+    from momlint.analysers.routed.why.answers import explain, needed_by_budgets
     from momlint.analysers.solving.limits import GaveUp
-    from momlint.cli.queries.uplinks import UplinkAnswer, UplinkQueries
-    from momlint.report.changes import describe_overruns, overrun_object
 
-    loaded = query.opened.loaded
+    loaded, topology, answer = query.opened.loaded, answers.topology, answers.of(route, scenario)
     try:
-        result = answer(loaded, question, engine, 60.0)
+        result = explain(loaded, answers, route, scenario, engine, ANSWER_SECONDS)
     except GaveUp as reason:
         raise UsageError(f"{reason}; `--engine graph` needs no solver") from reason
-    uplinks = UplinkQueries(question.topology, question.overlay, question.colour)
-    choices = UplinkAnswer()
-    if not question.failed_ends:
-        choices = uplinks.answer(question.source, question.dest, arrives=result.arrives)
-    if choices.is_lost:
-        data = _as_json(result) | choices.data | {"arrives": False, "holds": False, "end": "stopped"}
-        lines = ["does not arrive over every uplink", *choices.lines, choices.advice]
+    if lost := next((walk.stop for walk in answer.choices if walk.stop), None):
+        advice = f"Correct the routes on that path, so that they lead to {topology.brokers[lost.goal].id}."
+        if lost.reason == "cut":
+            advice = "Link the hubs of the edge to each other."
+        lines = ["does not arrive over every uplink", *describe_choices(topology, answer), advice]
+        data = _as_json(result) | choice_data(topology, answer) | {"arrives": False, "holds": False, "end": "stopped"}
         return _Answer(success=False, lines=lines, data=data | {"lines": [], "either": [], "way": []}, chains=[])
-    if result.arrives:
-        result = with_needed_links(loaded, question, result, uplinks.needed_links(question.source, question.dest))
-    outcome = question.outcome(homes)
-    if result.arrives != (outcome.status in ("holds", "late")):
-        raise InternalError("the explanation of the route does not agree with its check; please report the file")
-    data = _as_json(result) | {"holds": outcome.status == "holds"} | choices.data
-    chains = chains_of(query.opened, _crossings(question))
-    if not result.arrives:
+    data = _as_json(result) | {"holds": answer.status in ("holds", "in doubt")} | choice_data(topology, answer)
+    hops = answer.walks[0].hops if answer.walks else ()
+    crossings = (_crossing(topology, topology.links[hop.link], hop.tail) for hop in hops if hop.link >= 0)
+    chains = chains_of(query.opened, crossings)
+    if not answer.arrives:
         lines = [*_describe_loss(result)]
-        if question.is_cut_off(homes):
+        if answer.status == "exempt":
             lines.append("The route is exempt in this failure, because `failures.unprotected` lists one of its ends.")
             data["exempt"] = True
         return _Answer(success=False, lines=lines, data=data, chains=chains)
 
-    topics = [
-        topic for topic in query.topology.topics if homes[0] in topic.publishers and homes[1] in topic.subscribers
-    ]
-    amounts = _amounts(topics, outcome)
+    topics = answers.topics_of(route)
+    amounts = _amounts(topics, answer)
     if any(topic.has_latency_budget for topic in topics):
-        data["latency_ms"] = float(outcome.latency_ms)
+        data["latency_ms"] = float(answer.measures[1])
     path = arrow(result.walk) if len(result.walk) > 1 else f"both ends are at {result.walk[0]}"
-    lines = [f"{'over budget' if outcome.overruns else 'arrives'}: {path}"]
+    lines = [f"{'over budget' if answer.overruns else 'arrives'}: {path}"]
     budget_lines: Sequence[ConfigLine] = ()
-    if outcome.overruns:
-        takes = "Over its worst uplinks, it takes" if "uplinks" in choices.data else "It takes"
-        lines.append(f"{takes} {joined(amounts)}, {describe_overruns(outcome.overruns)}.")
-        data["exceeds"] = [*map(overrun_object, outcome.overruns)]
+    if answer.overruns:
+        takes = "Over its worst uplinks, it takes" if answer.choices else "It takes"
+        lines.append(f"{takes} {joined(amounts)}, {describe_overruns(answer.overruns)}.")
+        data["exceeds"] = [*map(overrun_object, answer.overruns)]
     elif amounts:
-        lines.append(f"It takes {joined(amounts)}, within its budgets.")
-        other_lines, other_data = _other_scenarios(question, homes, topics)
+        lines.append(f"It takes {joined(amounts)}{' on this path' if answer.ties else ', within its budgets'}.")
+        budget_lines = [*map(Lines(loaded, topology).link, needed_by_budgets(answers, route, scenario))]
+        lines += describe_ties(topology, answer)
+        other_lines, other_data = _other_scenarios(answers, route, mentions_ties=not answer.ties)
         lines += other_lines
-        data |= other_data
-        budget_lines = needed_by_budgets(loaded, question, homes)
-        data["budget_lines"] = [line.plain() for line in budget_lines]
-    lines += choices.lines
+        data |= other_data | {"budget_lines": [line.plain() for line in budget_lines]}
+    else:
+        lines += describe_ties(topology, answer)
+    lines += describe_choices(topology, answer)
     lines += _describe_dependencies(result, budget_lines)
     return _Answer(success=True, lines=lines, data=data, chains=chains)
 
 
-def _amounts(topics: Sequence[Topic], outcome: RouteOutcome) -> list[str]:
+def _amounts(topics: Sequence[Topic], answer: RouteAnswer) -> list[str]:
     """Describe the measurements of a route for which one of its topics has a budget."""
+    hops, latency_ms = answer.measures
     amounts = []
     if any(topic.has_latency_budget for topic in topics):
-        amounts.append(f"{written(outcome.latency_ms)} ms")
+        amounts.append(f"{written(latency_ms)} ms")
     if any(topic.max_hops is not None for topic in topics):
-        amounts.append(counted(outcome.hops, "hop"))
+        amounts.append(counted(hops, "hop"))
     return amounts
 
 
 def _other_scenarios(
-    question: WhyQuery, homes: tuple[int, int], topics: Sequence[Topic]
+    answers: RoutedAnswers, route: Route, *, mentions_ties: bool
 ) -> tuple[list[str], dict[str, object]]:
-    """Describe the first scenario in which a route exceeds a budget, in text and in JSON."""
-    from momlint.analysers.routed.why.overruns import find_overruns
-    from momlint.report.changes import describe_overruns, overrun_object
-
-    late, is_complete = find_overruns(question, homes)
-    if late is None and is_complete:
-        return [], {}
-    if late is None:
+    """Describe the first scenario in which a route is late, or else the first with a doubt, in text and in JSON."""
+    topology = answers.topology
+    scenarios, is_complete = answers.changing(route)
+    answers.prepare([route], scenarios)
+    doubted = None
+    for scenario in scenarios:
+        answer = answers.of(route, scenario)
+        if answer.status == "late":
+            when, data = _when(topology, scenario, {"exceeds": [*map(overrun_object, answer.overruns)]})
+            amounts = joined(_amounts(answers.topics_of(route), answer))
+            return [f"But {when} it takes {amounts}, {describe_overruns(answer.overruns)}."], {"over_budget_in": data}
+        if answer.status == "in doubt" and mentions_ties:
+            doubted = doubted or (scenario, answer)
+    if not is_complete:
         return ["Too many tolerated failures affect it to measure here: run `momlint check`."], {"unmeasured": True}
-    data: dict[str, object] = {"failed": late.failed, "exceeds": [*map(overrun_object, late.outcome.overruns)]}
-    when = f"after the failure of {joined(late.failed)}" if late.failed else "in normal operation"
-    if late.colour is not None:
-        when, data["colour"] = f"in scenario {late.colour}", late.colour
-    line = f"But {when} it takes {joined(_amounts(topics, late.outcome))}, {describe_overruns(late.outcome.overruns)}."
-    return [line], {"over_budget_in": data}
+    if doubted is None:
+        return [], {}
+    scenario, answer = doubted
+    when, data = _when(topology, scenario, {"ties": tie_data(topology, answer)})
+    return [*describe_ties(topology, answer, f" {when}")], {"in_doubt_in": data}
+
+
+def _when(topology: Topology, scenario: Scenario, facts: dict[str, object]) -> tuple[str, dict[str, object]]:
+    """Name a scenario in text, and in JSON with some `facts` about it."""
+    data = {"failed": [*scenario.names], **facts}
+    if scenario.colour is not None:
+        name = topology.colours[scenario.colour].name
+        return f"in scenario {name}", data | {"colour": name}
+    return f"after the failure of {joined(scenario.names)}" if scenario.names else "in normal operation", data
 
 
 def _stopped_by_link(answer: _Answer) -> _Answer:
@@ -200,15 +215,6 @@ def _has_stores(topology: Topology, broker: int) -> bool:
     """Return whether a store or a member can stop a message inside a broker."""
     clusters = (cluster for cluster in topology.clusters if topology.brokers[broker].id in cluster.nodes)
     return any(cluster.stores or cluster.default_topic or len(cluster.members) > 1 for cluster in clusters)
-
-
-def _crossings(question: WhyQuery) -> Iterator[Crossing]:
-    """Yield the link of each hop of a walk between routers."""
-    if question.failed_ends:
-        return
-    for hop in pairwise(question.walk.brokers):
-        if hop in question.live:
-            yield _crossing(question.topology, question.topology.links[question.live[hop][0]], hop[0])
 
 
 def _crossing(topology: Topology, link: Link, source: int) -> Crossing:

@@ -6,18 +6,12 @@ from collections import deque
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.analysers.answers import Failure
 from momlint.model.topology.takeover import Role, server_of
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
     from momlint.model.topology.resolved import Link, Topology
-
-
-class Failure(NamedTuple):
-    """The indices of the brokers and links that are down."""
-
-    brokers: frozenset[int] = frozenset()
-    links: frozenset[int] = frozenset()
 
 
 class Reach(NamedTuple):
@@ -66,7 +60,7 @@ class Graph:
             if colour.name == finding.witness.colour:
                 brokers.update(colour.failed_brokers)
                 links.update(colour.failed_links)
-        return Failure(frozenset(brokers), frozenset(links))
+        return Failure.of(links, brokers)
 
     def ends_of(self, finding: Finding, failure: Failure) -> tuple[int, int] | None:
         """Return the brokers that serve the publisher and the subscriber of a finding, if it names both."""

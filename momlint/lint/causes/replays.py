@@ -7,11 +7,12 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
+from momlint.analysers.answers import Failure
 from momlint.analysers.stopping import size_of
 from momlint.findings import Severity
 from momlint.lint.causes.editing import Edits
 from momlint.lint.causes.miniature import shortened_ranges
-from momlint.lint.causes.reach import Failure, Graph
+from momlint.lint.causes.reach import Graph
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.outcome import Outcome
 from momlint.lint.trials.running import Trials, trial_options
@@ -228,9 +229,7 @@ def topology_of(opened: Opened) -> Topology:
 
 
 def _is_a_colour(failure: Failure, topology: Topology) -> bool:
-    declared = (
-        Failure(frozenset(colour.failed_brokers), frozenset(colour.failed_links)) for colour in topology.colours
-    )
+    declared = (Failure.of(colour.failed_links, colour.failed_brokers) for colour in topology.colours)
     return failure in declared
 
 
@@ -246,7 +245,7 @@ def _translated(failure: Failure, source: Topology, target: Topology) -> Failure
         parallel = [number for number in range(len(target.links)) if _ends(target, number) == ends]
         same = [number for number in parallel if target.links[number].id == source.links[failed].id]
         links.update(same or parallel[:1])
-    return Failure(brokers, frozenset(links))
+    return Failure.of(links, brokers)
 
 
 def _ends(topology: Topology, number: int) -> Sequence[str]:

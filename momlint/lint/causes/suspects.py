@@ -11,12 +11,12 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
+from momlint.analysers.answers import Failure
 from momlint.analysers.unprotected import with_uplink_advice
 from momlint.base.phrasing import listed
 from momlint.base.spelling import WORD
 from momlint.findings import Finding, Related, plainest_first
 from momlint.findings.root_causes import RootCause
-from momlint.lint.causes.reach import Failure
 from momlint.lint.causes.symptoms import FAULTS, Fault
 from momlint.model.topology.written_nodes import value_place
 

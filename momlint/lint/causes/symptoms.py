@@ -9,10 +9,11 @@ from functools import cached_property
 from itertools import chain, pairwise, zip_longest
 from typing import TYPE_CHECKING, Final
 
+from momlint.analysers.answers import Failure
 from momlint.base.phrasing import arrow
 from momlint.findings import plainest_first
 from momlint.lint.causes.editing import Files
-from momlint.lint.causes.reach import Failure, Graph, route_of
+from momlint.lint.causes.reach import Graph, route_of
 from momlint.lint.near_misses import Line, NearMisses
 from momlint.lint.required_lines import required_lines
 from momlint.model.topology.written_nodes import WrittenNode, written_nodes

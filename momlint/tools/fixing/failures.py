@@ -7,8 +7,8 @@ from itertools import product
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.recovery.colours import has_named_colours, planned_colours
-from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.errors import UsageError
+from momlint.base.quoting import yaml_name
 from momlint.findings import Finding
 from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
 from momlint.model.topology.takeover import ROLES, Role, targets_of

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, TypeVar
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.quoting import yaml_name
 from momlint.findings import Finding
 from momlint.lint.trials.comparison import FindingKey
 from momlint.model.topology.rewriting import Rewriting

@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING
 
+from momlint.analysers.answers import Route, RouteAnswer, describe_uplinks
 from momlint.analysers.catalogue import Rule
+from momlint.base.errors import InputTooLarge
 from momlint.base.nouns import BROKER
 from momlint.base.phrasing import arrow, counted, listed
 from momlint.findings import Finding
 from momlint.model.topology.resolved import Topology
 from momlint.source.node_names import sought_noun
-
-if TYPE_CHECKING:
-    from momlint.analysers.routed.overlay.form import Overlay
+from momlint.tools.flow.wording import names_of
 
 #: The maximum length of each list in a hover.
 _MOST = 12
+_NO_TOPICS = "publishes nothing; routes to:"
+_REMARKS = {"late": ", over budget", "in doubt": ", but a tie puts it in doubt"}
 
 
 def on_finding(finding: Finding, rule: Rule) -> str:
@@ -94,54 +95,48 @@ def on_topic(topology: Topology, name: str) -> str:
 
 def _routed(topology: Topology, index: int) -> Iterator[str]:
     """Yield the hover paragraphs of a routed broker: its routes in normal operation, and its subscriptions."""
-    from momlint.analysers.routed.overlay.build import build
-    from momlint.analysers.routed.overlay.sizes import TooLarge
+    from momlint.analysers.routed.answers.routes import RoutedAnswers
 
-    try:
-        overlay, _ = build(topology, dests=range(0), routed=())
-    except TooLarge as refusal:
-        yield f"no routes are shown: {refusal.reason}"
-        return
-    colour = _normal_colour(overlay)
-    if colour is None:
+    answers = RoutedAnswers(topology)
+    normal = answers.scenario()
+    if topology.colours_declared and normal.colour is None:
         yield "no failure scenario describes normal operation"
         return
     topics = [
         declared for declared in topology.topics if index in declared.publishers and set(declared.subscribers) - {index}
     ]
+    lists = {}
     for topic in topics[:_MOST]:
-        others = [subscriber for subscriber in topic.subscribers if subscriber != index]
-        routes = [_describe_route(topology, overlay, colour, index, target) for target in others[:_MOST]]
-        yield _list(f"delivers {_code(topic.name)} to:", routes, len(others))
-    if len(topics) > _MOST:
-        yield f"and {counted(len(topics) - _MOST, 'more topic')}"
-    wanted = [declared.name for declared in topology.topics if index in declared.subscribers]
-    if wanted:
-        yield f"subscribes to {listed(wanted, _MOST)}"
+        routes = [Route(index, subscriber, topic.name) for subscriber in topic.subscribers if subscriber != index]
+        lists[f"delivers {_code(topic.name)} to:"] = routes
     if not topics:
-        others = [target for target in range(len(topology.brokers)) if target != index]
-        routes = [_describe_route(topology, overlay, colour, index, target) for target in others[:_MOST]]
-        yield _list("publishes nothing; routes to:", routes, len(others))
+        lists[_NO_TOPICS] = [Route(index, target) for target in range(len(topology.brokers)) if target != index]
+    try:
+        answers.prepare((route for routes in lists.values() for route in routes[:_MOST]), [normal])
+    except InputTooLarge as refusal:
+        yield f"no routes are shown: {refusal.reason}"
+        return
+    paragraphs = []
+    for title, routes in lists.items():
+        described = [_describe_route(topology, answers.of(route, normal)) for route in routes[:_MOST]]
+        paragraphs.append(_list(title, described, len(routes)))
+    if len(topics) > _MOST:
+        paragraphs.append(f"and {counted(len(topics) - _MOST, 'more topic')}")
+    if wanted := [declared.name for declared in topology.topics if index in declared.subscribers]:
+        paragraphs.insert(len(paragraphs) if topics else 0, f"subscribes to {listed(wanted, _MOST)}")
+    yield from paragraphs
 
 
-def _normal_colour(overlay: Overlay) -> int | None:
-    """Return the index of the first scenario without failures, or None."""
-    failed = overlay.failed_link.any(axis=1) | overlay.failed_broker.any(axis=1)
-    return None if failed.all() else int(failed.argmin())
-
-
-def _describe_route(topology: Topology, overlay: Overlay, colour: int, index: int, destination: int) -> str:
-    from momlint.analysers.routed.overlay.following import walk
-
-    taken = walk(overlay, colour, index, destination)
-    names = [topology.brokers[broker].id for broker in taken.brokers]
-    if taken.end == "arrived":
-        route = "directly" if len(names) == 2 else f"through {_code(names[1])}, {counted(len(names) - 1, 'hop')}"
-        return f"{_code(names[-1])} {route}"
-    goal = _code(topology.brokers[destination].id)
-    if taken.end == "looped":
-        return f"**not** {goal}: the message loops, {_plain(arrow(names))}"
-    return f"**not** {goal}: the message stops at {_code(names[-1])}"
+def _describe_route(topology: Topology, answer: RouteAnswer) -> str:
+    walk, goal = answer.worst, _code(topology.brokers[answer.dest].id)
+    names = names_of(topology, walk.brokers)
+    condition = f", if {_plain(describe_uplinks(topology, walk.uplinks))}" if walk.uplinks else ""
+    if walk.end == "looped":
+        return f"**not** {goal}: the message loops, {_plain(arrow(names))}{condition}"
+    if walk.end == "stopped":
+        return f"**not** {goal}: the message stops at {_code(names[-1])}{condition}"
+    route = "directly" if len(names) == 2 else f"through {_code(names[1])}, {counted(len(walk.hops), 'hop')}"
+    return f"{goal} {route}{_REMARKS.get(answer.status, '')}{condition}"
 
 
 # Bridged topologies

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.quoting import yaml_name
 from momlint.findings import Place
 from momlint.model.topology.rewriting import require_own_entry, route_of
 from momlint.model.topology.sections.forms import SELECTOR_KEYS

@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.quoting import yaml_name
 from momlint.findings import Place
 from momlint.model.topology.rewriting import parallel_links, require_own_entry, route_of
 from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists

@@ -9,8 +9,8 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.base.errors import UsageError
+from momlint.base.quoting import yaml_name
 from momlint.findings import Place
 from momlint.model.topology.rewriting import route_of
 from momlint.source.editing import put_section

@@ -13,13 +13,13 @@ from itertools import count
 from operator import or_
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.analysers.answers import Length
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
 from momlint.analysers.bridged.choices.timing import RouteTimes
 from momlint.analysers.bridged.model.delays import time_limit
 from momlint.analysers.bridged.route_results import RouteResults, ScenarioResults, receiver_of
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
-from momlint.tools.view.results import Length
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import Relay

@@ -9,10 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
+from momlint.analysers.answers import Length
 from momlint.findings.verdict import REQUIRED, State
 from momlint.tools.view.form import Picture
 from momlint.tools.view.requirements import is_over_budget
-from momlint.tools.view.results import DrawnRequirement, Length, RequirementSummary, Result, WorstCase
+from momlint.tools.view.results import DrawnRequirement, RequirementSummary, Result, WorstCase
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report

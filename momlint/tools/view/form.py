@@ -347,8 +347,6 @@ class DrawnScenario(NamedTuple):
     - `failed`: the names of the failed elements, as findings use them.
     - `says`: a summary of what the proof shows.
     - `faults`: the links and the brokers that are at fault, or None if they are the same as in normal operation.
-    - `accepts_cuts`: in a routed topology, whether a route without a path is exempt.
-    - `cut_off`: in a routed topology, the ends of the routes that ``failures.unprotected`` exempts.
     """
 
     name: str
@@ -368,8 +366,6 @@ class DrawnScenario(NamedTuple):
     lacks_pairs: bool = False
     lacks_routes: bool = False
     faults: tuple[tuple[int, ...], tuple[int, ...]] | None = None
-    accepts_cuts: bool = False
-    cut_off: tuple[tuple[int, int], ...] = ()
     #: Whether something fails, and ``tolerate`` covers that.
     is_tolerated: bool = False
 
@@ -402,6 +398,8 @@ class PairDelivery(NamedTuple):
     status: Status
     ways: tuple[int, ...]
     late: tuple[int, ...] = ()
+    #: Whether a routed pair that is ``cut`` need not deliver.
+    is_exempt: bool = False
 
 
 class RouteEnd(NamedTuple):
@@ -527,13 +525,14 @@ class DrawOptions(NamedTuple):
     """Options for drawing a topology. `failure` holds the indices of links and brokers whose failure to simulate.
 
     `most` limits pairs times scenarios; above it, only normal operation and `failure` are traced. None selects the
-    limit for static pages. `before` is an earlier diagram of the same topology, whose paths for normal operation are
-    reused.
+    limit for static pages. `before` is an earlier diagram of the same topology, whose pairs are kept. Without
+    `has_paths`, the diagram has only its elements and scenarios.
     """
 
     failure: tuple[tuple[int, ...], tuple[int, ...]] | None = None
     most: int | None = None
     before: Picture | None = None
+    has_paths: bool = True
 
 
 class SourceLocations:

@@ -9,11 +9,12 @@ from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.registry import analysers_of, complete
-from momlint.analysers.routed.overlay.sizes import TooLarge
 from momlint.base.access import reason
+from momlint.base.errors import InputTooLarge
 from momlint.base.read_cache import caching
 from momlint.compat.part_names import current_part_name
 from momlint.findings.masking import mask_finding
+from momlint.findings.verdict import State
 from momlint.lint import FileResult, Options, Unit, check_opened, merge
 from momlint.model.opened import without_included
 from momlint.model.units import first_file
@@ -57,12 +58,14 @@ class PageOptions(NamedTuple):
     """The drawing options for all topologies of a page.
 
     `supposed` is a failure to simulate. `most` limits the number of traced paths, as in `DrawOptions`. `part`
-    may name one part of a network, which then gets a diagram of its own.
+    may name one part of a network, which then gets a diagram of its own. The diagram `is_overview` if it shows a path
+    only for a fault.
     """
 
     supposed: SimulatedFailure | None = None
     most: int | None = None
     part: str | None = None
+    is_overview: bool = False
 
     def sight(self, number: int, loaded: LoadedTopology) -> DrawOptions:
         """Return the drawing options for a topology in the diagram with index `number`."""
@@ -271,6 +274,7 @@ def _diagram(
     parts, report = content.networks[number], content.report
     findings = [finding for finding, owner in zip(report.findings, content.findings, strict=True) if owner == number]
     findings += (mask_finding(repeat, report.sources) for owner, repeat in content.repeats if owner == number)
+    has_paths = not looking.is_overview or _may_have_faults(content, number)
     pictures = [
         _picture(
             loaded,
@@ -278,7 +282,7 @@ def _diagram(
             report=report,
             seconds=options.timeout or _SECONDS,
             wanted=wanted,
-            sight=looking.sight(number, loaded)._replace(before=before),
+            sight=looking.sight(number, loaded)._replace(before=before, has_paths=has_paths),
             places=content.places,
         )
         for loaded in parts
@@ -306,6 +310,13 @@ def _diagram(
     index = Index(picture) if drawn else None
     arrange(picture, [case_of(finding, index).focus for finding in drawn] if index else [])
     return picture
+
+
+def _may_have_faults(content: PageContent, number: int) -> bool:
+    """Return whether a route of a diagram may be violated, even if the report hides the finding."""
+    findings = (*content.unfiltered[number], *content.report.findings)
+    is_proved = all(record.state is State.HOLDS for record in content.report.verdict.requirements)
+    return not is_proved or any(finding.severity != "note" for finding in findings)
 
 
 def _picture(
@@ -343,7 +354,7 @@ def _picture(
             picture = routed.draw(
                 loaded, {*pairs, *wanted}, places, sight, findings=findings, records=records, seconds=seconds
             )
-        except TooLarge as error:
+        except InputTooLarge as error:
             picture = routed.without_paths(loaded, places, error.reason)
     elif "delivery" in names:
         from momlint.tools.view import sites

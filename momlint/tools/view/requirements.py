@@ -13,10 +13,12 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from momlint.analysers import answers
+from momlint.analysers.answers import Length
 from momlint.base.phrasing import counted, joined
 from momlint.findings.verdict import RequirementState, State
 from momlint.tools.view.form import Pair, PairDelivery, Picture, Status
-from momlint.tools.view.results import DrawnRequirement, Length, RequirementSummary, Result
+from momlint.tools.view.results import DrawnRequirement, RequirementSummary, Result
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -35,6 +37,17 @@ _PREDICATES: Final[dict[Status, tuple[str, str]]] = {
     "exempt": ("route is exempt", "routes are exempt"),
 }
 VIOLATIONS: Final = frozenset[Status]({"leaks", "lost", "late"})
+#: The status with which a diagram shows each answer.
+DRAWN: Final[dict[answers.Status, Status]] = {
+    "holds": "ok",
+    "late": "late",
+    "lost": "lost",
+    "in doubt": "open",
+    "exempt": "exempt",
+    "down": "exempt",
+    "blocked": "blocked",
+    "leaks": "leaks",
+}
 _RANKS: Final = {status: rank for rank, status in enumerate(_PREDICATES)}
 _RANKS.update({"moved": _RANKS["ok"], "cut": _RANKS["lost"]})
 
@@ -63,6 +76,14 @@ def records_of(
         if (record := by_place.get((topic.name, file, start.line))) is not None:
             records[topic.name] = record
     return records
+
+
+def drawn_counts(counts: Counter[answers.Status]) -> Counter[Status]:
+    """Convert the numbers of routes with each answer to those with each status of a diagram."""
+    drawn: Counter[Status] = Counter()
+    for status, count in counts.items():
+        drawn[DRAWN[status]] += count
+    return drawn
 
 
 def is_over_budget(record: RequirementState) -> bool:
@@ -118,31 +139,14 @@ def agreed_summaries(
     return summaries
 
 
-def _routed_status(picture: Picture, pair: Pair, scenario: int) -> Status:
-    """Return the status of a route, for the tightest budget of its topics.
-
-    An end without a working broker exempts it. So does an accepted cut, unless ``takeover`` has moved an end.
-    """
-    delivery, shown = pair.others.get(scenario, pair.usual), picture.states[scenario]
-    if delivery.status == "late":
-        return "late"
-    if delivery.status != "cut":
-        return "lost" if delivery.status == "lost" else "ok"
-    is_down = not picture.ways[delivery.ways[0]].stops
-    has_moved = pair.tail in shown.brokers or pair.head in shown.brokers
-    is_accepted = shown.accepts_cuts and pair.usual.status != "cut" and not has_moved
-    return "exempt" if is_down or is_accepted or (pair.tail, pair.head) in shown.cut_off else "lost"
-
-
 def violated_pairs(picture: Picture, scenario: int) -> Iterator[tuple[Pair, PairDelivery]]:
     """Yield the required routes of a routed topology that do not hold in a traced scenario."""
     if picture.states[scenario].is_open:
         return
     for pair in picture.pairs:
         delivery = pair.others.get(scenario, pair.usual)
-        if delivery.status in ("ok", "moved") or (picture.needed and not pair.topics):
-            continue
-        if _routed_status(picture, pair, scenario) in VIOLATIONS:
+        is_required = bool(pair.topics) or not picture.needed
+        if is_required and delivery.status not in ("ok", "moved") and not delivery.is_exempt:
             yield pair, delivery
 
 

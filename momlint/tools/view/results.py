@@ -2,30 +2,14 @@
 
 from __future__ import annotations
 
-import math
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
+    from momlint.analysers.answers import Length
     from momlint.findings.verdict import RequirementState
 
 #: The result of a requirement in one scenario. ``open`` means that the verdict neither proves nor refutes it there.
 Result: TypeAlias = Literal["holds", "fails", "exempt", "open"]
-
-
-class Length(NamedTuple):
-    """The latency or the hops of a longest route. If it `is_least`, a case that was not measured may be longer."""
-
-    value: float
-    budget: float
-    unit: Literal["ms", "hops"]
-    is_least: bool = False
-
-    @property
-    def load(self) -> float:
-        """Return the share of the budget that the route uses."""
-        if not self.budget:
-            return math.inf if self.value else 1.0
-        return self.value / self.budget
 
 
 class WorstCase(NamedTuple):

@@ -7,7 +7,7 @@ from random import Random
 import jsonschema
 import pytest
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.quoting import yaml_name
 from momlint.model.topology import json_schema
 from momlint.model.topology.long_form import long_form
 from momlint.model.topology.short_forms import fleets, row_tables

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.quoting import yaml_name
 from momlint.base.access import Access
 from momlint.source.patching import Unpatchable
 from momlint.tools.studio.editing import Editing

@@ -16,10 +16,6 @@ Tokens: TypeAlias = tuple[str, ...]
 FEW_FLOATING = 8
 
 
-class TooLarge(Exception):
-    """A search exceeded its size limit."""
-
-
 class Item(NamedTuple):
     """One element of a compiled filter. `kind` says what it matches.
 

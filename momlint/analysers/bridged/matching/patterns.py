@@ -13,10 +13,11 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.matching.automata import Item, Pattern, Tokens, TooLarge, begins, exactly
+from momlint.analysers.bridged.matching.automata import Item, Pattern, Tokens, begins, exactly
 from momlint.analysers.bridged.matching.language import (
     Language,
 )
+from momlint.base.errors import TooLarge
 from momlint.base.regex import ALPHABET
 from momlint.base.steps import add_steps
 from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS, Syntax

@@ -15,14 +15,15 @@ from collections.abc import Callable, Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from momlint.analysers.routed.budgets.model import BudgetModel, Failed
+from momlint.analysers.answers import Failure
+from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.overlay.elements import Elements
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Tolerate
 
 #: The sorted elements that fail together.
-Failure: TypeAlias = tuple[int, ...]
+FailedIndices: TypeAlias = tuple[int, ...]
 #: The place of a failure in the order of `Elements.failures`: its size, its split, and its elements.
 Rank: TypeAlias = tuple[int, int, tuple[int, ...]]
 NO_FAILURE: Final[Rank] = 0, 0, ()
@@ -45,22 +46,22 @@ class FailureSearch:
             for broker in brokers:
                 self._stopping_broker[broker].append(element)
         self._splits: dict[int, list[list[tuple[int, frozenset[int]]]]] = {}
-        self._ranks: dict[Failure, Rank | None] = {}
-        self._failed: dict[tuple[int, ...], Failed] = {}
+        self._ranks: dict[FailedIndices, Rank | None] = {}
+        self._failed: dict[tuple[int, ...], Failure] = {}
 
-    def failed(self, elements: tuple[int, ...]) -> Failed:
+    def failed(self, elements: tuple[int, ...]) -> Failure:
         """Return the links and brokers that some elements take down."""
         if elements not in self._failed:
             links, brokers = self._elements.kills(elements)
-            self._failed[elements] = Failed(frozenset(links), frozenset(brokers))
+            self._failed[elements] = Failure(frozenset(links), frozenset(brokers))
         return self._failed[elements]
 
-    def changing(self, dependencies: Callable[[Failed], Failed]) -> list[Failed]:
+    def changing(self, dependencies: Callable[[Failure], Failure]) -> list[Failure]:
         """Return the failures that can change a result, in order. `dependencies` says what it needs after a failure."""
         ranks = sorted(filter(None, map(self._rank, self._branch(dependencies))))
         return list(dict.fromkeys(self.failed(elements) for _, _, elements in ranks))
 
-    def ranks(self, dependencies: Callable[[Failed], Failed], most: int) -> list[Rank] | None:
+    def ranks(self, dependencies: Callable[[Failure], Failure], most: int) -> list[Rank] | None:
         """Like `changing`, but return the ranks, or None if there are more than `most`."""
         if len(self._ranks) > most:  # Combined failures of many routes would fill the memory.
             self._ranks.clear()
@@ -68,9 +69,9 @@ class FailureSearch:
         failures = list(islice(self._branch(dependencies), most + 1))
         return None if len(failures) > most else sorted(filter(None, map(self._rank, failures)))
 
-    def _branch(self, dependencies: Callable[[Failed], Failed]) -> Iterator[Failure]:
-        found: set[Failure] = {()}
-        waiting: list[Failure] = [()]
+    def _branch(self, dependencies: Callable[[Failure], Failure]) -> Iterator[FailedIndices]:
+        found: set[FailedIndices] = {()}
+        waiting: list[FailedIndices] = [()]
         while waiting:
             failure = waiting.pop()
             yield failure
@@ -83,7 +84,7 @@ class FailureSearch:
                     found.add(larger)
                     waiting.append(larger)
 
-    def _stopping(self, needed: Failed) -> set[int]:
+    def _stopping(self, needed: Failure) -> set[int]:
         """Return the elements that take down one of some links and brokers."""
         elements: set[int] = set()
         for link in needed.links:
@@ -92,7 +93,7 @@ class FailureSearch:
             elements.update(self._stopping_broker[broker])
         return elements
 
-    def _rank(self, failure: Failure) -> Rank | None:
+    def _rank(self, failure: FailedIndices) -> Rank | None:
         """Return the place of a failure among the tolerated ones, or None if it is not tolerated."""
         if failure not in self._ranks:
             self._ranks[failure] = None

@@ -12,9 +12,10 @@ from graphlib import CycleError
 from itertools import accumulate
 from typing import Literal, NamedTuple
 
+from momlint.analysers.answers import NOTHING_FAILED, Failure
 from momlint.analysers.routed.budgets.failures import NO_FAILURE, FailureSearch, Rank
 from momlint.analysers.routed.budgets.longest import Choices
-from momlint.analysers.routed.budgets.model import NOTHING_FAILED, BudgetModel, Failed, Measure, Route
+from momlint.analysers.routed.budgets.model import BudgetModel, Measure, Route
 from momlint.analysers.routed.budgets.paths import LengthChecker, LengthWitness
 from momlint.analysers.routed.budgets.routing import Router
 from momlint.base.clock import limited
@@ -123,7 +124,7 @@ class RouteMeter:
         self._shared_ends = SharedEnds(query.routes)
         self._colours = _DeclaredColours(model)
 
-    def failed(self, scenario: Rank) -> Failed:
+    def failed(self, scenario: Rank) -> Failure:
         """Return the links and brokers that are down in a scenario."""
         _, colour, elements = scenario
         return self._colours.failed[colour] if scenario < NO_FAILURE else self._failures.failed(elements)
@@ -132,17 +133,17 @@ class RouteMeter:
         """Measure a route. It gets only the declared colours and normal operation if it needs too many failures."""
         self._router.limit_memory()
         is_outward, _ = self._shared_ends.of(route)
-        known: dict[Failed, Choices | None] = {}
+        known: dict[Failure, Choices | None] = {}
 
-        def choices_after(failed: Failed) -> Choices | None:
+        def choices_after(failed: Failure) -> Choices | None:
             ends = self._model.served(route, failed)
             return None if ends is None else self._router.choices(*ends, failed, is_outward=is_outward)
 
-        def dependencies(failed: Failed) -> Failed:
+        def dependencies(failed: Failure) -> Failure:
             choices = known[failed] = known.get(failed) or choices_after(failed)
             if choices is None:
                 return NOTHING_FAILED
-            return Failed(frozenset(choices.links), frozenset((choices.source, choices.dest, *choices.brokers)))
+            return Failure(frozenset(choices.links), frozenset((choices.source, choices.dest, *choices.brokers)))
 
         tolerated = self._failures.ranks(dependencies, self._most) if with_tolerated else None
         scenarios = self._colours.ranks(dependencies(NOTHING_FAILED)) + (tolerated or [NO_FAILURE])
@@ -197,19 +198,19 @@ class _DeclaredColours:
     """The colours whose failures are known, and an index of the links and brokers that they fail."""
 
     def __init__(self, model: BudgetModel) -> None:
-        self.failed: dict[int, Failed] = {}
+        self.failed: dict[int, Failure] = {}
         self._of_link: dict[int, list[int]] = defaultdict(list)
         self._of_broker: dict[int, list[int]] = defaultdict(list)
         for index, colour in enumerate(model.topology.colours):
             if model.topology.colours_declared and not colour.incomplete:
-                self.failed[index] = Failed(frozenset(colour.failed_links), frozenset(colour.failed_brokers))
+                self.failed[index] = Failure(frozenset(colour.failed_links), frozenset(colour.failed_brokers))
                 for link in colour.failed_links:
                     self._of_link[link].append(index)
                 for broker in colour.failed_brokers:
                     self._of_broker[broker].append(index)
         self._intact = [colour for colour, failed in self.failed.items() if not any(failed)]
 
-    def ranks(self, needed: Failed) -> list[Rank]:
+    def ranks(self, needed: Failure) -> list[Rank]:
         """Return the colours that fail a `needed` link or broker, and the first others with and without a failure."""
         colours = set(self._intact[:1])
         for link in needed.links:

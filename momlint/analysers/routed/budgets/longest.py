@@ -17,8 +17,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from momlint.analysers.answers import NOTHING_FAILED, Failure
 from momlint.analysers.routed.budgets.bypasses import BoundRow, Bypasses
-from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, Budget, BudgetModel, Failed, Measure, Server
+from momlint.analysers.routed.budgets.model import Arc, Budget, BudgetModel, Measure, Server
 from momlint.analysers.routed.budgets.trees import PathTree
 from momlint.analysers.routed.overlay import columns
 from momlint.analysers.routed.overlay.form import NO_ROW
@@ -337,14 +338,14 @@ class Towards:
         self._edge = edge
         self._takes_shortest_paths = not model.leaves_shortest_paths(dest) and edge is None
         self._over_hub: dict[int, Towards] = {}
-        self._first_arcs: dict[tuple[int, Failed], list[Arc]] = {}
+        self._first_arcs: dict[tuple[int, Failure], list[Arc]] = {}
         self._changed_hops: dict[int, dict[int, int]] = {}
 
     @cached_property
     def _tree(self) -> PathTree:
         return PathTree(self._model, self.dest, is_outward=False)
 
-    def choices(self, source: int, failed: Failed, *, has_failure: bool) -> Choices:
+    def choices(self, source: int, failed: Failure, *, has_failure: bool) -> Choices:
         """Follow every choice of a message while `failed` is down. With `has_failure`, other elements may be too."""
         if self._takes_shortest_paths:
             return self.shortest_choices(source, failed)
@@ -380,7 +381,7 @@ class Towards:
         choices.brokers.update(arc.head for arc in supporting)
         return choices
 
-    def static_row(self, broker: int, failed: Failed, choices: Choices | None = None) -> int:
+    def static_row(self, broker: int, failed: Failure, choices: Choices | None = None) -> int:
         """Return the static route that is in force at a broker, or `NO_ROW`. Add what that depends on to `choices`."""
         model = self._model
         if model.replaces_tables and any(failed):
@@ -402,7 +403,7 @@ class Towards:
                 return row
         return NO_ROW
 
-    def followed_row(self, broker: int, failed: Failed) -> int:
+    def followed_row(self, broker: int, failed: Failure) -> int:
         """Like `static_row`, but a message for an edge follows the routes for the hub of its cheapest uplink."""
         if not self._model.follows_hubs(broker, self.dest):
             return self.static_row(broker, failed)
@@ -411,11 +412,11 @@ class Towards:
             return NO_ROW
         return self._towards_hub(hub).static_row(broker, failed)
 
-    def _static_hop(self, broker: int, failed: Failed, choices: Choices | None = None) -> int | None:
+    def _static_hop(self, broker: int, failed: Failure, choices: Choices | None = None) -> int | None:
         row = self.static_row(broker, failed, choices)
         return None if row == NO_ROW else self._model.topology.table_rows[row].via
 
-    def _over_cheapest_uplinks(self, source: int, failed: Failed, *, has_failure: bool) -> Choices:
+    def _over_cheapest_uplinks(self, source: int, failed: Failure, *, has_failure: bool) -> Choices:
         """Follow a message if each edge uses the hub of its cheapest working uplink, as in the overlay."""
         model, dest = self._model, self.dest
         direct = model.hops[source].get(dest, []) if model.is_edge[source] and model.is_edge[dest] else []
@@ -427,7 +428,7 @@ class Towards:
             return Choices(source, dest, {source: [], dest: []})
         return self._towards_hub(end).choices(start, failed, has_failure=has_failure).with_uplinks(first, last)
 
-    def _attachment(self, broker: int, role: Role, failed: Failed) -> tuple[int | None, list[Arc]]:
+    def _attachment(self, broker: int, role: Role, failed: Failure) -> tuple[int | None, list[Arc]]:
         """Return the transit broker at one end of a route, if any, and the uplinks that join it to the end."""
         if not self._model.is_edge[broker]:
             return broker, []
@@ -444,7 +445,7 @@ class Towards:
             self._over_hub[hub] = Towards(self._model, hub, self.dest if self.dest in self._model.edge_rows else None)
         return self._over_hub[hub]
 
-    def shortest_choices(self, source: int, failed: Failed) -> Choices:
+    def shortest_choices(self, source: int, failed: Failure) -> Choices:
         """Like `choices`, but faster, if the message always takes a shortest working path."""
         steps: dict[int, list[Arc]] = {self.dest: []}
         arcs: list[Arc] = []
@@ -464,7 +465,7 @@ class Towards:
         """Return the broker whose entries in the overlay the messages follow."""
         return self.dest if self._edge is None else self._edge
 
-    def by_recovery_tables(self, source: int, colour: int, failed: Failed | None = None) -> Choices:
+    def by_recovery_tables(self, source: int, colour: int, failed: Failure | None = None) -> Choices:
         """Follow a message through the recovery tables of a colour. `failed` replaces the failures of that colour."""
         overlay = self._model.overlay
         failed = failed_in(overlay, colour) if failed is None else failed
@@ -503,7 +504,7 @@ class Towards:
         part = columns.towards(self._model.overlay, columns.DestinationBlock(self.column, self.column + 1))
         return part.keys.colour_of(part.delta_key), part.keys.loc_of(part.delta_key), part.delta_next
 
-    def detours(self, path: Sequence[int], failed: Failed) -> tuple[int, ...]:
+    def detours(self, path: Sequence[int], failed: Failure) -> tuple[int, ...]:
         """Return the brokers of a path whose static route applies and starts no shortest path."""
         model = self._model
         if self.dest in model.hub_routed and model.is_edge[self.dest]:
@@ -517,7 +518,7 @@ class Towards:
                 brokers.append(broker)
         return tuple(brokers)
 
-    def _taken(self, broker: int, next_hops: Sequence[int], failed: Failed) -> list[Arc]:
+    def _taken(self, broker: int, next_hops: Sequence[int], failed: Failure) -> list[Arc]:
         """Return the cheapest working arcs to each next hop that accepts the message."""
         taken: list[Arc] = []
         for next_hop in next_hops:
@@ -525,14 +526,14 @@ class Towards:
                 taken += _cheapest(self._model.hops[broker].get(next_hop, ()), failed)
         return taken
 
-    def _shortest_arcs(self, broker: int, failed: Failed) -> list[Arc]:
+    def _shortest_arcs(self, broker: int, failed: Failure) -> list[Arc]:
         """Return the first arc of each shortest path from a broker."""
         arcs = self._first_arcs.get((broker, failed))
         if arcs is None:
             arcs = self._first_arcs[broker, failed] = self._find_shortest_arcs(broker, failed)
         return arcs
 
-    def _find_shortest_arcs(self, broker: int, failed: Failed) -> list[Arc]:
+    def _find_shortest_arcs(self, broker: int, failed: Failure) -> list[Arc]:
         hops = self._model.hops[broker]
         if broker == self.dest or not self._model.is_stub[broker]:
             reach = self._tree.reach(broker, failed)
@@ -545,7 +546,7 @@ class Towards:
         least = min(costs.values(), default=0)
         return [arc for arc, cost in costs.items() if cost == least]
 
-    def _all_shortest_arcs(self, sources: Sequence[int], failed: Failed) -> list[Arc]:
+    def _all_shortest_arcs(self, sources: Sequence[int], failed: Failure) -> list[Arc]:
         arcs: list[Arc] = []
         visited, waiting = {self.dest}, list(sources)
         while waiting:
@@ -558,17 +559,17 @@ class Towards:
         return arcs
 
 
-def _cheapest(parallel: Sequence[Arc], failed: Failed) -> list[Arc]:
+def _cheapest(parallel: Sequence[Arc], failed: Failure) -> list[Arc]:
     """Return the cheapest of some parallel arcs that work."""
     working = [arc for arc in parallel if not failed.stops(arc)]
     least = min((arc.cost for arc in working), default=0)
     return [arc for arc in working if arc.cost == least]
 
 
-def failed_in(overlay: Overlay, colour: int) -> Failed:
+def failed_in(overlay: Overlay, colour: int) -> Failure:
     """Return the links and brokers that are down in a colour."""
     links, brokers = np.flatnonzero(overlay.failed_link[colour]), np.flatnonzero(overlay.failed_broker[colour])
-    return Failed(frozenset(links.tolist()), frozenset(brokers.tolist()))
+    return Failure(frozenset(links.tolist()), frozenset(brokers.tolist()))
 
 
 def _mask(is_member: NDArray[np.bool_]) -> int:

@@ -14,6 +14,7 @@ from fractions import Fraction
 from functools import cached_property
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
+from momlint.analysers.answers import Failure
 from momlint.base.decimals import decimal_of
 from momlint.model.topology.static_rows import hidden_rows, rows_naming
 from momlint.model.topology.takeover import Role, server_of, targets_of
@@ -72,20 +73,6 @@ class Server(NamedTuple):
     broker: int
     home: int
     after: tuple[int, ...]
-
-
-class Failed(NamedTuple):
-    """The links and brokers that are down."""
-
-    links: frozenset[int] = frozenset()
-    brokers: frozenset[int] = frozenset()
-
-    def stops(self, arc: Arc) -> bool:
-        """Return whether an arc is down."""
-        return arc.link in self.links or arc.tail in self.brokers or arc.head in self.brokers
-
-
-NOTHING_FAILED = Failed()
 
 
 class BudgetModel:
@@ -170,7 +157,7 @@ class BudgetModel:
             servers += self._servers[home, role]
         return servers
 
-    def served(self, route: Route, failed: Failed) -> Route | None:
+    def served(self, route: Route, failed: Failure) -> Route | None:
         """Return the ends of a route after failover, or None if one has no working broker."""
         if failed.brokers.isdisjoint(route):
             return route

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from momlint.analysers.answers import Failure
 from momlint.analysers.routed.budgets.longest import Choices, Towards
-from momlint.analysers.routed.budgets.model import Arc, BudgetModel, Failed
+from momlint.analysers.routed.budgets.model import Arc, BudgetModel
 from momlint.analysers.routed.budgets.trees import PathTree
 
 #: The most distances in the trees, and the most destinations of static routes, that stay in memory between routes.
@@ -25,7 +26,7 @@ class Router:
         self._trees: dict[tuple[int, bool], PathTree] = {}
         self._static: dict[int, Towards] = {}
 
-    def choices(self, source: int, dest: int, failed: Failed, *, is_outward: bool) -> Choices:
+    def choices(self, source: int, dest: int, failed: Failure, *, is_outward: bool) -> Choices:
         """Return the choices of a message. `is_outward` searches from the source, and affects only the speed."""
         if source == dest:
             return Choices(source, dest, {dest: []}, path=())
@@ -45,7 +46,7 @@ class Router:
         if len(self._static) > _KEPT_DESTINATIONS:
             self._static.clear()
 
-    def _shortest_arcs(self, source: int, dest: int, failed: Failed, *, is_outward: bool) -> set[Arc]:
+    def _shortest_arcs(self, source: int, dest: int, failed: Failure, *, is_outward: bool) -> set[Arc]:
         """Return the arcs of all shortest paths."""
         model = self._model
         starts = self._attachments(source, model.transit_heads[source], failed)
@@ -73,7 +74,7 @@ class Router:
         return arcs
 
     def _attachments(
-        self, end: int, uplinks: list[tuple[int, Arc]], failed: Failed
+        self, end: int, uplinks: list[tuple[int, Arc]], failed: Failure
     ) -> list[tuple[int, int, tuple[Arc, ...]]]:
         """Return the transit brokers at one end of a route, each with the cost and the arc that join it to the end."""
         if not self._model.is_stub[end]:

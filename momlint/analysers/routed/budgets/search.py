@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
+from momlint.analysers.answers import Failure
 from momlint.analysers.routed.budgets.failures import Rank
 from momlint.analysers.routed.budgets.lengths import (
     Aspect,
@@ -20,7 +21,7 @@ from momlint.analysers.routed.budgets.lengths import (
     SharedEnds,
     measure_routes,
 )
-from momlint.analysers.routed.budgets.model import Budget, BudgetModel, Failed, Route
+from momlint.analysers.routed.budgets.model import Budget, BudgetModel, Route
 from momlint.analysers.routed.budgets.paths import LengthChecker, LengthWitness
 from momlint.analysers.routed.budgets.twins import TwinRoutes, Twins, classes_of
 from momlint.analysers.routed.recovery import implied
@@ -35,7 +36,7 @@ class WorstRoute(NamedTuple):
 
     length: int
     scenario: Rank
-    failed: Failed
+    failed: Failure
     home: Route
     ends: Route
 

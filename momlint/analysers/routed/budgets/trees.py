@@ -10,7 +10,8 @@ from collections.abc import Iterable
 from heapq import heapify, heappop, heappush
 from typing import TypeAlias
 
-from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, BudgetModel, Failed
+from momlint.analysers.answers import NOTHING_FAILED, Failure
+from momlint.analysers.routed.budgets.model import Arc, BudgetModel
 
 #: The distance of a broker from the root, and the arc at that broker of each shortest path.
 Reach: TypeAlias = tuple[int, list[Arc]]
@@ -33,15 +34,15 @@ class PathTree:
         self._settle(reached, [(arc.cost, broker, arc) for broker, arc in self._away[root]], NOTHING_FAILED)
         #: The brokers that have a path in normal operation.
         self.normal = {broker: reach for broker, reach in reached.items() if reach is not None}
-        self._repairs: dict[Failed, Repair] = {}
+        self._repairs: dict[Failure, Repair] = {}
         #: The number of stored distances and repairs.
         self.size = len(self.normal)
 
-    def reach(self, broker: int, failed: Failed) -> Reach | None:
+    def reach(self, broker: int, failed: Failure) -> Reach | None:
         """Return the distance and the arcs of a transit broker after a failure that spares the root."""
         return self._repair(failed).get(broker, self.normal.get(broker))
 
-    def arcs(self, broker: int, failed: Failed) -> list[Arc]:
+    def arcs(self, broker: int, failed: Failure) -> list[Arc]:
         """Return the arcs of all shortest paths between the root and a transit broker."""
         repair, normal = self._repair(failed), self.normal
         arcs: list[Arc] = []
@@ -59,7 +60,7 @@ class PathTree:
                     waiting.append(nearer)
         return arcs
 
-    def _repair(self, failed: Failed) -> Repair:
+    def _repair(self, failed: Failure) -> Repair:
         if failed not in self._repairs:
             repair: Repair = dict.fromkeys(self._affected(failed))
             if repair:
@@ -68,7 +69,7 @@ class PathTree:
             self.size += len(repair) + 1
         return self._repairs[failed]
 
-    def _affected(self, failed: Failed) -> set[int]:
+    def _affected(self, failed: Failure) -> set[int]:
         """Return the brokers that lose one of their shortest paths."""
         normal = self.normal
         waiting = [broker for broker in failed.brokers if broker in normal]
@@ -87,7 +88,7 @@ class PathTree:
                     waiting.append(farther)
         return affected
 
-    def _offers(self, affected: Repair, failed: Failed) -> Iterable[tuple[int, int, Arc]]:
+    def _offers(self, affected: Repair, failed: Failure) -> Iterable[tuple[int, int, Arc]]:
         """Yield the distance of each affected broker over each working arc to an unaffected one."""
         for broker in affected:
             for nearer, arc in self._back[broker]:
@@ -98,7 +99,7 @@ class PathTree:
                 if broker in affected and not failed.stops(arc):
                     yield arc.cost, broker, arc
 
-    def _settle(self, reached: Repair, offers: list[tuple[int, int, Arc]], failed: Failed) -> None:
+    def _settle(self, reached: Repair, offers: list[tuple[int, int, Arc]], failed: Failure) -> None:
         """Run Dijkstra's algorithm from some offers. After a failure, it visits only the brokers in `reached`."""
         visits_all = not any(failed)
         heapify(offers)

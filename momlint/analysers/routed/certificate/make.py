@@ -39,7 +39,8 @@ from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.paths import ShortestPaths, solve
 from momlint.analysers.routed.overlay.potentials import Potentials as WalkCosts
 from momlint.analysers.routed.overlay.routing import with_routes
-from momlint.analysers.routed.overlay.sizes import TooLarge, limit_entries
+from momlint.analysers.routed.overlay.sizes import limit_entries
+from momlint.base.errors import InputTooLarge
 from momlint.base.progress import announce_step
 from momlint.model.topology.uplinks import between_hubs, hub_routed
 
@@ -78,7 +79,7 @@ def certify(loaded: LoadedTopology, overlay: Overlay, folder: str) -> RoutedCert
         if "leaves" in record:
             record = {"leaves": record["leaves"], **record}
         check_record(topology, record)
-    except (InvalidCertificate, TooLarge) as error:
+    except (InvalidCertificate, InputTooLarge) as error:
         return RoutedCertificate(None, f"{files[0]}: `{topology.name}` cannot be certified: {error}")
     return RoutedCertificate(dump(record))
 

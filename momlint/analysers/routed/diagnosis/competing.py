@@ -25,7 +25,7 @@ class _Cause:
 
 
 def competition_drafts(topology: Topology) -> Iterator[Draft]:
-    """Yield the findings. Raise `TooLarge` if a filter and the rules have too many wildcards to compare."""
+    """Yield the findings. Raise `InputTooLarge` if a filter and the rules have too many wildcards to compare."""
     routers = Routers(topology)
     found = []
     for topic, subscribers, has_several in audiences(topology):

@@ -64,7 +64,7 @@ class EngineResults(SourceMap):
 
     @cached_property
     def complete_overlay(self) -> Overlay:
-        """Return `declared_overlay` with all next hops. Raises `TooLarge` if they cannot fit."""
+        """Return `declared_overlay` with all next hops. Raises `InputTooLarge` if they cannot fit."""
         return with_routes(self.declared_overlay)
 
     @cached_property

@@ -68,7 +68,7 @@ def build(
 
     The first of two conflicting routes wins. A route whose destination is its own broker is ignored, and so is a link
     from a broker to itself. The required pairs are the distinct publisher and subscriber brokers of each topic, or all
-    ordered pairs if there are no topics. Raises `TooLarge` if the arrays cannot fit.
+    ordered pairs if there are no topics. Raises `InputTooLarge` if the arrays cannot fit.
     """
     n = len(topology.brokers)
     pair_source, pair_dest = _needed_pairs(topology, needs, range(n) if dests is None else dests)

@@ -39,7 +39,7 @@ def with_routes(
     """Return an overlay that also has the next hops towards `dests`, or towards all brokers.
 
     `sources` holds one broker for each of `dests`, and limits the new entries to those that these pairs need. With
-    `colours`, the new entries are valid only in those colours. Raises `TooLarge` if the entries cannot fit.
+    `colours`, the new entries are valid only in those colours. Raises `InputTooLarge` if the entries cannot fit.
     """
     if overlay.routed is None:
         return overlay

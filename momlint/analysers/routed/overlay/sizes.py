@@ -6,7 +6,7 @@ temporary arrays of the checks. A *colour* is a failure scenario.
 
 from __future__ import annotations
 
-from momlint.base.errors import UsageError
+from momlint.base.errors import InputTooLarge
 from momlint.base.phrasing import phrase
 
 #: The most publisher-to-subscriber routes.
@@ -19,44 +19,38 @@ MAX_STATES = 1_000_000_000
 MAX_SEARCHED = 16_000
 
 
-class TooLarge(UsageError):
-    """Some arrays cannot fit. A check reports the `reason` as MOM901, and any other command stops."""
-
-    def __init__(self, reason: str, advice: str) -> None:
-        super().__init__(reason, advice)
-        self.reason, self.advice = reason, advice
-
-
 def limit_topic_routes(routes: int) -> None:
-    """Raise `TooLarge` if the topics need too many routes."""
+    """Raise `InputTooLarge` if the topics need too many routes."""
     if routes > MAX_ROUTES:
         reason = phrase("too-many-topic-routes", count=routes, limit=MAX_ROUTES)
-        raise TooLarge(reason, "give the topics fewer publishers or subscribers, or divide them among several files")
+        raise InputTooLarge(
+            reason, "give the topics fewer publishers or subscribers, or divide them among several files"
+        )
 
 
 def limit_all_pairs(pairs: int) -> None:
-    """Raise `TooLarge` if a topology without topics has too many pairs of brokers."""
+    """Raise `InputTooLarge` if a topology without topics has too many pairs of brokers."""
     if pairs > MAX_ROUTES:
         reason = phrase("too-many-broker-pairs", count=pairs, limit=MAX_ROUTES)
-        raise TooLarge(reason, "declare the routes that you need under `topics`")
+        raise InputTooLarge(reason, "declare the routes that you need under `topics`")
 
 
 def limit_entries(dests: int, brokers: int) -> None:
-    """Raise `TooLarge` if the next hops towards some destinations are too many."""
+    """Raise `InputTooLarge` if the next hops towards some destinations are too many."""
     if dests * brokers > MAX_ENTRIES:
         reason = phrase("too-many-next-hops", dests=dests, brokers=brokers, limit=MAX_ENTRIES)
-        raise TooLarge(reason, "describe fewer brokers, such as a few edges of each kind")
+        raise InputTooLarge(reason, "describe fewer brokers, such as a few edges of each kind")
 
 
 def limit_scenarios(colours: int, elements: int) -> None:
-    """Raise `TooLarge` if the states of all links and brokers in all colours are too many."""
+    """Raise `InputTooLarge` if the states of all links and brokers in all colours are too many."""
     if colours * elements > MAX_STATES:
         reason = phrase("too-many-scenario-states", count=colours, elements=elements, limit=MAX_STATES)
-        raise TooLarge(reason, "declare fewer scenarios, or narrow `tolerate` with `among`")
+        raise InputTooLarge(reason, "declare fewer scenarios, or narrow `tolerate` with `among`")
 
 
 def limit_search(brokers: int) -> None:
-    """Raise `TooLarge` if a search for failures has too many brokers."""
+    """Raise `InputTooLarge` if a search for failures has too many brokers."""
     if brokers > MAX_SEARCHED:
         reason = phrase("too-many-searched-brokers", count=brokers, limit=MAX_SEARCHED)
-        raise TooLarge(reason, "set `transit: false` on the brokers that forward nothing for others")
+        raise InputTooLarge(reason, "set `transit: false` on the brokers that forward nothing for others")

@@ -30,10 +30,10 @@ from momlint.analysers.routed.recovery.parts import (
     both_given,
     check_columns,
 )
-from momlint.analysers.routed.recovery.quoting import cell_name, split_names
 from momlint.base.access import Access, open_regular, too_large
 from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
+from momlint.base.quoting import cell_name, split_names
 from momlint.source.csv_text import HEADER_LINES, InvalidCsv, find_header, records
 
 #: The maximum number of CSV rows, and of characters, in one batch.

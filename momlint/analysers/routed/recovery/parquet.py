@@ -27,9 +27,9 @@ from momlint.analysers.routed.recovery.parts import (
     both_given,
     check_columns,
 )
-from momlint.analysers.routed.recovery.quoting import split_names
 from momlint.base.access import open_regular
 from momlint.base.phrasing import phrase
+from momlint.base.quoting import split_names
 
 #: Rows per file and values per row group that are always accepted. A large topology raises these limits.
 FEW_ROWS = 1_000_000

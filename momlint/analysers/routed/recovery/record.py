@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.recovery.colours import FailedElements, PlannedColour
-from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.quoting import yaml_name
 from momlint.model.topology.resolved import Colour, Tolerate, Topology
 from momlint.model.topology.resolved_plans import PlanRecord
 

@@ -20,10 +20,10 @@ from momlint.analysers.routed.overlay.super_tables import RecoveryTable
 from momlint.analysers.routed.recovery.arrow import INSTALL, why_no_parquet
 from momlint.analysers.routed.recovery.colours import FailedElements, PlannedColour
 from momlint.analysers.routed.recovery.parts import DEFAULT, VERSION_COLUMN
-from momlint.analysers.routed.recovery.quoting import broker_cell, cell_name, yaml_name
 from momlint.analysers.routed.recovery.shortening import ShortRoute, short_tables
 from momlint.base.errors import UsageError
 from momlint.base.progress import announce_step
+from momlint.base.quoting import broker_cell, cell_name, yaml_name
 from momlint.base.writing import atomic_replacement
 from momlint.model.topology.resolution.recovery_patterns import ColourMasks
 from momlint.model.topology.spellings import scenario_key

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from momlint.analysers.answers import overruns_of
 from momlint.analysers.routed.uplinks.routes import UplinkRoute, UplinkRoutes
-from momlint.base.decimals import decimal_of
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -74,10 +74,6 @@ class UplinkFaults:
         if not routes or position not in self._budgeted:
             return None
         slowest, longest = max(routes, key=lambda route: route.latency_ms), max(routes, key=lambda route: route.hops)
-        for topic in self._budgeted[position]:
-            budget = topic.latency_budget(has_failure=any(scenario.failed))
-            if budget is not None and slowest.latency_ms > decimal_of(budget):
-                return slowest._replace(hops=longest.hops)
-            if topic.max_hops is not None and longest.hops > topic.max_hops:
-                return longest._replace(latency_ms=slowest.latency_ms)
-        return None
+        worst = slowest._replace(hops=longest.hops)
+        topics = self._budgeted[position]
+        return worst if overruns_of(topics, worst.hops, worst.latency_ms, has_failure=any(scenario.failed)) else None

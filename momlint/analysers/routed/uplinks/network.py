@@ -17,18 +17,17 @@ from typing import NamedTuple
 
 import numpy as np
 
+from momlint.analysers.answers import NOTHING_FAILED, Failure, Uplink, describe_uplinks
 from momlint.analysers.routed.budgets.longest import Choices, Towards
-from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, BudgetModel, Failed, Measure
+from momlint.analysers.routed.budgets.model import Arc, BudgetModel, Measure
 from momlint.analysers.routed.overlay import columns
-from momlint.analysers.routed.overlay.following import End
-from momlint.base.phrasing import joined, phrase
 from momlint.model.topology.takeover import Role
 
 
 class Scenario(NamedTuple):
     """A failure, and the index of its colour. Recovery tables need that colour."""
 
-    failed: Failed
+    failed: Failure
     colour: int | None = None
 
 
@@ -48,7 +47,7 @@ class Attachment(NamedTuple):
     #: Whether the broker has other uplinks.
     is_choice: bool = False
 
-    def works(self, failed: Failed) -> bool:
+    def works(self, failed: Failure) -> bool:
         """Return whether the broker, the uplink and the hub are up."""
         return self.broker not in failed.brokers and not any(map(failed.stops, self.arcs))
 
@@ -74,13 +73,6 @@ class UplinkPath(NamedTuple):
         return (*self.first.arcs, *self.crossing, *self.last.arcs)
 
     @property
-    def end(self) -> End:
-        """Return how the path ends."""
-        if self.arrives:
-            return "arrived"
-        return "looped" if self.loops else "stopped"
-
-    @property
     def loops(self) -> bool:
         """Return whether the message returns to a broker."""
         return self.brokers[-1] in self.brokers[:-1]
@@ -94,6 +86,11 @@ class UplinkPath(NamedTuple):
     def choices(self) -> list[Attachment]:
         """Return the ends that could use another uplink."""
         return [end for end in (self.first, self.last) if end.is_choice]
+
+    @property
+    def uplinks(self) -> tuple[Uplink, ...]:
+        """Return the link that each of the `choices` uses."""
+        return tuple(Uplink(end.broker, end.arcs[0].link) for end in self.choices)
 
 
 class UplinkNetwork:
@@ -148,10 +145,10 @@ class UplinkNetwork:
             tables.append(np.append(part.base[dest][is_compared], deltas))
         return not np.array_equal(tables[0], tables[1])
 
-    def _in_core(self, failed: Failed) -> Failed:
+    def _in_core(self, failed: Failure) -> Failure:
         """Return the part of a failure that can change a crossing."""
         brokers = frozenset(broker for broker in failed.brokers if self.is_core[broker])
-        return Failed(failed.links & self._core_links, brokers)
+        return Failure(failed.links & self._core_links, brokers)
 
     def crossings(self, source: int, target: Target, scenario: Scenario) -> Choices:
         """Return the paths from one working hub to another."""
@@ -181,16 +178,16 @@ class UplinkNetwork:
             self._towards[target] = Towards(self.model, *target)
         return self._towards[target]
 
-    def are_joined(self, first: Attachment, last: Attachment, failed: Failed) -> bool:
+    def are_joined(self, first: Attachment, last: Attachment, failed: Failure) -> bool:
         """Return whether working links lead from the hub of one attachment to that of another."""
         shortest = self.towards(Target(last.hub)).shortest_choices(first.hub, self.in_core(failed))
         return first.hub == last.hub or bool(shortest.steps[first.hub])
 
-    def working(self, broker: int, role: Role, failed: Failed) -> list[Attachment]:
+    def working(self, broker: int, role: Role, failed: Failure) -> list[Attachment]:
         """Return the `attachments` that a failure spares."""
         return [attachment for attachment in self.attachments(broker, role) if attachment.works(failed)]
 
-    def ends(self, source: int, dest: int, failed: Failed) -> list[tuple[Attachment, Attachment]]:
+    def ends(self, source: int, dest: int, failed: Failure) -> list[tuple[Attachment, Attachment]]:
         """Return each pair of working attachments. There is none while a direct link works."""
         if not all(map(failed.stops, self.direct.get((source, dest), ()))):
             return []
@@ -211,12 +208,7 @@ class UplinkNetwork:
 
     def describe(self, path: UplinkPath) -> str:
         """Describe the choices of a path, as in "`mill` uses its uplink `mill--east`"."""
-        topology = self.model.topology
-        clauses = []
-        for end in path.choices:
-            link = topology.links[end.arcs[0].link]
-            clauses.append(phrase("uses-uplink", broker=topology.brokers[end.broker].id, link=link.id))
-        return joined(clauses)
+        return describe_uplinks(self.model.topology, path.uplinks)
 
 
 def length_of(arcs: Iterable[Arc], measure: Measure) -> int:

@@ -1,4 +1,4 @@
-"""Follow single routes over each working uplink, for ``trace``, ``why``, ``diff``, ``fix`` and ``view``.
+"""Follow single routes over each working uplink, for the answers and the inventory.
 
 A *colour* is a failure scenario.
 """
@@ -11,11 +11,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from momlint.analysers.answers import NOTHING_FAILED, Failure
 from momlint.analysers.routed.budgets.longest import failed_in
-from momlint.analysers.routed.budgets.model import NOTHING_FAILED, BudgetModel, Failed
+from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.uplinks.network import Scenario, UplinkNetwork, UplinkPath
-from momlint.base.decimals import written
-from momlint.base.phrasing import arrow
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
@@ -36,7 +35,7 @@ class UplinkRoutes:
     def __init__(self, topology: Topology, overlay: Overlay) -> None:
         self._topology = topology
         self._overlay = overlay
-        self._network = UplinkNetwork(BudgetModel(topology, overlay))
+        self.network = UplinkNetwork(BudgetModel(topology, overlay))
         self._last = Scenario(NOTHING_FAILED)
 
     def scenario(self, colour: int) -> Scenario:
@@ -54,11 +53,11 @@ class UplinkRoutes:
     @property
     def changes_every_route(self) -> bool:
         """Return whether a colour can change a route although it stops none of the route's links."""
-        return self._network.model.has_recovery or self._network.model.replaces_tables
+        return self.network.model.has_recovery or self.network.model.replaces_tables
 
     def between(self, source: int, dest: int, scenario: Scenario) -> list[UplinkRoute]:
         """Return a path for each choice of working uplinks. A route without a choice has none."""
-        network = self._network
+        network = self.network
         if not network.model.has_uplink_choice(source, dest):
             return []
         paths = network.paths(source, dest, scenario)
@@ -70,15 +69,15 @@ class UplinkRoutes:
 
     def follows_hubs(self, source: int, dest: int) -> bool:
         """Return whether a route has an edge, and may leave the shortest paths."""
-        return self._network.model.follows_hubs(source, dest)
+        return self.network.model.follows_hubs(source, dest)
 
-    def are_joined(self, path: UplinkPath, failed: Failed) -> bool:
+    def are_joined(self, path: UplinkPath, failed: Failure) -> bool:
         """Return whether working links lead from the first hub of a path to its last one."""
-        return self._network.are_joined(path.first, path.last, failed)
+        return self.network.are_joined(path.first, path.last, failed)
 
     def links_of(self, source: int, dest: int, scenario: Scenario) -> set[int]:
         """Return the links whose failure can change the paths of a route."""
-        network = self._network
+        network = self.network
         links = {arc.link for arc in network.direct.get((source, dest), ())}
         for path, _, _ in self.between(source, dest, scenario):
             links.update(arc.link for arc in (*path.arcs, *path.last.arcs))
@@ -97,32 +96,12 @@ class UplinkRoutes:
 
     def survives_single_failures(self, source: int, dest: int) -> bool:
         """Return whether links still join the hubs of each working uplink after any one link, broker or group fails."""
-        failures = [Failed(frozenset(group.links), frozenset(group.brokers)) for group in self._topology.groups]
+        failures = [Failure(frozenset(group.links), frozenset(group.brokers)) for group in self._topology.groups]
         for index in self.links_of(source, dest, self.normal):
             link = self._topology.links[index]
-            failures.append(Failed(links=frozenset([index])))
-            failures += (Failed(brokers=frozenset([end])) for end in (link.tail, link.head))
+            failures.append(Failure(links=frozenset([index])))
+            failures += (Failure(brokers=frozenset([end])) for end in (link.tail, link.head))
         for failed in (NOTHING_FAILED, *failures):
-            if not all(self._network.are_joined(*ends, failed) for ends in self._network.ends(source, dest, failed)):
+            if not all(self.network.are_joined(*ends, failed) for ends in self.network.ends(source, dest, failed)):
                 return False
         return True
-
-    def names(self, route: UplinkRoute) -> tuple[str, ...]:
-        """Return the ids of the brokers that a message visits."""
-        return tuple(self._topology.brokers[broker].id for broker in route.path.brokers)
-
-    def condition(self, route: UplinkRoute) -> str:
-        """Describe a choice, as in "if `mill` uses its uplink `mill--east`"."""
-        return f"if {self._network.describe(route.path)}"
-
-    def describe(self, route: UplinkRoute, colour: int) -> str:
-        """Describe a choice and its result in a colour."""
-        if not route.path.arrives and self.are_joined(route.path, self.scenario(colour).failed):
-            names = self.names(route)
-            fate = "it loops" if route.path.loops else f"it stops at {names[-1]}"
-            return f"{self.condition(route)}: lost, because {fate}, {arrow(names)}"
-        if not route.path.arrives:
-            start, end = (self._topology.brokers[end.hub].id for end in (route.path.first, route.path.last))
-            return f"{self.condition(route)}: lost, because no path leads from {start} to {end}"
-        latency = f", in {written(route.latency_ms)} ms" if route.latency_ms else ""
-        return f"{self.condition(route)}: {arrow(self.names(route))}{latency}"

@@ -16,9 +16,10 @@ from functools import partial
 from itertools import chain, product
 from typing import NamedTuple
 
+from momlint.analysers.answers import NOTHING_FAILED, Failure
 from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.budgets.longest import Choices
-from momlint.analysers.routed.budgets.model import NOTHING_FAILED, Arc, Budget, Failed, Measure
+from momlint.analysers.routed.budgets.model import Arc, Budget, Measure
 from momlint.analysers.routed.uplinks.network import (
     Attachment,
     Scenario,
@@ -104,10 +105,10 @@ class UplinkSearch:
         self._declared = [] if model.has_recovery else [Scenario(NOTHING_FAILED)]
         for index, colour in enumerate(topology.colours):
             if (colour.has_failures or model.has_recovery) and not colour.incomplete:
-                failed = Failed(frozenset(colour.failed_links), frozenset(colour.failed_brokers))
+                failed = Failure(frozenset(colour.failed_links), frozenset(colour.failed_brokers))
                 self._declared.append(Scenario(failed, index))
         self._linked_edges = {edge for ends in network.direct for edge in ends}
-        self._known: dict[tuple[int, Target, Failed], list[_Crossing]] = {}
+        self._known: dict[tuple[int, Target, Failure], list[_Crossing]] = {}
         self._results = UplinkResults()
 
     def run(self) -> UplinkResults:
@@ -146,7 +147,7 @@ class UplinkSearch:
     def _crossings(self, start: _Side, end: _Side) -> list[_Crossing]:
         """Return the distinct crossings in the scenarios in which messages travel between two sides."""
         direct = self._network.direct.get((start.linked_edge, end.linked_edge), ())
-        needed = Failed(frozenset(arc.link for arc in direct), frozenset((*start.after, *end.after)))
+        needed = Failure(frozenset(arc.link for arc in direct), frozenset((*start.after, *end.after)))
         source, dest = start.target.hub, end.target.hub
         key = source, end.target, needed
         if key not in self._known:
@@ -164,18 +165,18 @@ class UplinkSearch:
             self._known[key] = list(crossings.values())
         return self._known[key]
 
-    def _dependencies(self, source: int, target: Target, needed: Failed, failed: Failed) -> Failed:
+    def _dependencies(self, source: int, target: Target, needed: Failure, failed: Failure) -> Failure:
         """Return the links and brokers to fail next: first the `needed` ones, and then those of the crossing."""
         if not failed.brokers.isdisjoint((source, target.hub)):
             return NOTHING_FAILED
-        missing = Failed(needed.links - failed.links, needed.brokers - failed.brokers)
+        missing = Failure(needed.links - failed.links, needed.brokers - failed.brokers)
         if any(missing):
             return missing
         if self._model.replaces_tables and not any(failed):
             topology = self._model.topology  # Any failure replaces the tables with shortest paths.
-            return Failed(frozenset(range(len(topology.links))), frozenset(range(len(topology.brokers))))
+            return Failure(frozenset(range(len(topology.links))), frozenset(range(len(topology.brokers))))
         choices = self._network.crossings(source, target, Scenario(failed))
-        return Failed(frozenset(choices.links), frozenset(choices.brokers - {target.hub}))
+        return Failure(frozenset(choices.links), frozenset(choices.brokers - {target.hub}))
 
     def _losses(
         self, crossings: Sequence[_Crossing], firsts: Sequence[Attachment], lasts: Sequence[Attachment], *, by_tie: bool
@@ -195,7 +196,7 @@ class UplinkSearch:
                     if first.broker != last.broker and any(self._network.are_joined(*pair, failed) for pair in others):
                         yield Example(UplinkPath(first, last, None, astray), scenario, needs_tie=by_tie)
 
-    def _distinct(self, attachments: Sequence[Attachment], role: Role, failed: Failed) -> list[Attachment]:
+    def _distinct(self, attachments: Sequence[Attachment], role: Role, failed: Failure) -> list[Attachment]:
         """Return enough working attachments to stand for each set of hubs that their brokers can still use."""
         by_hubs: dict[frozenset[int], list[Attachment]] = defaultdict(list)
         for attachment in attachments:
@@ -236,7 +237,7 @@ class UplinkSearch:
             self._results.longest[record] = Example(path, scenario, length)
 
 
-def _first_two(attachments: Sequence[Attachment], failed: Failed) -> list[Attachment]:
+def _first_two(attachments: Sequence[Attachment], failed: Failure) -> list[Attachment]:
     """Return the first working attachment of two brokers. One of them differs from the other end of any route."""
     by_broker: dict[int, Attachment] = {}
     for attachment in attachments:

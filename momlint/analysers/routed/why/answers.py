@@ -5,16 +5,20 @@ A *colour* is a failure scenario.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from itertools import pairwise
 from operator import attrgetter
 from typing import Literal, TypeAlias
 
+from momlint.analysers.answers import Route, Scenario
+from momlint.analysers.config_lines import ConfigLine, Lines
+from momlint.analysers.routed.answers.routes import RoutedAnswers
 from momlint.analysers.routed.overlay.form import NO_ROW
+from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.why import graph
 from momlint.analysers.routed.why.graph import DeliveryFix, Dependencies
-from momlint.analysers.routed.why.lines import ConfigLine, Lines
-from momlint.analysers.routed.why.question import WhyQuery
+from momlint.analysers.routed.why.question import WhyQuery, without_links
 from momlint.analysers.solving.limits import SolverLimits
 from momlint.base.clock import cpu_seconds
 from momlint.base.errors import InternalError
@@ -76,22 +80,34 @@ def answer(loaded: LoadedTopology, question: WhyQuery, engine: Engine, seconds: 
     )
 
 
-def with_needed_links(
-    loaded: LoadedTopology, question: WhyQuery, result: DeliveryExplanation, links: list[int]
+def explain(
+    loaded: LoadedTopology, answers: RoutedAnswers, route: Route, scenario: Scenario, engine: Engine, seconds: float
 ) -> DeliveryExplanation:
-    """Add the links that the paths over the other uplinks need to the explanation of a delivery."""
-    if not links:
+    """Explain the usual walk of a route, and add the links that its other uplinks need. See `answer` for errors."""
+    walks, known = answers.walks_for(route, scenario), answers.of(route, scenario)
+    table = walks.table
+    colour = table.colour_of(scenario)
+    question = WhyQuery(table.topology, with_routes(table.overlay, [known.dest]), colour, known.source, known.dest)
+    result = answer(loaded, question, engine, seconds)
+    if not known.arrives or table.topology.uplinks != "one":
         return result
-    needed = dict.fromkeys((*result.lines, *map(Lines(loaded, question.topology).link, links)))
+    links = walks.uplinks.needed_links(known.source, known.dest, walks.uplinks.scenario(colour))
+    needed = dict.fromkeys((*result.lines, *map(Lines(loaded, table.topology).link, links)))
     either = tuple(group for group in result.either if needed.keys().isdisjoint(group))
     return replace(result, lines=tuple(sorted(needed, key=_order)), either=either)
 
 
-def needed_by_budgets(loaded: LoadedTopology, question: WhyQuery, homes: tuple[int, int]) -> tuple[ConfigLine, ...]:
+def answers_without(answers: RoutedAnswers, links: Iterable[int]) -> RoutedAnswers:
+    """Return the answers about a topology without some of its links. They accept the same routes and scenarios."""
+    return RoutedAnswers(without_links(answers.topology, links))
+
+
+def needed_by_budgets(answers: RoutedAnswers, route: Route, scenario: Scenario) -> list[int]:
     """Return the links of a route that holds, without each of which its message arrives but exceeds a budget."""
-    lines = Lines(loaded, question.topology)
-    links = [question.live[hop][0] for hop in pairwise(question.walk.brokers)]
-    return tuple(lines.link(link) for link in links if question.without_link(link).outcome(homes).status == "late")
+    links = [hop.link for hop in answers.of(route, scenario).walks[0].hops]
+    return [
+        link for link in links if answers_without(answers, [link]).of(route, scenario, is_brief=True).status == "late"
+    ]
 
 
 def lines_of(lines: Lines, question: WhyQuery, needed: Dependencies) -> tuple[ConfigLine, ...]:

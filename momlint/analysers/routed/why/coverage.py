@@ -15,11 +15,11 @@ from typing import TYPE_CHECKING
 import numpy as np
 from numpy.typing import NDArray
 
+from momlint.analysers.config_lines import ConfigLine, Lines
 from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
 from momlint.analysers.routed.overlay.tables import NEVER, count_hops, next_hops, usable_hops
 from momlint.analysers.routed.recovery.implied import implied_failures
-from momlint.analysers.routed.why.lines import ConfigLine, Lines
 from momlint.analysers.routed.why.question import WhyQuery, basis, live_links, overlay_without, reaches
 from momlint.base.columns import aligned
 from momlint.findings import ReportSection

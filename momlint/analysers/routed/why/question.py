@@ -12,12 +12,10 @@ from typing import TYPE_CHECKING, Literal, TypeAlias
 
 import numpy as np
 
-from momlint.analysers.routed.outcomes import RouteOutcome, RouteOutcomes
 from momlint.analysers.routed.overlay.arcs import with_arcs
 from momlint.analysers.routed.overlay.build import build, build_overlay
 from momlint.analysers.routed.overlay.following import MessagePath, entry
 from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
 from momlint.analysers.routed.walk_ends import followed_path
 from momlint.base.search import reachable
 from momlint.model.topology.uplinks import hub_routed
@@ -113,12 +111,8 @@ class WhyQuery:
 
     def without_link(self, link: int) -> WhyQuery:
         """Return the same query on the topology without `link`."""
-        return self.without_links([link])
-
-    def without_links(self, links: Iterable[int]) -> WhyQuery:
-        """Return the same query on the topology without some links."""
-        removed = list(links)
-        topology = _without(self.topology, removed)
+        removed = [link]
+        topology = without_links(self.topology, removed)
         if topology.recovery_rows is not None and self.follows_hubs:
             return replace(self, topology=topology, overlay=overlay_towards(topology, [self.dest]))
         if topology.recovery_rows is not None:
@@ -133,16 +127,6 @@ class WhyQuery:
             topology, [self.dest, *set(homes) & set(failed_brokers)], [(failed_links, failed_brokers)]
         )
         return replace(self, topology=topology, overlay=overlay, colour=1)
-
-    def is_cut_off(self, homes: tuple[int, int]) -> bool:
-        """Return whether ``failures.unprotected`` exempts the route between the `homes` of the two ends."""
-        route = np.array([self.overlay.keys.pair(*homes)], np.int64)
-        return bool(unprotected_cuts(self.topology, self.overlay, self.colour, route).exempt[0])
-
-    def outcome(self, homes: tuple[int, int]) -> RouteOutcome:
-        """Return whether the route between the `homes` of the two ends holds, as ``check`` decides it."""
-        route = np.array([self.overlay.keys.pair(*homes)], np.int64)
-        return RouteOutcomes(self.topology, self.overlay, route).outcome(self.colour, 0)
 
 
 def live_links(overlay: Overlay, colour: int | None) -> dict[tuple[int, int], tuple[int, ...]]:
@@ -163,10 +147,11 @@ def live_links(overlay: Overlay, colour: int | None) -> dict[tuple[int, int], tu
 
 def overlay_without(topology: Topology, link: int) -> Overlay:
     """Build the routing model without `link`. The other links keep their ids."""
-    return build_overlay(_without(topology, [link]))
+    return build_overlay(without_links(topology, [link]))
 
 
-def _without(topology: Topology, removed: Iterable[int]) -> Topology:
+def without_links(topology: Topology, removed: Iterable[int]) -> Topology:
+    """Return a topology in which some links carry nothing. All links keep their indices."""
     links = list(topology.links)
     for link in removed:
         # A link from a broker to itself carries nothing.

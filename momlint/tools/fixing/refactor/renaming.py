@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING, Any
 
 from pydantic import BaseModel
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
 from momlint.analysers.temporal.formula import Atom, TopicMatches, VariableIn, fold
 from momlint.analysers.temporal.resolve import resolve
 from momlint.analysers.temporal.syntax import FormulaError
 from momlint.analysers.temporal.vocabulary import names_of
 from momlint.base.errors import MomlintError
+from momlint.base.quoting import yaml_name
 from momlint.findings import Place, Span
 from momlint.model.topology.resolved import Broker, Link, Topic, Topology
 from momlint.model.topology.tolerated import FailureLimit

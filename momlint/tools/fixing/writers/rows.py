@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from momlint.analysers.routed.recovery.csv_tables import column_names
-from momlint.analysers.routed.recovery.quoting import cell_name, split_names
+from momlint.base.quoting import cell_name, split_names
 from momlint.model.topology.rewriting import NewRow
 from momlint.source.csv_text import cell_ranges, find_header
 from momlint.source.patching import Patches, Unpatchable

@@ -7,7 +7,7 @@ text cannot be edited safely. A *short* link is written as ``[a, b]``, or only i
 
 from __future__ import annotations
 
-from momlint.analysers.routed.recovery.quoting import yaml_name
+from momlint.base.quoting import yaml_name
 from momlint.model.topology.resolved import Link
 from momlint.model.topology.rewriting import Rewriting, parallel_links, route_of
 from momlint.source.nodes import Document, MappingNode, Node, ScalarNode, SequenceNode

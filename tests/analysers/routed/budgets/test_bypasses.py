@@ -9,8 +9,9 @@ import numpy as np
 import pytest
 import yaml
 
+from momlint.analysers.answers import NOTHING_FAILED
 from momlint.analysers.routed.budgets.longest import PathSearch, Towards, failed_in, members_of
-from momlint.analysers.routed.budgets.model import NOTHING_FAILED, BudgetModel
+from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.overlay.build import build_overlay
 from tests.analysers.routed.contract.resolving import resolved
 

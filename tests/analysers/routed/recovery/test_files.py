@@ -16,10 +16,10 @@ from hypothesis import strategies as st
 from momlint.analysers.routed.overlay.super_tables import RecoveryTable, table_of_rows
 from momlint.analysers.routed.recovery.parts import RecoveryProblem
 from momlint.analysers.routed.recovery.planning import RecoveryPlan, plan
-from momlint.analysers.routed.recovery.quoting import cell_name, split_names, yaml_name
 from momlint.analysers.routed.recovery.read import RecoveryFile, read_recovery
 from momlint.analysers.routed.recovery.write import failures_yaml, uses_except, write_recovery
 from momlint.base.errors import UsageError
+from momlint.base.quoting import cell_name, split_names, yaml_name
 from momlint.model.topology import load_source
 from momlint.model.topology.resolved import Broker, Link, Tolerate
 from momlint.model.topology.takeover import FailoverTargets

@@ -8,8 +8,8 @@ import re
 
 import pytest
 
+from momlint.analysers.config_lines import ConfigLine
 from momlint.analysers.routed.why.answers import DeliveryExplanation
-from momlint.analysers.routed.why.lines import ConfigLine
 from tests.analysers.routed.why.answers import MODES, answers
 from tests.analysers.routed.why.topologies import Mode, Topology, random_topology
 from tests.support.budget import examples

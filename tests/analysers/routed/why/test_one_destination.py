@@ -8,9 +8,10 @@ from random import Random
 
 import pytest
 
+from momlint.analysers.answers import Route as AskedRoute
+from momlint.analysers.routed.answers.routes import RoutedAnswers
 from momlint.analysers.routed.walk_ends import served_ends
 from momlint.analysers.routed.why.graph import dependencies
-from momlint.analysers.routed.why.overruns import find_overruns
 from momlint.analysers.routed.why.question import WhyQuery, overlay_towards
 from momlint.base.access import Access
 from momlint.units.opening import open_bytes
@@ -58,7 +59,10 @@ def test_paths_needed_links_and_overruns_agree_with_brute_force():
             seen["needed"] += bool(needed)
         hops = (len(delivered_path(network, other, homes)) - 1 for other in network.scenarios())
         is_late = any(count > topic["max_hops"] for count in hops)
-        assert (find_overruns(question, ids).first is not None) == is_late, seed
+        answers, route = RoutedAnswers(topology), AskedRoute(*ids)
+        scenarios, _ = answers.changing(route)
+        answers.prepare([route], scenarios)
+        assert any(answers.of(route, other).status == "late" for other in scenarios) == is_late, seed
         seen["late"] += is_late
     assert seen["partial"] >= (1_500 if ALL else 12)
     assert min(seen["needed"], seen["late"]) > 0

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.analysers.routed.why import overruns
+from momlint.analysers.routed.answers import failure_search
 from tests.analysers.routed.why.answers import reported
 from tests.support.commands import Run
 
@@ -69,7 +69,7 @@ def test_why_names_an_overrun_in_another_scenario(run: Run, tmp_path: Path, fail
 def test_why_says_when_it_measures_no_failures(run: Run, tmp_path: Path, monkeypatch) -> None:
     path = written(tmp_path, RING + "failures: {tolerate: {brokers: 1}}")
     assert reported(run, path, *ROUTE).keys().isdisjoint({"over_budget_in", "unmeasured"})
-    monkeypatch.setattr(overruns, "MAX_FAILURES", 1)
+    monkeypatch.setattr(failure_search, "MAX_FAILURES", 1)
     assert reported(run, path, *ROUTE)["unmeasured"]
 
 

@@ -76,6 +76,10 @@ class Lines:
             route, place = static_route, static_route.destination_place(dest)
         return self._line("row", f"route at {ids[route.location].id} for {ids[dest].id}", place, change)
 
+    def entry(self, place: Place) -> ConfigLine:
+        """Return the line of the routing entry that a hop follows."""
+        return self._line("row", "", place, "")
+
     def link(self, number: int) -> ConfigLine:
         """Return the line that declares link `number`."""
         link = self._topology.links[number]

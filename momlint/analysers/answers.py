@@ -1,0 +1,356 @@
+"""Defines the answer to one question: what happens to a route in a scenario?
+
+The routed and the bridged analyser give the same records. ``trace``, ``why``, ``diff``, ``view`` and the editors select
+routes and scenarios, and format the answers. For example::
+
+    answers = RoutedAnswers(topology)
+    answer = answers.of(Route(publisher, subscriber, "orders"), answers.scenario(failed=["hub-a"]))
+
+Brokers, links and colours are indices into the lists of the `Topology`.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from fractions import Fraction
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol, TypeAlias
+
+from momlint.base.decimals import decimal_of
+from momlint.base.phrasing import joined, phrase
+from momlint.findings.change_records import Overrun
+
+if TYPE_CHECKING:
+    from momlint.findings import Place
+    from momlint.model.facts.stores import Location, Store
+    from momlint.model.topology.resolved import QueueSubscriber, Topic, Topology
+    from momlint.model.topology.resolved_clients import ClientEnd
+
+#: The default time limit of one search for a command, in seconds.
+ANSWER_SECONDS = 60.0
+
+#: - ``holds``: each message arrives, within its budgets.
+#: - ``late``: each message arrives, but some exceed a budget.
+#: - ``lost``: some message does not arrive.
+#: - ``in doubt``: the result depends on a tie or a choice that the input does not decide.
+#: - ``exempt``: no links join the ends, and the topology accepts that in this scenario.
+#: - ``down``: an end has failed, and no broker takes over its clients.
+#: - ``blocked``, ``leaks``: no message, or some message, takes a forbidden route.
+Status: TypeAlias = Literal["holds", "late", "lost", "in doubt", "exempt", "down", "blocked", "leaks"]
+#: The statuses that fail a requirement.
+VIOLATIONS: Final = frozenset[Status]({"late", "lost", "leaks"})
+End: TypeAlias = Literal["arrived", "stopped", "looped"]
+
+StopReason: TypeAlias = Literal[
+    "loop",
+    "cut",
+    "failed",
+    "broker-failed",
+    "no-route",
+    "no-link",
+    "filter",
+    "denied",
+    "transit",
+    "hops",
+    "demand",
+    "split",
+    "visited",
+    "once",
+    "unwanted",
+    "choice",
+    "client",
+    "store",
+]
+
+
+class Crossable(Protocol):
+    """One direction of a link."""
+
+    @property
+    def tail(self) -> int:
+        """Return the sending broker."""
+
+    @property
+    def head(self) -> int:
+        """Return the receiving broker."""
+
+    @property
+    def link(self) -> int:
+        """Return the link."""
+
+
+class Failure(NamedTuple):
+    """The links and brokers that are down."""
+
+    links: frozenset[int] = frozenset()
+    brokers: frozenset[int] = frozenset()
+
+    @classmethod
+    def of(cls, links: Iterable[int] = (), brokers: Iterable[int] = ()) -> Failure:
+        """Return the failure of some links and brokers."""
+        return cls(frozenset(links), frozenset(brokers))
+
+    def stops(self, arc: Crossable) -> bool:
+        """Return whether one direction of a link is down."""
+        return arc.link in self.links or arc.tail in self.brokers or arc.head in self.brokers
+
+
+NOTHING_FAILED = Failure()
+
+
+class Move(NamedTuple):
+    """The move of some clients from a failed broker to a target. `noun` is ``clients``, or their role."""
+
+    failed: int
+    target: int
+    noun: str
+
+
+class Scenario(NamedTuple):
+    """A failure, and the `colour` that declares it, if any. Only an analyser creates a scenario."""
+
+    failure: Failure = NOTHING_FAILED
+    colour: int | None = None
+    #: The names of the failed elements, as findings use them.
+    names: tuple[str, ...] = ()
+    moves: tuple[Move, ...] = ()
+    #: Whether something fails, and ``tolerate`` covers that.
+    is_tolerated: bool = False
+    #: The caller sets this if the user accepts that the scenario disconnects routes. They are then exempt.
+    accepts_cuts: bool = False
+    #: The failed members of clusters.
+    members: tuple[str, ...] = ()
+    #: The bridged analyser's units of failure.
+    units: tuple[Hashable, ...] = ()
+
+
+class Route(NamedTuple):
+    """The home brokers of a publisher and a subscriber. Without a `topic`, it stands for all that need the pair.
+
+    Only a bridged topology has clients, queues and forbidden routes. Its analyser sets `group` to find the route again.
+    """
+
+    publisher: int
+    subscriber: int
+    #: The key of an entry of ``topics``.
+    topic: str | None = None
+    sender: ClientEnd | None = None
+    receiver: ClientEnd | None = None
+    queue: QueueSubscriber | None = None
+    is_forbidden: bool = False
+    group: int = -1
+
+
+class Hop(NamedTuple):
+    """One step of a message. `link` is -1 if there is none. `place` is its routing entry or filter, unless computed."""
+
+    tail: int
+    head: int
+    link: int
+    place: Place | None = None
+
+
+class Stop(NamedTuple):
+    """Why a message for `goal` gets no further than `broker`. `hop` is the step that it cannot take, if any."""
+
+    reason: StopReason
+    broker: int
+    goal: int
+    hop: Hop | None = None
+    #: The line to blame. A client or a store has a `location` in its own file instead.
+    place: Place | None = None
+    location: Location | None = None
+    #: A clause that describes the fault of a `client` or a `store`.
+    clause: str = ""
+    client: ClientEnd | None = None
+    store: Store | None = None
+
+
+class Uplink(NamedTuple):
+    """The link that a broker with several uplinks keeps."""
+
+    broker: int
+    link: int
+
+
+class Walk(NamedTuple):
+    """The path of one copy of a message. It arrives unless it has a `stop`. A loop ends at a repeated broker."""
+
+    source: int
+    hops: tuple[Hop, ...] = ()
+    stop: Stop | None = None
+    latency_ms: Fraction = Fraction(0)
+    #: Whether anything on the path states a time, and the number of its links that state none.
+    is_timed: bool = False
+    untimed_links: int = 0
+    overruns: tuple[Overrun, ...] = ()
+    #: The name of the message at the last broker, in a bridged topology.
+    topic: str = ""
+    #: The choices that lead to this path. With `is_tie`, a broker breaks a tie differently from momlint.
+    uplinks: tuple[Uplink, ...] = ()
+    is_tie: bool = False
+
+    @property
+    def brokers(self) -> tuple[int, ...]:
+        """Return the brokers that the message visits."""
+        return (self.source, *(hop.head for hop in self.hops))
+
+    @property
+    def arrives(self) -> bool:
+        """Return whether the message is delivered."""
+        return self.stop is None
+
+    @property
+    def end(self) -> End:
+        """Return how the path ends."""
+        if self.stop is None:
+            return "arrived"
+        return "looped" if self.stop.reason == "loop" else "stopped"
+
+    @property
+    def attempted(self) -> tuple[Hop, ...]:
+        """Return the hops, followed by the one that the message cannot take."""
+        return self.hops if self.stop is None or self.stop.hop is None else (*self.hops, self.stop.hop)
+
+
+class RouteAnswer(NamedTuple):
+    """What happens to the messages of a route in a scenario.
+
+    `source` and `dest` serve the ends after any takeover. An end that is `down` stays at its failed broker. The first
+    of `walks` is the usual path. The others need an uplink or a tie, or carry further copies.
+    """
+
+    status: Status
+    source: int
+    dest: int
+    walks: tuple[Walk, ...] = ()
+    moves: tuple[Move, ...] = ()
+    down: tuple[int, ...] = ()
+    #: Whether no chain of working links joins the ends.
+    is_cut: bool = False
+    #: The budgets that some walk exceeds without a tie.
+    overruns: tuple[Overrun, ...] = ()
+
+    @property
+    def arrives(self) -> bool:
+        """Return whether the message is delivered, if the brokers break ties as momlint does."""
+        return self.status in ("holds", "late", "in doubt")
+
+    @property
+    def choices(self) -> list[Walk]:
+        """Return the path over each choice of uplinks. A route without a choice has none."""
+        return [walk for walk in self.walks if walk.uplinks and not walk.is_tie]
+
+    @property
+    def ties(self) -> list[Walk]:
+        """Return the equally short paths that lose the message or exceed a budget."""
+        return [walk for walk in self.walks if walk.is_tie]
+
+    @property
+    def worst(self) -> Walk:
+        """Return the path that shows the status best, without a tie. The answer must have a walk."""
+        usual, choices = self.walks[0], self.choices
+        for walk in (usual, *choices):
+            if not walk.arrives:
+                return walk
+        if not (choices and self.overruns):
+            return usual
+        if self.overruns[0].key == "max_hops":
+            return max(choices, key=lambda walk: len(walk.hops))
+        return max(choices, key=lambda walk: walk.latency_ms)
+
+    @property
+    def stop(self) -> Stop | None:
+        """Return why a message does not arrive, if it was sent."""
+        return self.worst.stop if self.walks else None
+
+    @property
+    def measures(self) -> tuple[int, Fraction]:
+        """Return the hops and the latency of the usual path, or the highest of all choices if the route is late."""
+        walks = (self.choices if self.overruns else ()) or self.walks[:1]
+        return max(len(walk.hops) for walk in walks), max(walk.latency_ms for walk in walks)
+
+
+class Length(NamedTuple):
+    """The latency or the hops of a longest route. If it `is_least`, a case that was not measured may be longer."""
+
+    value: float
+    budget: float
+    unit: Literal["ms", "hops"]
+    is_least: bool = False
+
+    @property
+    def load(self) -> float:
+        """Return the share of the budget that the route uses."""
+        if not self.budget:
+            return math.inf if self.value else 1.0
+        return self.value / self.budget
+
+
+class Tally(NamedTuple):
+    """The number of a requirement's routes with each status in one scenario, their longest, and the worst of them."""
+
+    counts: Counter[Status]
+    lengths: tuple[Length, ...]
+    example: Route
+
+    def doubting(self, *statuses: Status) -> Tally:
+        """Count the routes with some statuses as in doubt."""
+        counts = self.counts.copy()
+        for status in statuses:
+            counts["in doubt"] += counts.pop(status, 0)
+        return self._replace(counts=+counts)
+
+
+class WorstFailure(NamedTuple):
+    """The tolerated failure that leaves the budgets of a requirement the least room, and the longest path in it."""
+
+    failure: Failure
+    lengths: tuple[Length, ...]
+    walk: Walk
+
+
+class Answers(Protocol):
+    """The answers about one topology."""
+
+    def routes(self) -> Iterator[Route]:
+        """Yield the routes that the topology requires or forbids."""
+        ...
+
+    def scenario(self, failed: Sequence[str] = (), colour: str | None = None) -> Scenario:
+        """Return a declared scenario, or else the one in which some links, brokers and groups are down."""
+        ...
+
+    def declared(self) -> list[Scenario]:
+        """Return the scenario of each declared colour."""
+        ...
+
+    def of(self, route: Route, scenario: Scenario) -> RouteAnswer:
+        """Return what happens to a route in a scenario."""
+        ...
+
+
+def overruns_of(topics: Iterable[Topic], hops: int, latency_ms: Fraction, *, has_failure: bool) -> tuple[Overrun, ...]:
+    """Return the budgets of some topics that a delivered message exceeds."""
+    overruns = []
+    for topic in topics:
+        budget = topic.latency_budget(has_failure=has_failure)
+        if budget is not None and latency_ms > decimal_of(budget):
+            overruns.append(Overrun(topic.name, "max_latency_ms", decimal_of(budget)))
+        if topic.max_hops is not None and hops > topic.max_hops:
+            overruns.append(Overrun(topic.name, "max_hops", Fraction(topic.max_hops)))
+    return tuple(overruns)
+
+
+def has_budget(topic: Topic) -> bool:
+    """Return whether a topic limits its latency or its hops."""
+    return topic.has_latency_budget or topic.max_hops is not None
+
+
+def describe_uplinks(topology: Topology, uplinks: Iterable[Uplink]) -> str:
+    """Describe some choices, as in "`mill` uses its uplink `mill--east`"."""
+    clauses = []
+    for broker, link in uplinks:
+        clauses.append(phrase("uses-uplink", broker=topology.brokers[broker].id, link=topology.links[link].id))
+    return joined(clauses)
