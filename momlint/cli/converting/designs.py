@@ -5,9 +5,9 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from momlint.analysers.routed.recovery.quoting import masked_yaml_name
 from momlint.base.access import reason
 from momlint.base.errors import UsageError
+from momlint.base.quoting import masked_yaml_name
 from momlint.base.shell_words import shell_path
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, refuse_input, write
