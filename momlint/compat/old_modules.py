@@ -340,7 +340,7 @@ MOVED_MODULES = {
     "momlint.report.change_records": "momlint.findings.change_records",
     "momlint.report.masking": "momlint.findings.masking",
     "momlint.resources": "momlint.base.resources",
-    "momlint.analysers.routed.recovery.quoting": "momlint.base.quoting",
+    "momlint.analysers.routed.recovery.quoting": "momlint.source.quoting",
     "momlint.routed": "momlint.analysers.routed",
     "momlint.routed.checks.find_colour_clash": "momlint.analysers.routed.checks.find_scenario_clash",
     "momlint.routed.checks.find_failure_without_colour": (

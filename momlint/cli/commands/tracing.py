@@ -52,7 +52,9 @@ def trace(
     format: TextOrJson = "text",
     colour: Colour = None,
     topology: TopologyName = None,
-    verbose: Annotated[bool, typer.Option("--verbose", help="List every subscriber of a routed topic.")] = False,
+    verbose: Annotated[
+        bool, typer.Option("--verbose", help="List every subscriber of a routed topic, or every copy.")
+    ] = False,
 ) -> None:
     """Show the path of a message, hop by hop.
 

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 
 from momlint.base.access import reason
 from momlint.base.errors import UsageError
-from momlint.base.quoting import masked_yaml_name
 from momlint.base.shell_words import shell_path
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, refuse_input, write
@@ -19,6 +18,7 @@ from momlint.model.units import Deployment
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.lookup import deployments_at
 from momlint.run.reading import ReadingOptions
+from momlint.source.quoting import masked_yaml_name
 from momlint.tools.flow.topology import topologies_of, unread_input
 from momlint.units.opening import open_unit
 

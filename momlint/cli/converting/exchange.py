@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Any, Final
 from xml.parsers import expat
 
 from momlint.base.errors import UsageError
-from momlint.base.quoting import masked_yaml_name, yaml_name
 from momlint.cli.converting.plain_graphml import plain_graphml
 from momlint.model.topology.masking import masked_names
+from momlint.source.quoting import masked_yaml_name, yaml_name
 
 if TYPE_CHECKING:
     import networkx as nx

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from momlint.base.access import read_regular, reason
 from momlint.base.errors import UsageError
-from momlint.base.quoting import masked_yaml_name
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
 from momlint.findings.masking import mask_lines, mask_problem
@@ -19,6 +18,7 @@ from momlint.readers.inputs.kinds import classify
 from momlint.readers.inputs.opened import OpenedDeployment
 from momlint.readers.products.registry import kind_of
 from momlint.run.reading import ReadingOptions
+from momlint.source.quoting import masked_yaml_name
 from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
 
 if TYPE_CHECKING:

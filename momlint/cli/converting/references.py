@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 
-from momlint.base.quoting import yaml_name
 from momlint.base.drives import relative_path
 from momlint.model.units import Deployment
 from momlint.readers.inputs.grouping import deployments_named
 from momlint.readers.inputs.lookup import deployments_at
 from momlint.readers.products.naming import stem_of
+from momlint.source.quoting import yaml_name
 from momlint.source.workspace import Workspace
 
 

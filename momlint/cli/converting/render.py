@@ -56,8 +56,8 @@ def _text(loaded: LoadedTopology, topology: Topology, arguments: RenderArguments
     if arguments.to == "cub":
         return _cub(loaded)
     if arguments.to == "yaml":
-        from momlint.base.quoting import masked_yaml_name
         from momlint.model.topology.long_form import long_form
+        from momlint.source.quoting import masked_yaml_name
 
         return long_form(loaded, masked_yaml_name)
     if arguments.to == "graphml":

@@ -10,7 +10,6 @@ from typing import NamedTuple
 from momlint.analysers.bridged.analyser import check_only_requirements
 from momlint.analysers.interface import Request
 from momlint.base.phrasing import fields_of
-from momlint.base.quoting import yaml_name
 from momlint.base.read_cache import caching
 from momlint.cli.drafting.entries import DraftedTopic, labelled
 from momlint.findings import Report
@@ -20,6 +19,7 @@ from momlint.lint.working_links import without_broken_links
 from momlint.model.opened import Opened
 from momlint.model.topology import LoadedTopology
 from momlint.run.checking import Run
+from momlint.source.quoting import yaml_name
 from momlint.tools.flow.topology import OpenedTopology, topologies_of
 from momlint.units.opening import open_unit
 

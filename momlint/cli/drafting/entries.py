@@ -6,10 +6,10 @@ import json
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from momlint.base.quoting import yaml_name
 from momlint.findings.masking import mask
 from momlint.readers.products.mqtt.samples import SAMPLE
 from momlint.source.placeholders import find_placeholders
+from momlint.source.quoting import yaml_name
 from momlint.source.scalars import resolve_plain
 
 _MAX_INLINE = 120

@@ -105,10 +105,10 @@ def manifest(kind: str, paths: Sequence[str], name: str | None, reading: Reading
 
     Files that are named one by one share a manifest, so that the user can join them with ``hosts``.
     """
-    from momlint.base.quoting import yaml_name
     from momlint.cli.converting.importing import deployments
     from momlint.model.network.export import manifest_lines
     from momlint.readers.products.registry import PRODUCTS
+    from momlint.source.quoting import yaml_name
     from momlint.tools.flow.topology import unread_input
 
     if kind not in PRODUCTS:

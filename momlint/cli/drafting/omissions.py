@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
-from momlint.analysers.bridged.model.client_rights import obstacles
 from momlint.analysers.bridged.suggestions.client_flows import ClientUse
 from momlint.analysers.bridged.suggestions.directions import direction_of, inferred_direction
 from momlint.base.globs import matching_names
@@ -14,6 +13,7 @@ from momlint.cli.drafting.drafts import Requirements
 from momlint.cli.drafting.entries import DraftedTopic
 from momlint.findings.verdict import Standing
 from momlint.model.facts.clients import ClientHop, ClientName
+from momlint.model.facts.grants import obstacles
 from momlint.model.topology import Topology
 
 _HAS_FAULT = "A fault stops it; `momlint check` shows which."

@@ -42,7 +42,7 @@ def studio(arguments: Arguments, port: int, *, opens: bool) -> int:
         from momlint.tools.studio.server import address, listen, new_token, serve
     except ImportError as error:
         raise UsageError(f"the studio needs {error.name}; {install_advice('studio')}") from error
-    from momlint.base.quoting import yaml_name
+    from momlint.source.quoting import yaml_name
     from momlint.tools.studio.session import StudioSession
 
     name = os.path.basename(file).partition(".")[0]

@@ -9,10 +9,8 @@ from momlint.base.columns import aligned
 from momlint.findings import span_object
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.model.form import Relay
+    from momlint.analysers.explanations import BrokerDelivery, ReplayedRoute
     from momlint.cli.queries.chains import Chain
-    from momlint.tools.flow.message import BrokerDelivery
-    from momlint.tools.flow.replay import ReplayedRoute
     from momlint.tools.flow.topology import SourceLine
 
 #: Limits for text output: rows per table, and characters per source line.
@@ -20,12 +18,11 @@ _MAX_ROWS, _MAX_TEXT = 200, 60
 
 
 class MessageReach(NamedTuple):
-    """The brokers that messages from `start` reach over the working links of `relay`.
+    """The brokers that messages from `start` reach.
 
     `copies` holds the deliveries of one topic, including the original. `goal` is the broker that serves ``--to``.
     """
 
-    relay: Relay
     start: int
     goal: int | None
     copies: Sequence[BrokerDelivery] = ()

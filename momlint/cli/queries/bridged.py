@@ -4,32 +4,36 @@
 delivery that needs a broken link, and `momlint.cli.queries.client_answers` adds the clients at both ends. The checks of
 ``check`` have the last word, through `momlint.cli.queries.replaying`.
 
-`start` and `goal` are the broker indices of ``--from`` and ``--to``. A `Relay` is the model of a bridged topology. A
-delivery is *certain* unless it depends on a choice at run time, such as which broker answers at a shared address.
+A delivery is *certain* unless it depends on a choice at run time, such as which broker answers at a shared address.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import replace
 from functools import partial
+from typing import NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.choices.certainty import Diversion
-from momlint.analysers.bridged.choices.ways import TrafficEnds, Ways
-from momlint.analysers.bridged.context import SECONDS
-from momlint.analysers.bridged.deliveries.picked_results import Arrival, arriving_scenario
-from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.delays import described_time, path_time
-from momlint.analysers.bridged.model.form import Relay, relay_of
-from momlint.analysers.bridged.model.scenarios import Scenario
-from momlint.analysers.bridged.search.copy_counts import MAX_COPIES
+from momlint.analysers.answers import ANSWER_SECONDS, Scenario
+from momlint.analysers.bridged.answers.routes import BridgedAnswers
+from momlint.analysers.explanations import (
+    REASONS,
+    BrokerDelivery,
+    DeliveryCause,
+    Explanation,
+    MessageAnswer,
+    ServedEnds,
+    TracedHop,
+    TracedStop,
+    Travelling,
+)
 from momlint.base.clock import limited
-from momlint.base.errors import UsageError
+from momlint.base.errors import TooLarge, UsageError
 from momlint.base.phrasing import arrow, counted, joined
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain
 from momlint.cli.queries.answers import BridgedAnswer, MessageReach, line_data, shorten, table
+from momlint.cli.queries.bridged_context import BridgedContext
 from momlint.cli.queries.chains import broken_conditions, chain_data, chain_lines, chains_of
 from momlint.cli.queries.client_answers import (
     trace_with_clients,
@@ -38,60 +42,55 @@ from momlint.cli.queries.client_answers import (
     why_with_clients,
     with_routes,
 )
-from momlint.cli.queries.failures import selected_scenario
 from momlint.cli.queries.query import FlowQuery
 from momlint.cli.queries.replaying import requirement_report
-from momlint.model.facts.clients import Filters
 from momlint.model.opened import located_gaps, real_location
 from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS
-from momlint.model.topology.takeover import ROLES
 from momlint.report.review import brokers_phrase, topics_phrase
-from momlint.tools.flow.causes import DeliveryCause, Explanation, explain
-from momlint.tools.flow.message import REASONS, BrokerDelivery, TracedHop, TracedMessage, TracedStop
-from momlint.tools.flow.prefixed import published_name
-from momlint.tools.flow.replay import serving_broker
-from momlint.tools.flow.spread import Travelling, travelling
 from momlint.tools.flow.topology import OpenedTopology
+from momlint.tools.flow.wording import describe_latency
 
 #: Text output lists at most this many stops with the same broker and reason.
 _MAX_ALIKE = 3
+#: With ``--to``, text output omits the hops towards other brokers if there are more than this.
+_MAX_OTHER_HOPS = 3
 _REPEATS = {None: "", "loop": " (loops)", "growth": " (loops with a new topic)", "duplicate": " (continues as above)"}
+_BetweenBrokers: TypeAlias = Callable[[FlowQuery, BridgedAnswers, Scenario], BridgedAnswer]
 
 
-def trace(query: FlowQuery) -> int:
-    """Print every copy of a message, or the topics that travel between brokers. Return the exit code."""
+def trace(query: FlowQuery, *, is_verbose: bool = False) -> int:
+    """Print the copies of a message, or the topics that travel between brokers. Return the exit code."""
     if answer := unreached_client(query):
         return _print(
             query, answer._replace(data={"failed": [*query.arguments.fail], "loops": False, **answer.data}, chains=())
         )
-    return _answer(query, _trace, trace_with_clients)
+    return _answer(query, partial(_trace, is_verbose=is_verbose), trace_with_clients)
 
 
 def why(query: FlowQuery) -> int:
     """Print the lines that deliver or block a message. Return the exit code."""
-    topic = query.arguments.topic
-    if topic is None:
+    if query.arguments.topic is None:
         raise UsageError("a bridged topology needs --topic; `momlint trace` lists the topics that travel")
     if answer := unreached_client(query):
         nowhere = {"end": "stopped", "walk": [], "lines": [], "either": [], "way": []}
         return _print(query, answer._replace(data=answer.data | nowhere))
-    return _answer(query, partial(_why, topic=topic), why_with_clients)
+    return _answer(query, _why, why_with_clients)
 
 
 def _answer(
     query: FlowQuery,
-    between_brokers: Callable[[FlowQuery], BridgedAnswer],
-    with_clients: Callable[[FlowQuery, BridgedAnswer], BridgedAnswer],
+    between_brokers: _BetweenBrokers,
+    with_clients: Callable[[FlowQuery, BridgedContext, BridgedAnswer], BridgedAnswer],
 ) -> int:
     def compute(variant: FlowQuery) -> BridgedAnswer:
-        answer = with_routes(variant, _over_working_links(variant, between_brokers))
-        return unless_stopped(variant, with_clients(variant, answer))
+        answer = with_routes(variant, context, _over_working_links(variant, context, between_brokers))
+        return unless_stopped(variant, with_clients(variant, context, answer))
 
-    arguments = query.arguments
-    if arguments.topic is not None:
-        _check_topic(query, arguments.topic)
+    if query.arguments.topic is not None:
+        _check_topic(query, query.arguments.topic)
+    context = BridgedContext(query)
     try:
-        result = limited(SECONDS, lambda: _best_answer(query, compute))
+        result = limited(ANSWER_SECONDS, lambda: _best_answer(query, compute))
     except TooLarge:
         result = None
     if result is None:
@@ -124,27 +123,15 @@ def _best_answer(query: FlowQuery, compute: Callable[[FlowQuery], BridgedAnswer]
     return failed[0]
 
 
-def _over_working_links(query: FlowQuery, compute: Callable[[FlowQuery], BridgedAnswer]) -> BridgedAnswer:
+def _over_working_links(query: FlowQuery, context: BridgedContext, compute: _BetweenBrokers) -> BridgedAnswer:
     """Return the answer between two brokers. A message arrives only over links that can connect."""
-    result, topic = compute(query), query.arguments.topic
-    if not result.success or topic is None or query.goal is None:
+    result, faults = compute(query, context.declared, context.scenario), context.faults
+    if not (result.success and faults) or query.arguments.topic is None or query.goal is None:
         return result
-    from momlint.lint.working_links import without_broken_links
-
-    working, faults = without_broken_links(query.opened.loaded)
-    if not faults:
-        return result
-    scenario = selected_scenario(query, relay_of(working))
-    start, goal, _ = _ends(query, scenario)
-    assert goal is not None
-    topic = _name_at(query, scenario, start, topic)
-    scenario, _ = _picked(scenario, start, goal, topic)
-    deliveries = TracedMessage(scenario.working, start, topic).deliveries()
-    if start == goal or any(delivery.broker == scenario.normal.names[goal] for delivery in deliveries):
-        if not broken_conditions(result.chains):
-            return result
-        # The explained path has a broken link, so explain one that works.
-        return compute(query.about(working))
+    route = context.working.message(query.message, context.scenario).route
+    if route is not None and route.arrives:
+        # If the explained path has a broken link, explain one that works.
+        return compute(query, context.working, context.scenario) if broken_conditions(result.chains) else result
     sources = (query.opened.line_at(fault.file or "", fault.span) for fault in faults)
     reasons = (masked.message for masked in located_gaps(query.opened.opened, faults))
     causes = [*zip(sources, reasons, strict=True)]
@@ -169,93 +156,112 @@ def _check_topic(query: FlowQuery, topic: str) -> None:
         raise UsageError(f"--topic: `{topic}` has a wildcard; name one topic, or run `momlint trace` without --topic")
 
 
-def _ends(query: FlowQuery, scenario: Scenario) -> tuple[int, int | None, list[str]]:
-    """Return the brokers that serve the clients of ``--from`` and ``--to``, and a line for each one that failed."""
-    names, lines, ends = scenario.normal.names, [], {}
-    for broker, client, role in zip((query.start, query.goal), (query.sender, query.receiver), ROLES, strict=True):
-        if broker is None or broker not in scenario.down:
-            continue
-        if (target := serving_broker(role, broker, client, scenario)) != broker:
-            ends[role] = target
-            moving = f"{client.client} moves" if client else f"its {scenario.moved.noun(broker, role)} move"
-            lines.append(f"{names[broker]} has failed, and {moving} to {names[target]}")
-        else:
+def _end_lines(query: FlowQuery, ends: ServedEnds) -> list[str]:
+    """Return a line for each end that has failed, and for each stream that has moved."""
+    names, lines = query.opened.brokers, []
+    for broker, target, noun, client in ends.failed:
+        if target is None:
             lines.append(f"{names[broker]} has failed in this failure scenario")
-    lines += (f"{names[node]} moves to {names[home]}" for node, home in scenario.homes.items() if home is not None)
-    goal = None if query.goal is None else ends.get("subscribers", query.goal)
-    return ends.get("publishers", query.start), goal, [*dict.fromkeys(lines)]
+        else:
+            moving = f"{client} moves" if client else f"its {noun} move"
+            lines.append(f"{names[broker]} has failed, and {moving} to {names[target]}")
+    lines += (f"{names[node]} moves to {names[home]}" for node, home in ends.floating)
+    return [*dict.fromkeys(lines)]
 
 
-def _name_at(query: FlowQuery, scenario: Scenario, server: int, topic: str) -> str:
-    """Return the name of ``--topic`` at the broker that serves ``--from``. A client's topic is the complete name."""
-    return topic if query.sender else published_name(scenario.normal, topic, query.start, server)
+def _dest_name(query: FlowQuery, ends: ServedEnds) -> str | None:
+    """Name the broker that serves ``--to``, which may be in another deployment."""
+    return query.arguments.dest if ends.goal is None else query.opened.brokers[ends.goal]
 
 
-def _trace(query: FlowQuery) -> BridgedAnswer:
-    """Follow the message on ``--topic``, or else all topics, and describe where the copies arrive."""
-    scenario = selected_scenario(query, relay_of(query.topology))
-    relay, topic = scenario.normal, query.arguments.topic
-    start, goal, notes = _ends(query, scenario)
-    source, dest = relay.names[start], query.arguments.dest if goal is None else relay.names[goal]
+class _Traced(NamedTuple):
+    """The text and the JSON data of a trace, and the brokers that its messages may reach and certainly reach."""
+
+    lines: list[str]
     data: dict[str, object]
-    copies: list[BrokerDelivery] = []
-    timed_arcs = None
+    loops: bool
+    reached: set[str]
+    certain: set[str]
+    message: MessageAnswer | None = None
+
+
+def _trace(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario, *, is_verbose: bool) -> BridgedAnswer:
+    """Follow the message on ``--topic``, or else all topics, and describe where the copies arrive."""
+    ends, topic = answers.ends(query.message, scenario), query.arguments.topic
+    source, dest = query.opened.brokers[ends.start], _dest_name(query, ends)
     if topic is None:
-        patterns, loops = _travelling(scenario, start, goal, dest, query.sender.writable if query.sender else None)
-        reached = {pattern.broker for pattern in patterns}
-        certain = {pattern.broker for pattern in patterns if pattern.certain}
-        lines = _pattern_lines(patterns)
-        data = {"patterns": [*map(_pattern, patterns)]}
+        lines, data, loops, reached, certain, message = _trace_topics(query, answers, scenario, dest)
     else:
-        topic = _name_at(query, scenario, start, topic)
-        scenario, picked = _picked(scenario, start, goal, topic)
-        message = TracedMessage(scenario.working, start, topic)
-        deliveries, loops = message.deliveries(), message.loops
-        hops, stops = message.route()
-        if picked is not None:
-            deliveries = [copy._replace(certain=copy.certain and copy.broker != dest) for copy in deliveries]
-        reached = {source, *(delivery.broker for delivery in deliveries)}
-        certain = {source, *(delivery.broker for delivery in deliveries if delivery.certain)}
-        if goal is not None and picked is None and message.diversion(goal) is None:
-            certain.add(relay.names[goal])  # The choices may only decide the name.
-        timed_arcs = None if goal is None else message.timed_arcs(goal)
-        copies = _copies_of(message, scenario, deliveries)
-        lines = [*_route_lines(query.opened, hops, stops, deliveries)]
-        data = {
-            "deliveries": [
-                {"broker": delivery.broker, "topic": delivery.topic, "copies": delivery.copies}
-                | _doubt(delivery.certain)
-                for delivery in deliveries
-            ],
-            "hops": [
-                _step(query.opened, hop) | {"depth": hop.depth, "repeats": hop.repeats} | _doubt(hop.certain)
-                for hop in hops
-            ],
-            "stops": [_step(query.opened, stop) | {"reason": stop.reason} for stop in stops],
-        }
-    arrives = dest in reached and goal not in scenario.down
+        lines, data, loops, reached, certain, message = _trace_message(query, answers, scenario, is_verbose=is_verbose)
+    route = None if message is None else message.route
+    arrives, is_certain = dest in reached and ends.goal not in scenario.failure.brokers, dest in certain
+    if route is not None:
+        arrives, is_certain = route.arrives, route.status != "in doubt"
     if loops:
         lines.append(f"{'some topics loop' if topic is None else 'the message loops'} forever")
     if dest is None:
         possible = f", and may reach {len(reached - certain):,} more" if reached - certain else ""
         lines.append(f"reaches {counted(len(certain - {source}), 'other broker')}{possible}")
-    elif arrives and dest not in certain:
+    elif arrives and not is_certain:
         data |= {"arrives": True, "certain": False}
         lines.append(f"may arrive at {dest}, depending on a choice at run time")
     else:
         data["arrives"] = arrives
         reason = ": no link connects their deployments" if query.goal is None else ""
         lines.append(f"arrives at {dest}" if arrives else f"does not arrive at {dest}{reason}")
-        if arrives and timed_arcs is not None and (time := described_time(scenario.working, start, timed_arcs)):
-            lines[-1] += f", in {time}"
-            data["latency_ms"] = float(path_time(scenario.working, start, timed_arcs))
-    data = {"failed": [*query.arguments.fail], "loops": loops, **data}
+        if arrives and route is not None and route.worst.is_timed:
+            lines[-1] += describe_latency(route.worst)
+            data["latency_ms"] = float(route.worst.latency_ms)
     return BridgedAnswer(
         not loops if dest is None else arrives,
-        [*notes, *lines],
-        data,
-        MessageReach(scenario.working, start, goal, copies),
+        [*_end_lines(query, ends), *lines],
+        {"failed": [*query.arguments.fail], "loops": loops, **data},
+        MessageReach(ends.start, ends.goal, () if message is None else message.copies),
     )
+
+
+def _trace_topics(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario, dest: str | None) -> _Traced:
+    patterns, loops = answers.travelling(query.message, scenario, dest)
+    reached = {pattern.broker for pattern in patterns}
+    certain = {pattern.broker for pattern in patterns if pattern.certain}
+    return _Traced(_pattern_lines(patterns), {"patterns": [*map(_pattern, patterns)]}, loops, reached, certain)
+
+
+def _trace_message(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario, *, is_verbose: bool) -> _Traced:
+    message, hops, stops = answers.traced(query.message, scenario)
+    source, deliveries = query.opened.brokers[message.ends.start], message.deliveries
+    data: dict[str, object] = {
+        "deliveries": [
+            {"broker": delivery.broker, "topic": delivery.topic, "copies": delivery.copies} | _doubt(delivery.certain)
+            for delivery in deliveries
+        ],
+        "hops": [
+            _step(query.opened, hop) | {"depth": hop.depth, "repeats": hop.repeats} | _doubt(hop.certain)
+            for hop in hops
+        ],
+        "stops": [_step(query.opened, stop) | {"reason": stop.reason} for stop in stops],
+    }
+    others = [hop for hop in hops if not hop.is_relevant]
+    if is_verbose or message.ends.goal == message.ends.start or len(others) <= _MAX_OTHER_HOPS:
+        lines = [*_route_lines(query.opened, hops, stops, deliveries, dead_ends=_dead_ends(hops, stops))]
+        if not (hops or stops):
+            lines.append("The broker has no outgoing link.")
+    else:
+        dest = _dest_name(query, message.ends)
+        shown = [hop for hop in hops if hop.is_relevant], [stop for stop in stops if stop.is_relevant]
+        lines = [
+            *_route_lines(query.opened, *shown, [copy for copy in deliveries if copy.broker == dest], dead_ends=[])
+        ]
+        lines.append(f"`--verbose` also lists {counted(len(others), 'hop')} towards other brokers.")
+    reached = {source, *(delivery.broker for delivery in deliveries)}
+    certain = {source, *(delivery.broker for delivery in deliveries if delivery.certain)}
+    return _Traced(lines, data, message.loops, reached, certain, message)
+
+
+def _dead_ends(hops: Sequence[TracedHop], stops: Sequence[TracedStop]) -> list[tuple[str, str]]:
+    """Return each broker that gets a copy and has no outgoing link, with the copy's topic."""
+    senders = {hop.source for hop in hops} | {stop.source for stop in stops}
+    return [*dict.fromkeys((hop.target, hop.topic) for hop in hops if hop.target not in senders)]
 
 
 def _pattern_lines(patterns: Sequence[Travelling]) -> list[str]:
@@ -273,39 +279,6 @@ def _pattern_lines(patterns: Sequence[Travelling]) -> list[str]:
     )
 
 
-def _copies_of(
-    message: TracedMessage, scenario: Scenario, deliveries: Sequence[BrokerDelivery]
-) -> list[BrokerDelivery]:
-    """Return the original message and its deliveries, at the brokers that are up."""
-    relay = message.relay
-    original = BrokerDelivery(
-        relay.names[message.start.broker], relay.language.text(message.topic_class.example), 1, None
-    )
-    return [copy for copy in (original, *deliveries) if relay.numbers[copy.broker] not in scenario.down]
-
-
-def _travelling(
-    scenario: Scenario, start: int, goal: int | None, dest: str | None, writable: Filters | None
-) -> tuple[list[Travelling], bool]:
-    """Return the topics that travel, and whether any loops.
-
-    An address may lead to several brokers. A delivery to `goal` is certain only if it happens for every such choice.
-    """
-    ways = [] if goal is None else Ways(scenario.normal).covering([TrafficEnds([start], [goal], merges_topics=True)])
-    if not ways:
-        return travelling(scenario.working, start, dest, writable)
-    results = [travelling(replace(scenario, way=way).working, start, dest, writable) for way in ({}, *ways)]
-    certain = set.intersection(
-        *({(pattern.topics, pattern.names) for pattern in patterns if pattern.certain} for patterns, _ in results)
-    )
-    merged = (
-        pattern._replace(certain=(pattern.topics, pattern.names) in certain)
-        for patterns, _ in results
-        for pattern in patterns
-    )
-    return [*dict.fromkeys(merged)], any(loops for _, loops in results)
-
-
 def _pattern(pattern: Travelling) -> dict[str, object]:
     broker, topics, names, copies, is_certain = pattern
     return {"broker": broker, "topics": topics._asdict(), "names": names, "copies": copies} | _doubt(is_certain)
@@ -321,6 +294,7 @@ def _route_lines(
     hops: Sequence[TracedHop],
     stops: Sequence[TracedStop],
     deliveries: Sequence[BrokerDelivery],
+    dead_ends: Sequence[tuple[str, str]],
 ) -> Iterator[str]:
     """Yield the tables of the hops, of the links that do not forward the message, and of the deliveries."""
     rows = []
@@ -340,13 +314,9 @@ def _route_lines(
         for stop in shown:
             location = topology.line(stop.place).location
             rows.append((arrow((source, stop.target)) + more, topic, location, REASONS[reason]))
-    senders = {hop.source for hop in hops} | {stop.source for stop in stops}
-    ends = dict.fromkeys((hop.target, hop.topic) for hop in hops if hop.target not in senders)
-    rows += [(broker, topic, "", "the broker has no outgoing link") for broker, topic in ends]
+    rows += [(broker, topic, "", "the broker has no outgoing link") for broker, topic in dead_ends]
     if rows:
         yield from ("Not forwarded:", *table(rows))
-    elif not hops:
-        yield "The broker has no outgoing link."
     if deliveries:
         yield "Deliveries:"
         yield from table(
@@ -366,40 +336,11 @@ def _step(topology: OpenedTopology, step: TracedHop | TracedStop) -> dict[str, o
     return {"from": step.source, "to": step.target, "topic": step.topic, "link": step.link, **location}
 
 
-def _arrival(start: int, goal: int, topic: str, relay: Relay) -> Arrival:
-    message = TracedMessage(relay, start, topic)
-    if not any(copy.broker == goal for copy in message.graph):
-        return Arrival.NEVER
-    return Arrival.CERTAIN if message.diversion(goal) is None else Arrival.POSSIBLE
-
-
-def _picked(scenario: Scenario, start: int, goal: int | None, topic: str) -> tuple[Scenario, Diversion | None]:
-    """Choose the brokers behind ambiguous addresses so that a message arrives.
-
-    Return the scenario with those choices, and the address whose other choice may prevent the delivery.
-    """
-    if goal is None or goal == start:
-        return scenario, None
-    return arriving_scenario(scenario, start, goal, partial(_arrival, start, goal, topic))
-
-
-def _why(query: FlowQuery, topic: str) -> BridgedAnswer:
+def _why(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario) -> BridgedAnswer:
     """List the lines that deliver a message. If it does not arrive, list the edits or obstacles instead."""
-    scenario = selected_scenario(query, relay_of(query.topology))
-    start, goal, notes = _ends(query, scenario)
-    topic = _name_at(query, scenario, start, topic)
-    scenario, picked = _picked(scenario, start, goal, topic)
-    message = TracedMessage(scenario.working, start, topic)
-    dest = query.arguments.dest if goal is None else scenario.normal.names[goal]
-    if goal is None or goal == start:
-        # There is no path to explain: the destination is in another deployment, or both ends share a broker.
-        path = [] if goal is None or goal in scenario.down else [dest or ""]
-        explanation, diversion = Explanation(path, [], []), None
-    else:
-        explanation, diversion = explain(message, goal), picked or message.diversion(goal)
-    choices = (
-        [] if diversion is None else [DeliveryCause(diversion.place, arrow(explanation.path), str(diversion.reason))]
-    )
+    message, explanation = answers.explained(query.message, scenario)
+    ends, dest = message.ends, _dest_name(query, message.ends)
+    choices = [] if message.choice is None else [message.choice._replace(hop=arrow(explanation.path))]
     sources = {
         cause: query.opened.line(cause.place) for cause in (*explanation.lines, *explanation.alternatives, *choices)
     }
@@ -413,14 +354,11 @@ def _why(query: FlowQuery, topic: str) -> BridgedAnswer:
         return line_data(sources[cause], cause.hop, cause.reason)
 
     edits = []
-    # Search for edits only if the message fails to reach a broker of this deployment. Two ends on the same broker need
-    # no link.
-    if goal is not None and goal != start and not explanation.path and scenario.down.isdisjoint((start, goal)):
+    if message.route is not None and message.route.status == "lost":
         from momlint.cli.queries.edits import smallest_edits
 
-        edits = smallest_edits(
-            query, topic, scenario.normal.names[start], scenario.normal.names[goal], explanation.lines
-        )
+        source = query.opened.brokers[ends.start]
+        edits = smallest_edits(query, message.topic, source, dest or "", explanation.lines)
     if explanation.path:
         lines = [f"{'may arrive' if choices else 'arrives'}: {arrow(query.with_clients(explanation.path))}"]
         if choices:
@@ -430,7 +368,7 @@ def _why(query: FlowQuery, topic: str) -> BridgedAnswer:
         if explanation.alternatives:
             lines += ["It takes several paths, and needs at least one of these lines:", *rows(explanation.alternatives)]
         if explanation.crossings and all(
-            copy.subscribed is False for copy in message.deliveries() if copy.broker == dest
+            copy.subscribed is False for copy in message.deliveries if copy.broker == dest
         ):
             lines.append(f"No subscription at {dest} matches it.")
     elif edits:
@@ -442,7 +380,7 @@ def _why(query: FlowQuery, topic: str) -> BridgedAnswer:
         ]
     elif explanation.lines:
         lines = ["does not arrive", "The path with the fewest obstacles is blocked by:", *rows(explanation.lines)]
-    elif goal == start:
+    elif ends.goal == ends.start:
         lines = [f"does not arrive: {dest} has failed"]
     else:
         lines = [f"does not arrive: found no links that lead to {dest}"]
@@ -460,11 +398,11 @@ def _why(query: FlowQuery, topic: str) -> BridgedAnswer:
     }
     if choices:
         data |= {"certain": False, "choices": [*map(as_json, choices)]}
-    reach = MessageReach(scenario.working, start, goal, _copies_of(message, scenario, message.deliveries()))
-    return BridgedAnswer(bool(explanation.path), [*notes, *lines], data, reach, chains)
+    reach = MessageReach(ends.start, ends.goal, message.copies)
+    return BridgedAnswer(bool(explanation.path), [*_end_lines(query, ends), *lines], data, reach, chains)
 
 
-def _end_of(explanation: Explanation, message: TracedMessage) -> str:
+def _end_of(explanation: Explanation, message: MessageAnswer) -> str:
     if explanation.path:
         return "arrived"
     return "looped" if message.loops else "stopped"
@@ -473,4 +411,4 @@ def _end_of(explanation: Explanation, message: TracedMessage) -> str:
 def _copies(count: int | None) -> str:
     if count is None:
         return "endless copies"
-    return ("at least " if count >= MAX_COPIES else "") + counted(count, "copy", "copies")
+    return ("at least " if count >= BridgedAnswers.most_copies else "") + counted(count, "copy", "copies")

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from momlint.analysers.explanations import Crossing
 from momlint.base.columns import aligned
 from momlint.base.phrasing import arrow
 from momlint.findings.verdict import Condition, Standing
-from momlint.tools.flow.conditions import CheckedCondition, Crossing, LinkConditions
+from momlint.tools.flow.conditions import CheckedCondition, LinkConditions
 from momlint.tools.flow.topology import OpenedTopology
 
 

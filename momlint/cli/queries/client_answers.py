@@ -9,21 +9,28 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from momlint.analysers.bridged.model.client_rights import obstacles
+from momlint.analysers.bridged.answers.clients import Clients
+from momlint.analysers.explanations import Destination, Reception, ReplayedRoute
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, listed
 from momlint.cli.queries.answers import BridgedAnswer, MessageReach, line_data, table
+from momlint.cli.queries.bridged_context import BridgedContext
 from momlint.cli.queries.chains import Chain
 from momlint.cli.queries.query import FlowQuery
-from momlint.cli.queries.replaying import decided, destination_of, replayed, stop_among, stop_at_sender, stopped_by
+from momlint.cli.queries.replaying import (
+    decided,
+    destination_of,
+    reason_of,
+    replayed,
+    stop_among,
+    stop_at_sender,
+    stopped_by,
+)
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName
+from momlint.model.facts.grants import first_broken, obstacles
 from momlint.report.review import topics_phrase
-from momlint.tools.flow.client_topics import ClientTopics
 from momlint.tools.flow.clients import checked_conditions
-from momlint.tools.flow.receivers import Reception, first_broken, receptions, topics_at_clients
-from momlint.tools.flow.replay import Destination, ReplayedRoute
-from momlint.tools.flow.spread import published_by
 from momlint.tools.flow.topology import SourceLine
 
 #: The JSON keys of ``trace`` that describe where a message travels.
@@ -47,17 +54,17 @@ def unreached_client(query: FlowQuery) -> BridgedAnswer | None:
     return None
 
 
-def with_routes(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer:
+def with_routes(query: FlowQuery, context: BridgedContext, answer: BridgedAnswer) -> BridgedAnswer:
     """Add the results of ``check`` for the routes to ``--to``. Raise `TooLarge`."""
     reach = answer.reach
     if reach is None or reach.goal is None or query.goal is None:
         return answer
-    arriving = (copy.topic for copy in reach.copies if copy.broker == reach.relay.names[reach.goal])
+    arriving = (copy.topic for copy in reach.copies if copy.broker == query.opened.brokers[reach.goal])
     destination = Destination(query.goal, query.receiver, next(arriving, None))
-    receiver = _served(query.receiver, reach, reach.goal)
-    if receiver is not None and (reception := _reception(ClientTopics(reach.relay), receiver, reach)):
+    receiver = _served(query, query.receiver, reach.goal)
+    if receiver is not None and (reception := _reception(context.clients, receiver, reach)):
         destination = destination_of(query, reception)
-    return answer._replace(routes=replayed(query, [destination], query.arguments.topic)[0])
+    return answer._replace(routes=replayed(query, context, [destination])[0])
 
 
 def unless_stopped(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer:
@@ -68,17 +75,17 @@ def unless_stopped(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer:
     return stopped_by(query, answer, stop)
 
 
-def why_with_clients(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer:
+def why_with_clients(query: FlowQuery, context: BridgedContext, answer: BridgedAnswer) -> BridgedAnswer:
     """Add the hops of the query's clients to the answer of ``why``. Raise `TooLarge`."""
     reach = answer.reach
     assert reach is not None
-    sender, receiver = _served(query.sender, reach, reach.start), _served(query.receiver, reach, reach.goal)
-    topics = ClientTopics(reach.relay)
+    sender, receiver = _served(query, query.sender, reach.start), _served(query, query.receiver, reach.goal)
+    topics = context.clients
     faults: list[tuple[ClientHop, ClientCondition, str]] = []
     if sender is not None:
         conditions = _sending(query, topics, sender)
         answer = answer._replace(chains=[_chain(query, sender.client, sender.node, sender, conditions), *answer.chains])
-        if fault := _failed_start(sender) or _sending_fault(query, answer, conditions):
+        if fault := _failed_start(sender) or _sending_fault(query, context, answer, conditions):
             faults.append((sender, fault, "cannot send it"))
     if receiver is not None:
         reception = _reception(topics, receiver, reach)
@@ -102,26 +109,26 @@ def why_with_clients(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer:
     return stopped._replace(lines=[*stopped.lines, "Even then:", *(f"  {line}" for line in answer.lines)])
 
 
-def trace_with_clients(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer:
+def trace_with_clients(query: FlowQuery, context: BridgedContext, answer: BridgedAnswer) -> BridgedAnswer:
     """Add the clients that get the message, or the topics, to the answer of ``trace``. Raise `TooLarge`."""
     reach = answer.reach
     if reach is None or not query.topology.client_hops:
         return answer
-    sender, receiver = _served(query.sender, reach, reach.start), _served(query.receiver, reach, reach.goal)
-    topics = ClientTopics(reach.relay)
+    sender, receiver = _served(query, query.sender, reach.start), _served(query, query.receiver, reach.goal)
+    topics = context.clients
     hops = [hop for hop in query.topology.client_hops if hop is not query.sender] if receiver is None else [receiver]
     if sender is not None:
         conditions = _sending(query, topics, sender)
-        if fault := _failed_start(sender) or _sending_fault(query, answer, conditions):
+        if fault := _failed_start(sender) or _sending_fault(query, context, answer, conditions):
             nothing: dict[str, object] = {key: [] for key in _OF_COPIES if key in answer.data}
             unsent = answer._replace(data=answer.data | nothing | {"loops": False})
             return _stopped(query, unsent, sender, fault, "cannot send it")
     if receiver is not None and answer.success and (fault := _failed_start(receiver)):
         return _stopped(query, answer, receiver, fault, "cannot get it")
     if query.arguments.topic is None:
-        answer, has_arrived = _with_topics(query, answer, topics, hops, reach)
+        answer, has_arrived = _with_topics(query, context, answer, hops, reach)
     else:
-        answer, has_arrived = _with_receptions(query, answer, topics, hops, reach)
+        answer, has_arrived = _with_receptions(query, context, answer, hops, reach)
     if sender is not None:
         line = query.opened.line_at(*sender.location)
         sent = query.arguments.topic or _writable_words(sender)
@@ -135,14 +142,14 @@ def trace_with_clients(query: FlowQuery, answer: BridgedAnswer) -> BridgedAnswer
 
 
 def _with_receptions(
-    query: FlowQuery, answer: BridgedAnswer, topics: ClientTopics, hops: Sequence[ClientHop], reach: MessageReach
+    query: FlowQuery, context: BridgedContext, answer: BridgedAnswer, hops: Sequence[ClientHop], reach: MessageReach
 ) -> tuple[BridgedAnswer, bool]:
     """Return the answer with a table of the clients, and whether any of them may get the message."""
-    all_receptions = receptions(topics, hops, reach.copies)
+    all_receptions = context.clients.receptions(hops, reach.copies)
     shown = [reception for reception in all_receptions if reception.is_interested or query.receiver is not None]
     routes: Sequence[Sequence[ReplayedRoute]] = [answer.routes] * len(shown)
     if query.receiver is None:
-        routes = replayed(query, [destination_of(query, reception) for reception in shown], query.arguments.topic)
+        routes = replayed(query, context, [destination_of(query, reception) for reception in shown])
     shown = [*map(decided, shown, routes)]
     rows, data = [], []
     for reception in shown:
@@ -161,13 +168,13 @@ def _with_receptions(
 
 
 def _with_topics(
-    query: FlowQuery, answer: BridgedAnswer, topics: ClientTopics, hops: Sequence[ClientHop], reach: MessageReach
+    query: FlowQuery, context: BridgedContext, answer: BridgedAnswer, hops: Sequence[ClientHop], reach: MessageReach
 ) -> tuple[BridgedAnswer, bool]:
     """Return the answer with the published topics that reach each client, and whether there are any."""
-    spreads = published_by(reach.relay, reach.start, query.sender.writable if query.sender else None)
+    writable = query.sender.writable if query.sender else None
     rows, data = {}, {}
     stopped = {route.requirement.filter for route in answer.routes if route.requirement and route.is_stopped}
-    for interest, published in topics_at_clients(topics, hops, spreads):
+    for interest, published in context.clients.topics_at(hops, reach.start, writable):
         hop, name = interest.hop, interest.name
         if query.receiver is not None and published.filters == (published.example,) and published.example in stopped:
             continue
@@ -202,11 +209,11 @@ def _writable_words(sender: ClientHop) -> str:
     return f"may write {listed(allowed) or 'nothing'}{exceptions}"
 
 
-def _served(hop: ClientHop | None, reach: MessageReach, broker: int | None) -> ClientHop | None:
+def _served(query: FlowQuery, hop: ClientHop | None, broker: int | None) -> ClientHop | None:
     """Return a client's hop to the broker that serves it. Its rights are known only where its addresses lead."""
     if hop is None or broker is None:
         return hop
-    node = reach.relay.names[broker]
+    node = query.opened.brokers[broker]
     for known in (hop, *hop.standbys):
         if known.node == node:
             return known
@@ -214,15 +221,13 @@ def _served(hop: ClientHop | None, reach: MessageReach, broker: int | None) -> C
     return ClientHop(hop.client, hop.location, node, hop.user, names=names, protocol=hop.protocol)
 
 
-def _sending(query: FlowQuery, topics: ClientTopics, sender: ClientHop) -> Sequence[ClientCondition]:
+def _sending(query: FlowQuery, topics: Clients, sender: ClientHop) -> Sequence[ClientCondition]:
     topic = query.arguments.topic
-    if topic is None:
-        return sender.conditions
-    return topics.conditions(sender, "writes", sender.node, topics.relay.language.tokens(topic))
+    return sender.conditions if topic is None else topics.sending(sender, topic)
 
 
-def _reception(topics: ClientTopics, receiver: ClientHop, reach: MessageReach) -> Reception | None:
-    return next(iter(receptions(topics, [receiver], reach.copies)), None)
+def _reception(topics: Clients, receiver: ClientHop, reach: MessageReach) -> Reception | None:
+    return next(iter(topics.receptions([receiver], reach.copies)), None)
 
 
 def _failed_start(hop: ClientHop) -> ClientCondition | None:
@@ -231,14 +236,14 @@ def _failed_start(hop: ClientHop) -> ClientCondition | None:
 
 
 def _sending_fault(
-    query: FlowQuery, answer: BridgedAnswer, conditions: Sequence[ClientCondition]
+    query: FlowQuery, context: BridgedContext, answer: BridgedAnswer, conditions: Sequence[ClientCondition]
 ) -> ClientCondition | None:
     """Return why the sender's link stops the message, if it does. Without a topic, only its connection counts."""
     if query.arguments.topic is None:
         return first_broken(conditions)
-    if (stop := stop_at_sender(query, answer.routes)) is None:
+    if (stop := stop_at_sender(query, context, answer.routes)) is None:
         return None
-    return first_broken(conditions) or ClientCondition(Condition.FILTER, Standing.BROKEN, stop.reason, stop.location)
+    return first_broken(conditions) or ClientCondition(Condition.FILTER, Standing.BROKEN, *reason_of(stop))
 
 
 def _chain(query: FlowQuery, source: str, target: str, hop: ClientHop, conditions: Sequence[ClientCondition]) -> Chain:

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.form import relay_of
+from momlint.analysers.bridged.answers.routes import BridgedAnswers
+from momlint.analysers.explanations import DeliveryCause
 from momlint.base.clock import with_timer_paused
-from momlint.base.errors import UsageError
+from momlint.base.errors import TooLarge, UsageError
 from momlint.cli.queries.failures import selected_scenario
 from momlint.cli.queries.query import FlowQuery
 from momlint.lint.corrections import Corrector, EditedInput
 from momlint.lint.near_misses import Clues
-from momlint.tools.flow.causes import DeliveryCause
-from momlint.tools.flow.message import REASONS, TracedMessage
 from momlint.tools.flow.topology import SourceLine, topologies_of
 
 
@@ -26,15 +24,16 @@ def smallest_edits(
         for edited in topologies_of([trial.opened]):
             if edited.bridged and source in edited.brokers:
                 try:
-                    relay = selected_scenario(query, relay_of(edited.topology)).working
-                    deliveries = TracedMessage(relay, edited.brokers.index(source), topic).deliveries()
+                    answers = BridgedAnswers(edited.topology)
+                    scenario = selected_scenario(query, answers)
+                    deliveries = answers.deliveries(edited.brokers.index(source), topic, scenario)
                 except (TooLarge, UsageError):
                     return False  # An edit that makes too many copies, or renames what fails, is no correction.
                 return any(delivery.broker == dest for delivery in deliveries)
         return False
 
     lines = {(line.file, line.span.start.line) for line in (query.opened.line(cause.place) for cause in obstacles)}
-    at_limit = any(cause.reason == REASONS["hops"] for cause in obstacles[:1])
+    at_limit = any(cause.kind == "hops" for cause in obstacles[:1])
     corrector = Corrector(query.opened.opened, query.options)
     clues = Clues([topic], [source, dest], lines)
     # The search counts its own trials, so it must not use the time of the query.

@@ -77,24 +77,14 @@ def origin_of(
 
 def _sending_part(parts: Sequence[OpenedTopology], client: str, topic: str | None) -> OpenedTopology:
     """Return the part of a network in which a client sends `topic`. Print a note if several may be meant."""
-    chosen, *others = [part for part in parts if topic is not None and _sends(part, client, topic)] or parts
+    from momlint.analysers.bridged.answers.clients import names_topic
+
+    sending = [part for part in parts if topic and names_topic(part.topology, hops_called(part, client), topic)]
+    chosen, *others = sending or parts
     if others:
         brokers = listed([hop.node for part in others for hop in hops_called(part, client)])
         complain(f"momlint: note: `{client}` also uses {brokers}; --to or --topic selects the broker to follow")
     return chosen
-
-
-def _sends(topology: OpenedTopology, client: str, topic: str) -> bool:
-    """Return whether a requirement has a client publish a topic, or its settings name the topic or its exchange."""
-    from momlint.analysers.bridged.matching.patterns import Language, TopicSets, whole
-
-    language, hops = Language(topology.topology.syntax), hops_called(topology, client)
-    entries = topology.topology.topics
-    filters = [entry.filter for entry in entries if any(end.hop in hops for end in entry.clients_in("publishers"))]
-    names = [name for hop in hops for name in hop.names if name.direction != "reads"]
-    filters += (name.name for name in names if name.name and name.kind == "topic")
-    filters += (f"{name.name}{language.separator}#" for name in names if name.kind == "exchange")
-    return any(TopicSets(language).matches(whole(language.filter(text)), language.tokens(topic)) for text in filters)
 
 
 def id_of(topology: OpenedTopology, name: str, option: str) -> str:

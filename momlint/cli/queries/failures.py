@@ -6,81 +6,58 @@ changes nothing in this part.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.analysers.bridged.model.form import Relay, relay_of
-from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, elements, scenario_in, scenario_of
+from momlint.analysers.bridged.answers.routes import BridgedAnswers
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import joined
 from momlint.cli import topologies
 
 if TYPE_CHECKING:
+    from momlint.analysers.answers import Scenario
     from momlint.cli.queries.query import FlowQuery
 
 
-def selected_scenario(query: FlowQuery, relay: Relay) -> Scenario:
-    """Return the scenario of a query in `relay`, which models its topology. Raise `UsageError` for an unknown name.
+def selected_scenario(query: FlowQuery, answers: BridgedAnswers) -> Scenario:
+    """Return the scenario of a query. Raise `UsageError` for an unknown name.
 
     ``--scenario`` names a declared scenario or a group.
     """
-    name, topology = query.arguments.colour, relay.topology
+    name, topology = query.arguments.colour, answers.topology
     if name is None:
-        return Scenario(relay, tuple(unit for failed in query.arguments.fail for unit in _failed(query, relay, failed)))
-    colours = {colour.name: colour for colour in topology.colours} if topology.colours_declared else {}
+        return answers.scenario([known for failed in query.arguments.fail for known in _failed(query, answers, failed)])
+    colours = [colour.name for colour in topology.colours] if topology.colours_declared else []
     if name in colours:
-        return scenario_in(relay, colours[name])
-    lists = query.opened.failure_lists
-    names = [*dict.fromkeys([*colours, *(group.name for group in topology.groups), *lists])]
+        # The state of the requirement says whether ``check`` accepts a cut.
+        return answers.scenario(colour=name)._replace(accepts_cuts=True)
+    names = [*dict.fromkeys([*colours, *(group.name for group in topology.groups), *query.opened.failure_lists])]
     if not names:
         raise UsageError("--scenario: this topology declares no failure scenarios; name what fails with --fail")
     topologies.index_of(name, names, "--scenario", "scenario")
-    return Scenario(relay, tuple(_failed(query, relay, name)))
+    return answers.scenario(_failed(query, answers, name))
 
 
-def _failed(query: FlowQuery, relay: Relay, name: str) -> Sequence[FailureUnit]:
-    """Return the units of `relay` that fail with a name of the network."""
-    if units := _units(relay, name):
-        return units
+def _failed(query: FlowQuery, answers: BridgedAnswers, name: str) -> list[str]:
+    """Return the names in this part of the network that fail with a name of the whole."""
+    if known := _full_names(answers, name):
+        return known
     lists = query.opened.failure_lists
     if name in lists:  # A part without requirements has no groups or scenarios of its own.
         members = (member for entry in lists[name] for member in lists.get(entry, [entry]))
-        return [unit for member in members for unit in _units(relay, member)]
-    others = [relay_of(part.topology) for part in query.opened.other_parts]
-    if any(_units(other, name) for other in others):
-        return ()
-    known = dict.fromkeys(known_name for part in (relay, *others) for known_name in _names(part))
-    raise UsageError(f"--fail: there is no broker or link `{name}`{topologies.candidates(name, [*known])}")
+        return [known for member in members for known in _full_names(answers, member)]
+    others = [BridgedAnswers(part.topology) for part in query.opened.other_parts]
+    if any(_full_names(other, name) for other in others):
+        return []
+    names = dict.fromkeys(known_name for part in (answers, *others) for known_name in part.failure_names())
+    raise UsageError(f"--fail: there is no broker or link `{name}`{topologies.candidates(name, [*names])}")
 
 
-def _names(relay: Relay) -> Iterator[str]:
-    yield from (unit.name for unit in elements(relay))
-    yield from relay.membership.names()
-    yield from (link.id for link in relay.topology.links)
-
-
-def _units(relay: Relay, name: str) -> Sequence[FailureUnit]:
-    """Find a broker, a member, a cluster, a group, or a connection by its name or one of its links.
-
-    The ``broker.`` prefix of a connection is optional. Return nothing for an unknown name.
-    """
-    units, membership = elements(relay), relay.membership
-    known = {unit.name: unit for unit in units}
-    links = [link.id for link in relay.topology.links]
-    if name in membership.paired:
-        return scenario_of(relay, members=[name]).failed
-    if name in known:
-        return [known[name]]
-    if name in relay.names:
-        return scenario_of(relay, brokers=[relay.names.index(name)]).failed
-    if name in links and (failed := scenario_of(relay, links=[links.index(name)]).failed):
-        return failed
-    connections = [unit for unit in units if unit.kind == "connection" and unit.name.endswith(f".{name}")]
-    if len(connections) > 1:
-        raise UsageError(f"--fail: `{name}` is ambiguous; choose {joined([unit.name for unit in connections], 'or')}")
-    if connections:
-        return connections
-    if members := membership.named(name):
-        return scenario_of(relay, members=members).failed
-    broker = topologies.full_name(name, relay.names, "--fail")
-    return () if broker == name else _units(relay, broker)
+def _full_names(answers: BridgedAnswers, name: str) -> list[str]:
+    """Return the full form of a name, or nothing if it is unknown. A broker's name may lack its domain or port."""
+    meanings = answers.meanings(name)
+    if len(meanings) > 1:
+        raise UsageError(f"--fail: `{name}` is ambiguous; choose {joined(meanings, 'or')}")
+    if meanings:
+        return meanings
+    broker = topologies.full_name(name, [broker.id for broker in answers.topology.brokers], "--fail")
+    return [] if broker == name else [broker]

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
 
+from momlint.analysers.explanations import MessageQuery
 from momlint.analysers.registry import complete
 from momlint.base.errors import UsageError
 from momlint.base.escaping import json_printable, printable
@@ -16,7 +17,6 @@ from momlint.cli.console import write
 from momlint.cli.queries.ends import broker_index, end_names, hops_called, id_of, origin_of
 from momlint.findings.masking import mask, mask_data
 from momlint.model.facts.clients import ClientHop
-from momlint.model.topology import Topology
 from momlint.run import config
 from momlint.run.reading import ReadingOptions
 from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
@@ -112,11 +112,10 @@ class FlowQuery:
             variant.goal = self.goal if receiver is None else brokers.index(receiver.node)
             yield variant
 
-    def about(self, topology: Topology) -> FlowQuery:
-        """Return the same query about a topology with the same brokers, but other links."""
-        variant = copy.copy(self)
-        variant.topology = topology
-        return variant
+    @property
+    def message(self) -> MessageQuery:
+        """Return the question for the analyser of a bridged topology."""
+        return MessageQuery(self.start, self.goal, self.arguments.topic, self.sender, self.receiver)
 
     def with_clients(self, walk: Sequence[str]) -> list[str]:
         """Return a path between brokers with the clients at its ends."""

@@ -43,7 +43,7 @@ def trace(arguments: QueryArguments, *, is_verbose: bool = False) -> int:
     if query.opened.bridged:
         from momlint.cli.queries import bridged
 
-        return bridged.trace(query)
+        return bridged.trace(query, is_verbose=is_verbose)
     from momlint.analysers.routed.answers.routes import RoutedAnswers
 
     answers = RoutedAnswers(query.topology)

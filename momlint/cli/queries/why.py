@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from momlint.analysers.answers import ANSWER_SECONDS, Route, RouteAnswer, Scenario
 from momlint.analysers.config_lines import ConfigLine, Lines
+from momlint.analysers.explanations import Crossing
 from momlint.base.decimals import written
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import arrow, counted, joined
@@ -19,7 +20,6 @@ from momlint.cli.queries.routed_parts import Distribution, choice_data, tie_data
 from momlint.model.topology.takeover import split_brokers
 from momlint.report.changes import describe_overruns, overrun_object
 from momlint.run import config
-from momlint.tools.flow.conditions import Crossing
 from momlint.tools.flow.wording import describe_choices, describe_moves, describe_ties
 
 if TYPE_CHECKING:

@@ -9,15 +9,14 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 
-from momlint.analysers.bridged.model.client_rights import obstacles
+from momlint.analysers.bridged.answers.clients import Clients
 from momlint.base.phrasing import listed
 from momlint.findings.change_records import ChangedLine, ClientCause, ClientChange, ClientKind, TopicDescription
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.facts.clients import ClientCondition, ClientGrant, ClientHop, ClientName, Direction, Filters
+from momlint.model.facts.grants import VERBS, best_grant, obstacles, user_phrase
 from momlint.model.facts.stores import Location
 from momlint.tools.diff.edited_lines import EditedLines
-from momlint.tools.flow.client_topics import VERBS, ClientTopics, best_grant, user_phrase
-from momlint.tools.flow.filters import FilterDescriber, intersection, sets_of
 
 _DIRECTIONS: tuple[Direction, ...] = ("reads", "writes")
 
@@ -212,8 +211,8 @@ class HopComparison:
                 continue
             before, after = self._rights.topics.entering(old_name), self._rights.topics.entering(name.inlet)
             kinds: dict[ClientKind, list[TopicDescription]] = {
-                "lost": self._rights.difference(before, after),
-                "gained": self._rights.difference(after, before),
+                "lost": self._rights.topics.only_in(before, after),
+                "gained": self._rights.topics.only_in(after, before),
             }
             for kind, sets in kinds.items():
                 is_lost = kind == "lost"
@@ -289,12 +288,11 @@ class HopComparison:
 
     def _names_part_of(self, topics: TopicDescription, direction: Direction) -> bool:
         """Return whether a filter of the client matches some topics, while its other topics still work."""
-        client_topics = self._rights.topics
-        for _, name, _, named in client_topics.named(self._new, direction):
-            if name is None or name.kind != "topic" or name.standing is not Standing.ASSUMED:
-                continue
-            shared = (intersection(named, topic_set) for topic_set in sets_of(client_topics.relay.language, topics))
-            if any(client_topics.sets.example(topic_set) is not None for topic_set in shared):
+        clients = self._rights.topics
+        for interest in clients.named(self._new, direction):
+            name = interest.name
+            is_assumed = name is not None and name.kind == "topic" and name.standing is Standing.ASSUMED
+            if is_assumed and clients.overlaps(interest, topics):
                 return True
         return False
 
@@ -383,27 +381,19 @@ class HopComparison:
 class RightsComparison:
     """Compares the rights of users. The clients of one user share the results. The methods raise `TooLarge`."""
 
-    def __init__(self, topics: ClientTopics) -> None:
+    def __init__(self, topics: Clients) -> None:
         self.topics = topics
-        self._descriptions = FilterDescriber(topics.relay.language)
         # The keys are identities, because hashing thousands of grants for each client takes quadratic time.
         self.grant_lines: dict[Hashable, ChangedLine | None] = {}
         self._only_in: dict[tuple[int, int], list[TopicDescription]] = {}
         self._changed: dict[tuple[int, int], tuple[list[ClientGrant], list[ClientGrant]]] = {}
 
     def only_in(self, first: Filters, second: Filters) -> list[TopicDescription]:
-        """Return the cached `difference`. The cache uses object identity, so the filters must belong to a hop."""
+        """Return the cached `Clients.only_in`. The cache uses object identity, so the filters must belong to a hop."""
         key = id(first), id(second)
         if key not in self._only_in:
-            self._only_in[key] = self.difference(first, second)
+            self._only_in[key] = self.topics.only_in(first, second)
         return self._only_in[key]
-
-    def difference(self, first: Filters, second: Filters) -> list[TopicDescription]:
-        """Describe the topics that the `first` filters allow and the `second` do not."""
-        if first == second:
-            return []
-        parts = self.topics.rights.difference(first, second)
-        return [*dict.fromkeys(map(self._descriptions.of_set, parts))]
 
     def changed_grants(
         self, old: Sequence[ClientGrant], new: Sequence[ClientGrant]

@@ -14,17 +14,14 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from functools import partial
 from typing import NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.answers.comparison import VersionComparison
 from momlint.findings.change_records import CLIENT_KINDS, ClientChange
 from momlint.model.facts.clients import ClientHop
 from momlint.model.topology import Topology as ResolvedTopology
 from momlint.tools.diff.client_changes import HopComparison, RightsComparison, arrival, is_no_longer_checked
-from momlint.tools.diff.client_deliveries import DeliveryComparison, Side
-from momlint.tools.diff.difference import Difference
+from momlint.tools.diff.client_deliveries import DeliveryComparison
 from momlint.tools.diff.edited_lines import EditedLines, line_of
-from momlint.tools.diff.network import comparable_relays
 from momlint.tools.diff.requirement_changes import RequirementVersion
-from momlint.tools.flow.client_topics import ClientTopics
 from momlint.tools.flow.topology import OpenedTopology
 
 WorkingLinks: TypeAlias = Callable[[OpenedTopology], ResolvedTopology]
@@ -36,8 +33,7 @@ class _Pair(NamedTuple):
     old: OpenedTopology
     new: OpenedTopology
     renamed: Mapping[str, str]
-    relays: tuple[Relay, Relay]
-    difference: Difference
+    comparison: VersionComparison
     hops: Sequence[tuple[ClientHop, ClientHop]]
 
 
@@ -63,12 +59,11 @@ class ClientReview:
         old: OpenedTopology,
         new: OpenedTopology,
         renamed: Mapping[str, str],
-        relays: tuple[Relay, Relay],
-        flows: Difference,
+        comparison: VersionComparison,
     ) -> None:
-        """Register two versions of a topology, with their `comparable_relays` and the difference of those."""
+        """Register two versions of a topology, with their comparison."""
         if hops := _matched_hops(old, new, renamed):
-            self._pairs.append(_Pair(old, new, renamed, relays, difference=flows, hops=hops))
+            self._pairs.append(_Pair(old, new, renamed, comparison, hops))
 
     def added(self) -> list[str]:
         """Return the clients that only the new version has."""
@@ -93,9 +88,8 @@ class ClientReview:
             yield from self._changes_in(pair)
 
     def _changes_in(self, pair: _Pair) -> Iterator[ClientChange]:
-        old, new, renamed, (old_relay, new_relay), difference, hops = pair
-        topics = ClientTopics(new_relay)
-        rights, requirements = RightsComparison(topics), self._requirements
+        old, new, renamed, declared, hops = pair
+        rights, requirements = RightsComparison(declared.clients), self._requirements
         lines = EditedLines(old, new)
         for before, after in hops:
             old_node = renamed.get(before.node, before.node)
@@ -104,11 +98,11 @@ class ClientReview:
         if not (old.topology.links or new.topology.links):
             return
         old_working, new_working = self._working(old), self._working(new)
+        working = declared
         if old_working is not old.topology or new_working is not new.topology:
-            difference = Difference(*comparable_relays(old_working, new_working), renamed)
+            working = VersionComparison(old_working, new_working, renamed)
         staying = [(before, after) for before, after in hops if renamed.get(before.node) == after.node]
-        sides = Side(old, old_relay, renamed), Side(new, new_relay, {})
-        yield from DeliveryComparison(*sides, topics, requirements, staying).changes(difference)
+        yield from DeliveryComparison(old, new, declared, requirements).changes(working, staying)
 
 
 def _matched_hops(

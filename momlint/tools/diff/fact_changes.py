@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import cache
 
-from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.answers.name_sets import NameSets, Surplus, filters_of
+from momlint.base.errors import TooLarge
 from momlint.base.regex.syntax import Malformed, Unsupported
 from momlint.findings.change_records import ChangedLine, FactChange, FactKind, FactType, TopicDescription
 from momlint.findings.masking import MASK
 from momlint.findings.masking.harmless import is_harmless
 from momlint.model.network.facts import APPLY, EVERYONE, RECEIVE, Ability, DeclaredStore, NameRule, NameRules
 from momlint.tools.diff.fact_versions import FactVersion
-from momlint.tools.diff.name_sets import NameSets, Surplus, filters_of
 
 _TYPES: dict[str, FactType] = {RECEIVE: "binding", APPLY: "policy"}
 

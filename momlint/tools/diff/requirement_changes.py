@@ -7,14 +7,9 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
-from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
-from momlint.analysers.bridged.matching.patterns import Constrained, exactly, whole
-from momlint.analysers.bridged.model.client_names import ClientNames
-from momlint.analysers.bridged.model.form import Relay, relay_of
-from momlint.analysers.bridged.model.scenarios import Scenario, scenario_in
-from momlint.analysers.bridged.propagation.outcomes import Outcomes
-from momlint.analysers.bridged.route_results import VIOLATIONS, Result, RouteResults, RouteSet
-from momlint.analysers.bridged.search.arrivals import members_of
+from momlint.analysers.answers import VIOLATIONS, Scenario
+from momlint.analysers.bridged.answers.clients import ViolatedEnd, violated_ends
+from momlint.analysers.bridged.answers.routes import BridgedAnswers
 from momlint.findings import Severity
 from momlint.findings.change_records import (
     ChangedLine,
@@ -25,10 +20,7 @@ from momlint.findings.change_records import (
 )
 from momlint.findings.verdict import State
 from momlint.model.topology import Topology as ResolvedTopology
-from momlint.model.topology.resolved import Topic
-from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.tools.flow.evaluation import EvaluatedRequirement, Evaluation
-from momlint.tools.flow.filters import sets_of
 from momlint.tools.flow.topology import OpenedTopology
 
 
@@ -38,35 +30,6 @@ class _Route(NamedTuple):
     source: str
     destination: str
     queue: str
-
-
-class _ViolatedEnd(NamedTuple):
-    """A client at a violated route of a requirement. `leaks` has the forbidden copies that it gets."""
-
-    relay: Relay
-    topic: Topic
-    client: ClientEnd
-    leaks: Sequence[Trip]
-
-    def is_harmed_by(self, change: ClientChange, published: TopicDescription | None) -> bool:
-        """Return whether a change concerns the messages of the requirement. See `RequirementVersion.attributed`."""
-        relay, client, names = self.relay, self.client, ClientNames(self.relay)
-        harm = "gained" if client.role == "never" else "lost"
-        is_alike = change.kind == harm and change.direction in ("", client.direction)
-        if not is_alike or change.names is None or change.broker != relay.names[client.broker]:
-            return False
-        if published is None:
-            leaked = (whole(exactly(trip.name)) for trip in self.leaks)
-            required = [names.required(self.topic, client), *leaked]
-        else:
-            sources = (relay.topology.brokers[origin] for origin in self.topic.publishers)
-            prefixes = {broker.prefix for broker in sources if broker.id in change.sources}
-            required = [whole(relay.language.filter(prefix + self.topic.filter)) for prefix in prefixes]
-        return any(
-            names.sets.example(Constrained((*inside, constraint), outside)) is not None
-            for inside, outside in sets_of(relay.language, published or change.names)
-            for constraint in required
-        )
 
 
 class RequirementVersion:
@@ -92,48 +55,42 @@ class RequirementVersion:
         return {topic.name for topology in self._topologies for topic in topology.topology.topics if topic.incomplete}
 
     @cached_property
-    def _results(self) -> list[tuple[RouteSet, dict[Result, int], DeliveryVerdict]]:
-        """Return the publishers with each result for all routes, in `colour` or else in normal operation."""
-        rows = []
+    def _answers(self) -> list[tuple[BridgedAnswers, Scenario]]:
+        """Return the answers about each bridged topology, with `colour` or else normal operation."""
+        bridged = []
         for topology in self._topologies:
-            if topology.loaded.content or not topology.bridged:
-                continue
-            relay = relay_of(self._working(topology))
-            declared = (scenario_in(relay, colour) for colour in relay.topology.colours if colour.name == self.colour)
-            checker = RouteResults(Outcomes(relay, "graph"), declared=topology.topology)
-            results = checker.of(next(declared, Scenario(relay, ())))
-            for routes, by_result in zip(checker.sets, results.publishers, strict=True):
-                rows.append((routes, by_result, results.verdict))
-        return rows
+            if topology.bridged and not topology.loaded.content:
+                answers = BridgedAnswers(self._working(topology), declared=topology.topology)
+                is_declared = any(colour.name == self.colour for colour in topology.topology.colours)
+                scenario = answers.scenario(colour=self.colour if is_declared else None)
+                bridged.append((answers, scenario._replace(accepts_cuts=True)))
+        return bridged
 
     @cached_property
     def violated(self) -> Mapping[str | None, Mapping[_Route, bool]]:
         """Return whether each route of an entry is violated. None stands for ``subscriptions``."""
         violated: dict[str | None, dict[_Route, bool]] = defaultdict(dict)
-        for routes, by_result, verdict in self._results:
-            names, (broker, _, queue, client) = verdict.relay.names, routes.subscriber
-            destination = client.name if client else names[broker]
-            for result, publishers in by_result.items():
-                for publisher in members_of(publishers):
-                    source = routes.client.name if routes.client else names[publisher]
-                    route = _Route(source, destination, queue.name if queue else "")
-                    by_route = violated[routes.requirement.entry]
-                    by_route[route] = by_route.get(route, False) or result in VIOLATIONS
+        for answers, scenario in self._answers:
+            brokers = answers.topology.brokers
+            for route, status in answers.statuses(scenario):
+                source = route.sender.name if route.sender else brokers[route.publisher].id
+                destination = route.receiver.name if route.receiver else brokers[route.subscriber].id
+                named, by_route = (
+                    _Route(source, destination, route.queue.name if route.queue else ""),
+                    violated[route.topic],
+                )
+                by_route[named] = by_route.get(named, False) or status in VIOLATIONS
         return violated
 
     @cached_property
-    def _violated_ends(self) -> Mapping[str, Mapping[tuple[str, str], _ViolatedEnd]]:
+    def _violated_ends(self) -> Mapping[str, Mapping[tuple[str, str], ViolatedEnd]]:
         """Return the ends of the violated routes by client, and then by requirement and role."""
-        ends: dict[str, dict[tuple[str, str], _ViolatedEnd]] = defaultdict(dict)
+        ends: dict[str, dict[tuple[str, str], ViolatedEnd]] = defaultdict(dict)
         if all(entry.record.state is State.HOLDS for entry in self.requirements.values()):
             return ends
-        for routes, by_result, verdict in self._results:
-            if VIOLATIONS.isdisjoint(by_result) and "unknown" not in by_result:
-                continue
-            topic = routes.requirement.topic
-            for client in filter(None, (routes.client, routes.subscriber.client)):
-                leaks = [trip for trip in verdict.forbidden if trip.route == (topic.name, client)]
-                ends[client.name][topic.name, client.role] = _ViolatedEnd(verdict.relay, topic, client, leaks)
+        for answers, scenario in self._answers:
+            for end in violated_ends(answers, scenario):
+                ends[end.client.name][end.topic.name, end.client.role] = end
         return ends
 
     def attributed(self, change: ClientChange, published: TopicDescription | None = None) -> ClientChange:

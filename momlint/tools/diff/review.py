@@ -13,24 +13,21 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeVar
 
-from momlint.analysers.bridged.context import SECONDS
-from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.scenarios import MAX_FAILURES
+from momlint.analysers.answers import ANSWER_SECONDS
+from momlint.analysers.bridged.answers.comparison import VersionComparison
 from momlint.base.clock import limited
+from momlint.base.errors import TooLarge
 from momlint.base.phrasing import listed
 from momlint.findings import Report
 from momlint.findings.change_records import FLOW_KINDS, ClientChange, DeploymentChanges, FlowChange, Review
 from momlint.findings.verdict import State
 from momlint.tools.diff.client_review import ClientReview, WorkingLinks, in_order
 from momlint.tools.diff.content import content_changes, message_changes
-from momlint.tools.diff.difference import Difference
 from momlint.tools.diff.entry_changes import entry_changes, entry_labels, promise_changes
 from momlint.tools.diff.fact_review import FactReview, drop_moved_facts
-from momlint.tools.diff.failures import FailureDifference
 from momlint.tools.diff.filter_values import value_changes
 from momlint.tools.diff.further_faults import FurtherFaults
 from momlint.tools.diff.matching import Matches, matched_brokers
-from momlint.tools.diff.network import comparable_relays
 from momlint.tools.diff.requirement_changes import RequirementVersion, requirement_changes
 from momlint.tools.diff.stores import strengthened_stores, weakened_stores
 from momlint.tools.flow.evaluation import evaluation_of
@@ -44,10 +41,10 @@ _NORMAL_FLOWS = "the flows in normal operation"
 
 
 class _Task(NamedTuple):
-    """The comparison of one publishing broker. The fields are the arguments of `Difference.changes`."""
+    """The comparison of one publishing broker. The fields are the arguments of `VersionComparison.changes`."""
 
     section: DeploymentChanges
-    difference: Difference
+    difference: VersionComparison
     origin: str
     in_old: bool = True
     in_new: bool = True
@@ -77,7 +74,7 @@ def review(
     declared stores, rights and bindings.
     """
     result = Review(colour=colour, message=message)
-    after_failures: list[tuple[DeploymentChanges, FailureDifference, Difference]] = []
+    after_failures: list[tuple[DeploymentChanges, VersionComparison]] = []
     tasks: list[_Task] = []
     evaluations = {topology: evaluation_of(topology, report) for topology, report in reports.items()}
     proved: list[DeploymentChanges] = []
@@ -93,7 +90,7 @@ def review(
         for version in (*before, *after):
             section.resources |= version.topology.names.described(version.brokers)
         pairs = {pair: shared for pair, shared in matches.items() if pair[0] in before}
-        differences: dict[OpenedTopology, Difference] = {}
+        differences: dict[OpenedTopology, VersionComparison] = {}
         required_before = RequirementVersion(before, evaluations, working, colour)
         required_after = RequirementVersion(after, evaluations, working, colour)
         _compare_requirements(required_before, required_after, section, result)
@@ -121,13 +118,11 @@ def review(
                 if colour is None:
                     section.stores += weakened_stores(old, new, shared)
                     section.stronger_stores += strengthened_stores(old, new, shared)
-                relays = comparable_relays(old.topology, new.topology)
-                difference = differences[old] = differences[new] = Difference(*relays, shared)
-                clients.add(old, new, shared, relays, difference)
-                failures = FailureDifference(*relays, shared)
+                difference = differences[old] = differences[new] = VersionComparison(old.topology, new.topology, shared)
+                clients.add(old, new, shared, difference)
                 lists_failures = True
                 if faults is not None and _states_every_delivery(new):
-                    lists_failures = _add_bridged_faults(new, faults, failures.count(), section, result)
+                    lists_failures = _add_bridged_faults(new, faults, difference.count_failures(), section, result)
                     if faults.is_sound and len(pairs) == 1:
                         proved.append(section)
                     unmatched = len(old.brokers) + len(new.brokers) - 2 * len(shared)
@@ -137,7 +132,7 @@ def review(
                 elif faults is not None:
                     result.undecided += faults.add_to(section, ())
                 if lists_failures:
-                    after_failures.append((section, failures, difference))
+                    after_failures.append((section, difference))
                 tasks += [
                     _Task(section, difference, name, ignored=_compared_elsewhere(name, old, new, pairs))
                     for name in shared.values()
@@ -154,7 +149,7 @@ def review(
 
 def _compare_flows(
     tasks: Sequence[_Task],
-    after_failures: Sequence[tuple[DeploymentChanges, FailureDifference, Difference]],
+    after_failures: Sequence[tuple[DeploymentChanges, VersionComparison]],
     proved: Sequence[DeploymentChanges],
     result: Review,
     progress: Callable[[str], None],
@@ -162,9 +157,9 @@ def _compare_flows(
     """Add the flows of bridged topologies. In the `proved` sections, ``check`` has proved every needed delivery."""
     if result.colour is None:
         _run(tasks, result, progress)
-    for section, failures, difference in after_failures:
+    for section, difference in after_failures:
         progress("comparing the failure scenarios")
-        _compare_failures(failures, difference, section, result)
+        _compare_failures(difference, section, result)
     for section in proved:
         section.changes = [_as_dropped(change, section.removed) for change in section.changes]
     for section in result.deployments:
@@ -174,7 +169,7 @@ def _compare_flows(
 def _unmatched(
     topology: OpenedTopology,
     pairs: Matches,
-    difference: Difference | None,
+    difference: VersionComparison | None,
     section: DeploymentChanges,
     result: Review,
     *,
@@ -235,7 +230,7 @@ def _add_bridged_faults(
     new: OpenedTopology, faults: FurtherFaults, scenarios: int, section: DeploymentChanges, result: Review
 ) -> bool:
     """Add the further faults that ``check`` finds. Return whether the failure scenarios are few enough to list."""
-    are_few = scenarios <= MAX_FAILURES and scenarios * len(new.brokers) ** 2 <= _MAX_FLOWS
+    are_few = scenarios <= VersionComparison.most_failures and scenarios * len(new.brokers) ** 2 <= _MAX_FLOWS
     if not are_few:
         section.unlisted.append("the flows after failures")
     # A flow does not show whether a message is late.
@@ -250,9 +245,9 @@ def _as_dropped(change: FlowChange, removed: Sequence[str]) -> FlowChange:
     return change._replace(breaking=False) if change.kind in ("lost", "renamed") and is_unneeded else change
 
 
-def _without_changes(topology: OpenedTopology) -> Difference:
+def _without_changes(topology: OpenedTopology) -> VersionComparison:
     """Compare a topology with itself. This gives the flows of a broker that only one version has."""
-    return Difference(*comparable_relays(topology.topology, topology.topology), {})
+    return VersionComparison(topology.topology, topology.topology, {})
 
 
 def _in_other_parts(old: OpenedTopology, new: OpenedTopology, pairs: Matches) -> set[str]:
@@ -280,13 +275,9 @@ def _compare_content(
         result.undecided.append(f"the messages of `{section.name}`: the search space is too large")
 
 
-def _compare_failures(
-    failures: FailureDifference, difference: Difference, section: DeploymentChanges, result: Review
-) -> None:
-    if result.colour is None:
-        changes = failures.breaking([*section.changes], has_same_filters=not difference.affected)
-    else:
-        changes = failures.in_colour(result.colour)
+def _compare_failures(difference: VersionComparison, section: DeploymentChanges, result: Review) -> None:
+    colour = result.colour
+    changes = difference.breaking([*section.changes]) if colour is None else difference.in_colour(colour)
     if not _collect(changes, section.changes):
         result.undecided.append(f"the failure scenarios of `{section.name}`: the search space is too large")
 
@@ -319,7 +310,7 @@ def _collect(changes: Iterable[_Change], collected: list[_Change]) -> bool:
         return True
 
     try:
-        return bool(limited(SECONDS, add_all))
+        return bool(limited(ANSWER_SECONDS, add_all))
     except TooLarge:
         return False
 
@@ -357,7 +348,7 @@ def _run(tasks: Sequence[_Task], result: Review, progress: Callable[[str], None]
     for number, task in enumerate(tasks, 1):
         progress(f"comparing broker {number} of {len(tasks)}")
         try:
-            changes = limited(SECONDS, task.run)
+            changes = limited(ANSWER_SECONDS, task.run)
         except TooLarge:
             changes = None
         if changes is None:

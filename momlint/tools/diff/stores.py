@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import NamedTuple
 
-from momlint.analysers.bridged.storage.store_outages import declared_outages
+from momlint.analysers.stores.declared import declared_outages
 from momlint.analysers.stores.domains import domain_outages, judge_store
 from momlint.analysers.stores.outages import placement_of, stopping_failure
 from momlint.analysers.stores.strength import Strength, product_stores, strength_of

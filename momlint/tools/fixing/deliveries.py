@@ -11,15 +11,15 @@ from collections.abc import Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.analysers.bridged.answers.affected import affected_topics
+from momlint.analysers.bridged.answers.network import NamedNetwork, comparable_relays
+from momlint.analysers.bridged.answers.spread import classes_with
 from momlint.analysers.bridged.matching.patterns import Tokens, TooLarge
 from momlint.analysers.bridged.model.form import Arc, Need, Relay, relay_of
 from momlint.analysers.bridged.model.scenarios import colours_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import compute_outcome
-from momlint.tools.diff.affected import affected_topics
-from momlint.tools.diff.network import NamedNetwork, comparable_relays
-from momlint.tools.flow.spread import classes_with
 
 if TYPE_CHECKING:
     from momlint.findings.change_records import RoutedChange

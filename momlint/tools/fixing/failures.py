@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.recovery.colours import has_named_colours, planned_colours
 from momlint.base.errors import UsageError
-from momlint.base.quoting import yaml_name
 from momlint.findings import Finding
 from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
 from momlint.model.topology.takeover import ROLES, Role, targets_of
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
+from momlint.source.quoting import yaml_name
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology

@@ -6,13 +6,13 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, TypeVar
 
-from momlint.base.quoting import yaml_name
 from momlint.findings import Finding
 from momlint.lint.trials.comparison import FindingKey
 from momlint.model.topology.rewriting import Rewriting
 from momlint.model.units import first_file
 from momlint.report.changes import describe_loss
 from momlint.source.patching import Unpatchable, comments
+from momlint.source.quoting import yaml_name
 from momlint.tools.fixing.acceptance import first_regression, is_better
 from momlint.tools.fixing.checker import Checker, Snapshot
 from momlint.tools.fixing.deliveries import routed_losses

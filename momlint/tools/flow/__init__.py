@@ -1,5 +1,5 @@
-"""Traces message flow in bridged topologies, for ``trace``, ``why``, ``diff`` and ``inspect``.
+"""Connects the answers of the analysers to the user's files, and puts them into words.
 
-Start with `momlint.tools.flow.message`, which follows one message. `momlint.tools.flow.spread` does the same for all
-topics. `client_topics` and `receivers` extend these results to client applications.
+`topology` finds source lines, `conditions` and `clients` list what each hop needs, and `wording` describes a walk.
+`momlint.analysers.answers` defines the answers.
 """

@@ -19,20 +19,9 @@ from momlint.model.network.outcomes import ConditionOutcome
 from momlint.model.opened import located_gaps, real_location
 
 if TYPE_CHECKING:
-    from momlint.findings import Place
     from momlint.model.network.network import Network
     from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-
-
-class Crossing(NamedTuple):
-    """One hop of a route over the link with the id `link`. `place` is its filter, or else the `obstacle`."""
-
-    source: str
-    target: str
-    link: str
-    place: Place
-    obstacle: str = ""
 
 
 class CheckedCondition(NamedTuple):

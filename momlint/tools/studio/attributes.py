@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, TypeAlias
 
-from momlint.base.quoting import yaml_name
+from momlint.source.quoting import yaml_name
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Broker, Link, LinkFilter, Topic

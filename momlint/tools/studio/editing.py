@@ -10,7 +10,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.base.quoting import yaml_name
 from momlint.findings import Place
 from momlint.model.topology.rewriting import require_own_entry, route_of
 from momlint.model.topology.sections.forms import SELECTOR_KEYS
@@ -18,6 +17,7 @@ from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.model.topology.spellings import WRITTEN_SCENARIO_PATHS
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
+from momlint.source.quoting import yaml_name
 from momlint.tools.studio.attributes import digits, filter_attributes, flow, list_of, names_of, quoted
 from momlint.tools.studio.overrides import OVERRIDABLE, overridable_links, write_override
 from momlint.tools.studio.removing import FailureNames, Removal, has_id

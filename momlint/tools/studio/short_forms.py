@@ -10,13 +10,13 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.base.quoting import yaml_name
 from momlint.findings import Place
 from momlint.model.topology.rewriting import parallel_links, require_own_entry, route_of
 from momlint.model.topology.short_forms.broker_lists import KEY_OF_ROLE, broker_lists
 from momlint.model.topology.spellings import SECTION_OF_BROKER_KEY
 from momlint.source.nodes import AliasUse, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
+from momlint.source.quoting import yaml_name
 from momlint.tools.studio.attributes import Attributes, flow, names_of
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.model.form import Arc
+    from momlint.analysers.answers import Crossable
     from momlint.model.topology.resolved import Topology
     from momlint.tools.view.form import Picture
 
@@ -33,7 +33,7 @@ class Standbys:
                     else:
                         self._link(number, link.tail, standby)
 
-    def of(self, arc: Arc) -> int:
+    def of(self, arc: Crossable) -> int:
         """Return the index of the drawn link for an arc. If both its ends have moved, this adds the link."""
         return self._link(arc.link, arc.tail, arc.head)
 

@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
+from momlint.analysers.bridged.answers.difference import Difference
+from momlint.analysers.bridged.answers.network import comparable_relays
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.lint import Options, lint_bytes
-from momlint.tools.diff.difference import Difference
-from momlint.tools.diff.network import comparable_relays
 from momlint.tools.fixing.fixer import Fixer
 from tests.analysers.bridged.brute import parsed, published, random_routes, random_topic
 from tests.analysers.bridged.engines import topology_of

@@ -7,10 +7,10 @@ from random import Random
 import jsonschema
 import pytest
 
-from momlint.base.quoting import yaml_name
 from momlint.model.topology import json_schema
 from momlint.model.topology.long_form import long_form
 from momlint.model.topology.short_forms import fleets, row_tables
+from momlint.source.quoting import yaml_name
 from tests.model.topology.marks import expect, load_one, unmark
 from tests.model.topology.row_estates import SHOPS, TOPOLOGY, estate
 from tests.support.budget import examples

@@ -9,11 +9,10 @@ from unittest.mock import patch
 import pytest
 
 from bench.deployments.edge_fleets import write_fleet
+from momlint.analysers.bridged.answers import affected, spread
+from momlint.analysers.bridged.answers.network import NamedNetwork
 from momlint.analysers.bridged.model.form import relay_of
-from momlint.tools.diff import affected
-from momlint.tools.diff.network import NamedNetwork
 from momlint.tools.fixing import deliveries
-from momlint.tools.flow import spread
 from tests.analysers.bridged.brute import published
 from tests.analysers.bridged.engines import topology_of
 from tests.support.budget import ALL

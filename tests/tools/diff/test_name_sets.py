@@ -11,9 +11,9 @@ from itertools import product
 
 import pytest
 
+from momlint.analysers.bridged.answers.name_sets import NameSets
 from momlint.findings import Position, Span
 from momlint.model.network.facts import NameRule, RuleSyntax
-from momlint.tools.diff.name_sets import NameSets
 
 #: The separator and the wildcards for one level and for many.
 SIGNS = {"mqtt": "/+#", "nats": ".*>", "amqp": ".*#"}

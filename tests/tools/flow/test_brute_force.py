@@ -10,14 +10,14 @@ from typing import Any
 import pytest
 import yaml
 
+from momlint.analysers.bridged.answers.causes import explain
+from momlint.analysers.bridged.answers.difference import Difference
+from momlint.analysers.bridged.answers.message import TracedMessage
+from momlint.analysers.bridged.answers.network import comparable_relays
+from momlint.analysers.bridged.answers.spread import travelling
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.findings.change_records import TopicDescription
-from momlint.tools.diff.difference import Difference
-from momlint.tools.diff.network import comparable_relays
-from momlint.tools.flow.causes import explain
-from momlint.tools.flow.message import TracedMessage
-from momlint.tools.flow.spread import travelling
 from tests.analysers.bridged.brute import GENERATORS, published, random_filter, random_topic
 from tests.analysers.bridged.engines import topology_of
 from tests.reference.bridged_topics import SEPARATORS, matches

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from momlint.analysers.bridged.answers.message import TracedMessage
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.cli import topologies
 from momlint.findings import Position, Span
@@ -17,7 +18,6 @@ from momlint.model.facts.clients import ClientHop, ClientName, Filters
 from momlint.run.reading import ReadingOptions
 from momlint.tools.diff.matching import RepositoryVersion, match
 from momlint.tools.diff.review import review
-from momlint.tools.flow.message import TracedMessage
 from momlint.tools.flow.topology import OpenedTopology, topologies_of
 from tests.support.budget import examples
 

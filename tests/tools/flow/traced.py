@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 
+from momlint.analysers.bridged.answers.message import TracedMessage
 from momlint.analysers.bridged.model.form import Relay
-from momlint.tools.flow.message import TracedMessage
 
 
 def traced(relay: Relay, origin: str, topic: str) -> Counter[tuple[str, str]] | None:

@@ -6,9 +6,9 @@ from collections.abc import Callable
 
 import pytest
 
-from momlint.base.quoting import yaml_name
 from momlint.base.access import Access
 from momlint.source.patching import Unpatchable
+from momlint.source.quoting import yaml_name
 from momlint.tools.studio.editing import Editing
 from momlint.units.opening import open_bytes
 from tests.tools.studio.editing import edited

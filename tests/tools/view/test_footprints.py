@@ -65,8 +65,8 @@ def test_sharing_changes_no_flow_and_no_path(seed, tmp_path, monkeypatch):
     looking = PageOptions(SimulatedFailure(0, ("l0",), ()) if seed % 3 == 0 else None)
     options = Options(engine="graph", select=("MOM1",))
     (exact,) = gather([str(file)], options, looking=looking).pictures
-    monkeypatch.setattr("momlint.tools.view.bridged.REDUCE_FROM", 0)
-    monkeypatch.setattr("momlint.tools.view.bridged._MAX_SEARCHES", 1000)
+    monkeypatch.setattr("momlint.analysers.bridged.answers.patterns.REDUCE_FROM", 0)
+    monkeypatch.setattr("momlint.analysers.bridged.answers.patterns._MAX_SEARCHES", 1000)
     (shared,) = gather([str(file)], options, looking=looking).pictures
     assert contents(shared) == contents(exact)
 

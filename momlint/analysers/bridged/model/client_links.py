@@ -12,12 +12,12 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.analysers.bridged.model.client_names import ClientNames, NameUse, Naming
-from momlint.analysers.bridged.model.client_rights import obstacles
 from momlint.analysers.bridged.model.form import Relay
 from momlint.base.phrasing import phrase
 from momlint.model.facts.choices import Choice
 from momlint.model.facts.clients import ClientCondition, ClientHop, Filters
 from momlint.model.facts.durability import KEPT, Durability
+from momlint.model.facts.grants import obstacles
 from momlint.model.facts.stores import Location
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.resolved_clients import ClientEnd

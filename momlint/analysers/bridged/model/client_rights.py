@@ -17,8 +17,7 @@ from momlint.analysers.bridged.matching.patterns import (
     whole,
 )
 from momlint.analysers.bridged.model.prefixes import PrefixIndex
-from momlint.findings.verdict import Condition, Standing
-from momlint.model.facts.clients import ClientCondition, ClientHop, Direction, Filters
+from momlint.model.facts.clients import Filters
 
 
 def permitted_sets(language: Language, filters: Filters) -> list[Constrained]:
@@ -35,19 +34,6 @@ def permitted_sets(language: Language, filters: Filters) -> list[Constrained]:
             earlier = tuple(denials[number] for number in index.along(beginning(constraint)))
             permitted.append(Constrained((constraint,), earlier))
     return permitted
-
-
-def obstacles(hop: ClientHop, direction: Direction) -> list[ClientCondition]:
-    """Return what stops a client whatever the topic. A reader that names groups needs one of them."""
-    broken = [condition for condition in hop.conditions if condition.standing is Standing.BROKEN]
-    groups = [name for name in hop.names if name.kind == "group"]
-    if direction == "reads" and groups and all(group.standing is Standing.BROKEN for group in groups):
-        reason = f"its user may not join the group `{groups[0].name}`"
-        broken.append(ClientCondition(Condition.PERMISSION, Standing.BROKEN, reason, groups[0].location))
-    if direction == "writes" and (name := hop.transactional_id) and name.standing is Standing.BROKEN:
-        reason = f"its user may not use the transactional id `{name.name}`"
-        broken.append(ClientCondition(Condition.PERMISSION, Standing.BROKEN, reason, name.location))
-    return broken
 
 
 class TopicRights:

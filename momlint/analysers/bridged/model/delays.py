@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from fractions import Fraction
 from functools import lru_cache
 from typing import TypeAlias
 
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.base.decimals import decimal_of, written
-from momlint.base.phrasing import counted
 from momlint.model.topology.resolved import Topic
 
 #: Milliseconds. Whole numbers stay integers, which are faster to add.
@@ -57,15 +56,6 @@ def arc_time(relay: Relay, arc: Arc) -> Time:
 def path_time(relay: Relay, source: int, arcs: Iterable[Arc]) -> Time:
     """Return the time of a path, including the brokers at both ends."""
     return processing_time(relay, source) + sum(arc_time(relay, arc) for arc in arcs)
-
-
-def described_time(relay: Relay, source: int, arcs: Sequence[Arc]) -> str:
-    """Describe the time of a path, such as "12 ms". Return an empty string if nothing on it states a time."""
-    time = path_time(relay, source, arcs)
-    if not (time or any(states_latency(relay, arc) for arc in arcs)):
-        return ""
-    missing = sum(lacks_latency(relay, arc) for arc in arcs)
-    return f"{written_time(time)} ms" + (f" plus {counted(missing, 'link')} without a latency" if missing else "")
 
 
 def has_times(relay: Relay) -> bool:

@@ -178,6 +178,10 @@ class FewestLinkPaths:
         """Return the brokers and names that the messages reach, nearest first."""
         return self._nearest.keys()
 
+    def state_at(self, spot: Spot) -> int:
+        """Return the nearest state at a spot that the messages reach."""
+        return self._nearest[spot][1]
+
     def to_state(self, state: int) -> Path:
         """Return the path to a state that the messages reach."""
         steps = []

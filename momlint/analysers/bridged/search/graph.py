@@ -13,7 +13,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import NamedTuple
+from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import NO_LINK, UNTRACKED_LINK, Relay
@@ -29,6 +29,8 @@ from momlint.base.steps import add_steps
 MAX_STATES = 200_000
 
 _NOWHERE: frozenset[int] = frozenset()
+#: Why a broker does not forward a copy over a link whose filter matches.
+Refusal: TypeAlias = Literal["transit", "split", "hops", "once", "visited"]
 
 
 class Copy(NamedTuple):
@@ -130,14 +132,28 @@ def _deduplicated(relay: Relay, orders: Orders, undropped: ClassOutcome) -> Clas
 
 def sends(relay: Relay, topic_class: TopicClass, copy: Copy, guards: Guards) -> Iterator[tuple[Passed, Copy]]:
     """Yield each step over which a broker forwards `copy`, with the resulting copy."""
+    return offered(relay, topic_class.steps[copy.broker, copy.topic], copy, guards, refused={})
+
+
+def offered(
+    relay: Relay, steps: Iterable[Passed], copy: Copy, guards: Guards, refused: dict[int, Refusal]
+) -> Iterator[tuple[Passed, Copy]]:
+    """Like `sends`, for some steps whose filters match. Add the arcs of the others to `refused`, with the reason."""
     guard = relay.guards[copy.broker]
     only_to_clients = copy.link != NO_LINK and not guard.passes_on
     parallel: dict[Spot, list[int]] = defaultdict(list)
-    for passed in topic_class.steps[copy.broker, copy.topic]:
+    for passed in steps:
         arc = relay.arcs[passed.arc]
         if only_to_clients and not arc.is_client:
+            refused[passed.arc] = "transit"
             continue
+        # Split horizon stops a copy from leaving over the connection or link on which it arrived.
+        is_split = copy.link != NO_LINK and (
+            (guard.split == "connection" and arc.connection == copy.connection)
+            or (guard.split == "link" and arc.link == copy.link)
+        )
         if guards.hops and arc.max_hops is not None and relay.counted(arc, copy.hops) + 1 > arc.max_hops:
+            refused[passed.arc] = "split" if is_split else "hops"
             continue
         if guard.once and not arc.forgets:
             earlier = parallel[arc.head, passed.topic]
@@ -145,13 +161,11 @@ def sends(relay: Relay, topic_class: TopicClass, copy: Copy, guards: Guards) -> 
             if earlier[0] != passed.arc:
                 unless = relay.forks.replacing(passed.arc, earlier[: earlier.index(passed.arc)])
                 if unless is None:
+                    refused[passed.arc] = "split" if is_split else "once"
                     continue
                 passed = passed._replace(unless=unless)  # noqa: PLW2901 - the same step, with its condition
-        # Split horizon stops a copy from leaving over the connection or link on which it arrived.
-        if copy.link != NO_LINK and (
-            (guard.split == "connection" and arc.connection == copy.connection)
-            or (guard.split == "link" and arc.link == copy.link)
-        ):
+        if is_split:
+            refused[passed.arc] = "split"
             continue
         if arc.unguarded:
             hops, visited = (0, _NOWHERE) if arc.forgets else (copy.hops, copy.visited)
@@ -161,6 +175,7 @@ def sends(relay: Relay, topic_class: TopicClass, copy: Copy, guards: Guards) -> 
         # Record only the brokers that loop detection can identify.
         visited_after = copy.visited if relay.identity[copy.broker] is None else copy.visited | {copy.broker}
         if guards.visited and identity is not None and identity in {relay.identity[broker] for broker in visited_after}:
+            refused[passed.arc] = "visited"
             continue
         hops = relay.raised(arc, copy.hops) if guards.hops else 0
         visited = visited_after if guards.visited else copy.visited

@@ -15,11 +15,11 @@ from momlint.analysers.bridged.model.moves import NO_MOVES, Moves
 from momlint.analysers.bridged.model.required_stores import ClusterStore
 from momlint.analysers.bridged.model.scenarios import scenario_of
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
+from momlint.analysers.stores.declared import declared_outages, outage_of, processes_of
 from momlint.analysers.stores.outages import (
     CopyPlacement,
     MemberFailure,
     Outage,
-    RiskGroup,
     exactly,
     most_copies_lost,
     most_failed,
@@ -31,7 +31,7 @@ from momlint.analysers.stores.shapes import StoreQuery, shape_of
 from momlint.base.phrasing import phrase
 from momlint.model.topology.resolution.racks import racks_like
 from momlint.model.topology.resolved import Colour, Tolerate, Topology
-from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
+from momlint.model.topology.tolerated import FailureLimit
 
 
 class Situation(NamedTuple):
@@ -60,35 +60,11 @@ def situations_of(relay: Relay) -> list[Situation]:
             if moves := _moves(relay, colour.failed_brokers):
                 situations.append(Situation(outage, colour, moves))
     for case in (topology.tolerate or Tolerate()).cases:
-        outage = _outage_of(topology, case)
+        outage = outage_of(topology, case)
         if case.brokers.most or outage.groups:
             situations.append(Situation(outage))
             situations += _tolerated_takeovers(relay, outage, case.brokers)
     return situations
-
-
-def _outage_of(topology: Topology, case: ToleratedCase) -> Outage:
-    """Return the failures of members that a case of ``tolerate`` covers.
-
-    It joins sites with groups. Resolution rejects ``sites`` if it selects a cluster of several members, and ``among``
-    if it selects only some of the members that share stores.
-    """
-    groups = tuple(
-        RiskGroup(group.name, frozenset(group.members) | _processes(topology, group.brokers))
-        for number, group in enumerate(topology.groups)
-        if case.covers_groups([number])
-    )
-    return Outage(case.members, case.groups.most + case.sites.most, groups)
-
-
-def declared_outages(topology: Topology) -> list[Outage]:
-    """Return the failures of members that ``tolerate`` and the scenarios cover."""
-    tolerated = [_outage_of(topology, case) for case in (topology.tolerate or Tolerate()).cases]
-    return [*tolerated, *(exactly(frozenset(colour.failed_members)) for colour in topology.colours)]
-
-
-def _processes(topology: Topology, brokers: tuple[int, ...]) -> frozenset[str]:
-    return frozenset(topology.brokers[broker].host or topology.brokers[broker].id for broker in brokers)
 
 
 def _moves(relay: Relay, failed: tuple[int, ...]) -> Moves:
@@ -109,7 +85,7 @@ def _tolerated_takeovers(relay: Relay, outage: Outage, brokers: FailureLimit) ->
             _, members = membership.failing(failed, ())
             run = {broker for member in members for broker in membership.set_of[member].brokers}
             standalone = tuple(broker for broker in failed if broker not in run)
-            already_failed = _processes(topology, standalone).union(members)
+            already_failed = processes_of(topology, standalone).union(members)
             are_tolerated = len(already_failed) <= brokers.most and all(map(brokers.allows, failed))
             if (outage.groups or are_tolerated) and (moves := _moves(relay, failed)):
                 most = max(outage.brokers, len(already_failed)) if are_tolerated else outage.brokers

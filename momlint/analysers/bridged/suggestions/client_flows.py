@@ -12,7 +12,6 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TopicSets, whole
-from momlint.analysers.bridged.model.client_rights import obstacles
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.search.following import Follower
@@ -20,6 +19,7 @@ from momlint.analysers.bridged.suggestions.current_flows import SuggestedFlow, a
 from momlint.analysers.bridged.suggestions.directions import DEFAULT_EXCHANGE, direction_of
 from momlint.findings.verdict import Standing
 from momlint.model.facts.clients import ClientHop, ClientName, Direction
+from momlint.model.facts.grants import obstacles
 from momlint.model.network.protocols import translated
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.syntaxes import SEPARATORS

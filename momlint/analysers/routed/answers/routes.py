@@ -136,8 +136,9 @@ class RoutedAnswers(Scenarios):
         for topic, by_scenario in zip(topics, tallies, strict=True):
             if topic.name not in tied or not self._walks.tied_measures:
                 continue
+            usual = by_scenario[0]
             for position, scenario in enumerate(scenarios):
-                tally = by_scenario.setdefault(position, by_scenario[0])
+                tally = by_scenario.setdefault(position, usual)
                 if position not in covered or tally.counts.keys() - {"exempt", "down"} != {"holds"}:
                     continue
                 searches += len(topic.publishers) * len(topic.subscribers)

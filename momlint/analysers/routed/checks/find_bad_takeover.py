@@ -19,10 +19,10 @@ from momlint.analysers.routed.diagnosis.subjects import row as row_subject
 from momlint.analysers.routed.overlay.following import MessagePath, reached_from, walk
 from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.base.phrasing import counted, listed, phrase
-from momlint.base.quoting import yaml_name
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.takeover import ROLES
+from momlint.source.quoting import yaml_name
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray

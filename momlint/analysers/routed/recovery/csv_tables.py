@@ -33,8 +33,8 @@ from momlint.analysers.routed.recovery.parts import (
 from momlint.base.access import Access, open_regular, too_large
 from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
-from momlint.base.quoting import cell_name, split_names
 from momlint.source.csv_text import HEADER_LINES, InvalidCsv, find_header, records
+from momlint.source.quoting import cell_name, split_names
 
 #: The maximum number of CSV rows, and of characters, in one batch.
 _CSV_ROWS = 1 << 16

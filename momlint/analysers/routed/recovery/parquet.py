@@ -29,7 +29,7 @@ from momlint.analysers.routed.recovery.parts import (
 )
 from momlint.base.access import open_regular
 from momlint.base.phrasing import phrase
-from momlint.base.quoting import split_names
+from momlint.source.quoting import split_names
 
 #: Rows per file and values per row group that are always accepted. A large topology raises these limits.
 FEW_ROWS = 1_000_000

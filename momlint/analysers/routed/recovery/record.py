@@ -9,9 +9,9 @@ from dataclasses import replace
 
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.recovery.colours import FailedElements, PlannedColour
-from momlint.base.quoting import yaml_name
 from momlint.model.topology.resolved import Colour, Tolerate, Topology
 from momlint.model.topology.resolved_plans import PlanRecord
+from momlint.source.quoting import yaml_name
 
 
 def network_digest(topology: Topology, colours: Iterable[PlannedColour]) -> str:

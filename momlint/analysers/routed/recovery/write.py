@@ -23,11 +23,11 @@ from momlint.analysers.routed.recovery.parts import DEFAULT, VERSION_COLUMN
 from momlint.analysers.routed.recovery.shortening import ShortRoute, short_tables
 from momlint.base.errors import UsageError
 from momlint.base.progress import announce_step
-from momlint.base.quoting import broker_cell, cell_name, yaml_name
 from momlint.base.writing import atomic_replacement
 from momlint.model.topology.resolution.recovery_patterns import ColourMasks
 from momlint.model.topology.spellings import scenario_key
 from momlint.model.topology.takeover import FailoverTargets
+from momlint.source.quoting import broker_cell, cell_name, yaml_name
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Link, Topology

@@ -19,12 +19,12 @@ from momlint.analysers.temporal.resolve import resolve
 from momlint.analysers.temporal.syntax import FormulaError
 from momlint.analysers.temporal.vocabulary import names_of
 from momlint.base.errors import MomlintError
-from momlint.base.quoting import yaml_name
 from momlint.findings import Place, Span
 from momlint.model.topology.resolved import Broker, Link, Topic, Topology
 from momlint.model.topology.tolerated import FailureLimit
 from momlint.source.nodes import ScalarNode
 from momlint.source.patching import Patches, Unpatchable
+from momlint.source.quoting import yaml_name
 from momlint.tools.fixing.refactor.names import NameOccurrence, uses
 
 if TYPE_CHECKING:

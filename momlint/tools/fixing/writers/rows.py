@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from momlint.analysers.routed.recovery.csv_tables import column_names
-from momlint.base.quoting import cell_name, split_names
 from momlint.model.topology.rewriting import NewRow
 from momlint.source.csv_text import cell_ranges, find_header
 from momlint.source.patching import Patches, Unpatchable
+from momlint.source.quoting import cell_name, split_names
 
 _COLUMNS = ("broker", "to", "via", "colours")
 #: The separator between names in a cell.

@@ -7,11 +7,11 @@ text cannot be edited safely. A *short* link is written as ``[a, b]``, or only i
 
 from __future__ import annotations
 
-from momlint.base.quoting import yaml_name
 from momlint.model.topology.resolved import Link
 from momlint.model.topology.rewriting import Rewriting, parallel_links, route_of
 from momlint.source.nodes import Document, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Patches, Unpatchable, has_comment
+from momlint.source.quoting import yaml_name
 from momlint.source.writer import EditSite, Writer
 
 

@@ -19,11 +19,11 @@ from momlint.analysers.routed.recovery.planning import RecoveryPlan, plan
 from momlint.analysers.routed.recovery.read import RecoveryFile, read_recovery
 from momlint.analysers.routed.recovery.write import failures_yaml, uses_except, write_recovery
 from momlint.base.errors import UsageError
-from momlint.base.quoting import cell_name, split_names, yaml_name
 from momlint.model.topology import load_source
 from momlint.model.topology.resolved import Broker, Link, Tolerate
 from momlint.model.topology.takeover import FailoverTargets
 from momlint.source import read_source
+from momlint.source.quoting import cell_name, split_names, yaml_name
 from tests.analysers.routed.recovery.topologies import NOWHERE, make_topology, random_topology, triangle
 
 BROKERS = ["1", "2", "3"]

@@ -7,8 +7,8 @@ from collections import Counter
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.search.classes import Classes
 from momlint.analysers.bridged.search.graph import compute_outcome
-from momlint.base.quoting import yaml_name
 from momlint.model.network.export import topology_lines
+from momlint.source.quoting import yaml_name
 from tests.readers.products.loading import join_brokers, load_files, read_files
 from tests.readers.products.rabbitmq.model import Clusters
 

@@ -14,12 +14,13 @@ from operator import or_
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.answers import Length
+from momlint.analysers.bridged.answers.walks import demanding
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
 from momlint.analysers.bridged.choices.timing import RouteTimes
 from momlint.analysers.bridged.model.delays import time_limit
 from momlint.analysers.bridged.route_results import RouteResults, ScenarioResults, receiver_of
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
-from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
+from momlint.analysers.bridged.search.following import Followed, Follower
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import Relay
@@ -47,8 +48,7 @@ def longest_routes(
         if publishers and (subscriber := route_set.subscriber.moved(moved.subscribers)) is not None:
             arriving[route_set.requirement.topic.name, receiver_of(subscriber)].append((number, publishers))
 
-    demanding = [entry.moved(moved) for entry in routes.requirements] if scenario.normal.has_demand_links else []
-    relay = with_demand(scenario.working, demanding)
+    relay = demanding(scenario, routes.requirements)
     requirements = [entry.moved(moved) for entry in budgeted]
     follower = Follower(relay, requirements)
     longest = {}

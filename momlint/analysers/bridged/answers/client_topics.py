@@ -9,14 +9,14 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator
 from typing import NamedTuple
 
+from momlint.analysers.bridged.answers.filters import intersection, prefix_of
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Tokens, TopicSets, whole
 from momlint.analysers.bridged.matching.tokenising import unshared
-from momlint.analysers.bridged.model.client_rights import TopicRights, obstacles, permitted_sets
+from momlint.analysers.bridged.model.client_rights import TopicRights, permitted_sets
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.prefixes import PrefixIndex
 from momlint.analysers.bridged.search.classes import Rewritten
@@ -31,14 +31,10 @@ from momlint.model.facts.clients import (
     Filters,
     NameKind,
 )
+from momlint.model.facts.grants import VERBS, best_grant, grant_fit, obstacles, only_queues, right_of, user_phrase
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Location
 from momlint.model.network.protocols import translated
-from momlint.tools.flow.filters import intersection, prefix_of
-
-VERBS = {"reads": "read", "writes": "write"}
-#: The wildcards and placeholders in the grants of all products.
-_NOT_LITERAL = re.compile(r"[*#+>?%]")
 
 
 class ClientInterest(NamedTuple):
@@ -149,7 +145,7 @@ class ClientTopics:
         key = id(hop.grants), kind, direction, is_allowed, text
         if key not in self._deciding:
             alike = (grant for grant in hop.grants if (grant.kind, grant.direction) == (kind, direction))
-            fitting = [grant for grant in alike if grant.denies != is_allowed and _fit(grant, text)]
+            fitting = [grant for grant in alike if grant.denies != is_allowed and grant_fit(grant, text)]
             self._deciding[key] = best_grant(fitting, text)
         grant = self._deciding[key]
         reason = f"{user_phrase(hop)} may {'' if is_allowed else 'not '}{VERBS[direction]} the {kind} `{text}`"
@@ -190,37 +186,6 @@ class InterestIndex:
             return []
         prefix = rewrite.add + prefix_of(published)[rewrite.cut :]
         return [self._interests[number] for number in self._by_node[node].along(prefix)]
-
-
-def right_of(name: ClientName, direction: Direction) -> bool | None:
-    """Return whether the user of a client may read or write one of its names."""
-    return name.may_read if direction == "reads" else name.may_write
-
-
-def user_phrase(hop: ClientHop) -> str:
-    """Describe the user of a client. The phrase includes the user name if the hop has one."""
-    return f"its user `{hop.user}`" if hop.user else "its user"
-
-
-def best_grant(grants: Sequence[ClientGrant], name: str) -> ClientGrant | None:
-    """Return the grant that most likely applies to a name. This only selects a line to show, and decides no right."""
-    return max(grants, key=lambda grant: _fit(grant, name), default=None)
-
-
-def _fit(grant: ClientGrant, name: str) -> int:
-    """Score the literal start of a grant against a name. Zero means that the grant cannot cover the name."""
-    if grant.kind in ("queue", "exchange"):
-        return 1  # A user has one regular expression for each direction.
-    literal, *wildcards = _NOT_LITERAL.split(grant.pattern, maxsplit=1)
-    if not wildcards:
-        return len(name) + 2 if literal == name else 0
-    return len(literal) + 1 if f"{name}/".startswith(literal) else 0
-
-
-def only_queues(hop: ClientHop) -> list[ClientName]:
-    """Return the queues that a client reads, if their bindings are known and it names nothing else to read."""
-    names = [name for name in hop.names if name.direction != "writes"]
-    return names if all(name.inlet is not None for name in names) else []
 
 
 def _may_serve(name: ClientName, direction: Direction) -> bool:

@@ -5,7 +5,7 @@ class arrives, and under which *rewrites* (renamings). All topics in the interse
 in the same way, so one example decides the whole intersection.
 
 Only the publishers that a change can affect are compared. Publishers with equivalent settings are *twins*, and share
-one comparison (see `momlint.tools.diff.affected`). A `Need` is a subscription.
+one comparison (see `momlint.analysers.bridged.answers.affected`). A `Need` is a subscription.
 """
 
 from __future__ import annotations
@@ -15,6 +15,10 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from momlint.analysers.bridged.answers.affected import affected_topics
+from momlint.analysers.bridged.answers.filters import FilterDescriber, Partition, intersection, prefix_of
+from momlint.analysers.bridged.answers.network import NamedNetwork
+from momlint.analysers.bridged.answers.spread import TopicSpread, finite, spreads
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Tokens, exactly, whole
 from momlint.analysers.bridged.model import prefixes
 from momlint.analysers.bridged.model.form import Need, Relay
@@ -22,10 +26,6 @@ from momlint.analysers.bridged.search.classes import Classes
 from momlint.analysers.bridged.search.topic_class import Rewritten, coinciding
 from momlint.findings.change_records import FlowChange, FlowKind
 from momlint.model.topology.resolved import Topic
-from momlint.tools.diff.affected import affected_topics
-from momlint.tools.diff.network import NamedNetwork
-from momlint.tools.flow.filters import FilterDescriber, Partition, intersection, prefix_of
-from momlint.tools.flow.spread import TopicSpread, finite, spreads
 
 
 class _Effect(NamedTuple):

@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 
+from momlint.analysers.bridged.answers.network import NamedArc, NamedNetwork, Port, behaviour, closure
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import ArcFilter
 from momlint.analysers.bridged.model.prefixes import overlap, prefix_of
-from momlint.tools.diff.network import NamedArc, NamedNetwork, Port, behaviour, closure
 
 #: The steps of a prefix search, per filter and broker, before it stops distinguishing topics.
 _STEPS = 10

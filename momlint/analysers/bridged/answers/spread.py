@@ -14,15 +14,15 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import NamedTuple
 
+from momlint.analysers.bridged.answers.filters import FilterDescriber, Partition
 from momlint.analysers.bridged.choices.guarantees import uncertain_spots
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Item, Pattern, Tokens, whole
 from momlint.analysers.bridged.model.client_rights import TopicRights
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.search.classes import Classes, NarrowingSet, Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import compute_outcome
-from momlint.findings.change_records import TopicDescription
+from momlint.analysers.explanations import Travelling
 from momlint.model.facts import clients
-from momlint.tools.flow.filters import FilterDescriber, Partition
 
 
 class TopicSpread(NamedTuple):
@@ -58,17 +58,6 @@ class TopicSpread(NamedTuple):
             for broker, counts in self.copies.items()
         }
         return self._replace(copies=copies)
-
-
-class Travelling(NamedTuple):
-    """Topics that reach `broker` under the given `names`. `copies` is None if a loop makes them endless."""
-
-    broker: str
-    topics: TopicDescription
-    names: tuple[str, ...]
-    copies: int | None
-    #: Whether they arrive under every choice at run time.
-    certain: bool = True
 
 
 @lru_cache(maxsize=1024)

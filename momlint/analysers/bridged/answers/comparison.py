@@ -1,14 +1,21 @@
-"""Compare two versions of a bridged topology in their failure scenarios, for ``momlint diff``.
+"""Compares the deliveries of two versions of a bridged topology, for ``momlint diff``.
 
-Some edits, such as removing a standby address, change nothing until a broker fails. This module applies each declared
-scenario (a *colour*) and each tolerated failure to both versions, and compares their deliveries.
+`Difference` compares them in normal operation. Some edits, such as removing a standby address, change nothing until a
+broker fails. So this module also applies each declared scenario and each tolerated failure to both versions.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from itertools import islice
 
+from momlint.analysers.bridged.answers.causes import explain
+from momlint.analysers.bridged.answers.client_difference import ClientDifference
+from momlint.analysers.bridged.answers.clients import Clients
+from momlint.analysers.bridged.answers.difference import Difference
+from momlint.analysers.bridged.answers.message import TracedMessage
+from momlint.analysers.bridged.answers.network import comparable_relays
 from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
@@ -23,15 +30,48 @@ from momlint.analysers.bridged.model.scenarios import (
     tolerated,
 )
 from momlint.analysers.bridged.search.arrivals import bit_set
+from momlint.analysers.explanations import Explanation, InterestChange
 from momlint.findings.change_records import FailureScenario, FlowChange
-from momlint.tools.diff.difference import Difference
+from momlint.model.facts.clients import ClientHop
+from momlint.model.topology import Topology
 
 
-class FailureDifference:
-    """Applies the failures that the new version declares to both versions. `renamed` is as in `Difference`."""
+class VersionComparison:
+    """Two versions of a topology. `renamed` maps old broker names to new ones. The methods raise `TooLarge`."""
 
-    def __init__(self, old: Relay, new: Relay, renamed: Mapping[str, str]) -> None:
-        self._old, self._new, self._renamed = old, new, renamed
+    #: `breaking` compares at most this many tolerated failures.
+    most_failures = MAX_FAILURES
+
+    def __init__(self, old: Topology, new: Topology, renamed: Mapping[str, str]) -> None:
+        self._old, self._new = comparable_relays(old, new)
+        self._renamed = renamed
+        self._normal = Difference(self._old, self._new, renamed)
+
+    @property
+    def searches(self) -> int:
+        """Count the comparisons that normal operation needs."""
+        return self._normal.searches
+
+    def changes(self, origin: str, *, in_old: bool, in_new: bool, ignored: Collection[str]) -> Iterator[FlowChange]:
+        """Yield the changes in normal operation for the messages of `origin`, except at the `ignored` brokers."""
+        return self._normal.changes(origin, in_old=in_old, in_new=in_new, ignored=ignored)
+
+    @cached_property
+    def clients(self) -> Clients:
+        """Return the answers about the clients of the new version."""
+        return Clients(self._new)
+
+    def at_clients(self, pairs: Sequence[tuple[ClientHop, ClientHop]]) -> Iterator[InterestChange]:
+        """Yield the topics that links no longer bring or newly bring to each client, given its old and new hop."""
+        return ClientDifference(Clients(self._old), self.clients, pairs).changes(self._normal)
+
+    def explained(self, origin: str, dest: str, topic: str, *, is_old: bool) -> Explanation | None:
+        """Explain a delivery in one version, unless that lacks one of the brokers. They have their new names."""
+        relay, renamed = (self._old, self._renamed) if is_old else (self._new, {})
+        numbers = {renamed.get(name, name): number for number, name in enumerate(relay.names)}
+        if origin not in numbers or dest not in numbers:
+            return None
+        return explain(TracedMessage(relay, numbers[origin], topic), numbers[dest])
 
     def in_colour(self, name: str) -> Iterator[FlowChange]:
         """Yield all changes in the named failure scenario, if the new version declares it. Raise `TooLarge`."""
@@ -39,14 +79,14 @@ class FailureDifference:
             if scenario.colour is not None and scenario.colour.name == name:
                 yield from self._changes(scenario)
 
-    def count(self) -> int:
+    def count_failures(self) -> int:
         """Count the declared and the tolerated failures."""
         declared = sum(colour.has_failures for colour in self._new.topology.colours)
         return declared + tolerance_of(self._new).failures
 
-    def breaking(self, normal: Sequence[FlowChange], *, has_same_filters: bool) -> Iterator[FlowChange]:
+    def breaking(self, normal: Sequence[FlowChange]) -> Iterator[FlowChange]:
         """Yield each breaking change that `normal` lacks, with the first scenario that has it. Raise `TooLarge`."""
-        if has_same_filters and _failover(self._old) == _failover(self._new):
+        if not self._normal.affected and _failover(self._old) == _failover(self._new):
             return
         known = {_key(change, broker) for change in normal for broker in change.destinations}
         tolerated_scenarios = [*islice(tolerated(self._new), MAX_FAILURES + 1)]

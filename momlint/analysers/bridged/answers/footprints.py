@@ -1,6 +1,6 @@
 """Find the *footprint* of each topic pattern: the links and brokers that its messages reach.
 
-`momlint.tools.view.bridged` draws the footprints. A fleet has thousands of edge brokers, so this module avoids a search
+A diagram shows the footprints from every broker. A fleet has thousands of edge brokers, so this module avoids a search
 for each. A *leaf* has one link to its hub and at most one back, and neither end returns a message to the other. If two
 leaves pass the same topics to their hub, those topics go to the same places, except at the two leaves themselves. One
 search therefore serves all leaves of a hub.

@@ -10,65 +10,25 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
+from momlint.analysers.answers import VIOLATIONS, Route
+from momlint.analysers.bridged.answers.client_topics import ClientTopics
+from momlint.analysers.bridged.answers.results import RequiredAnswers
 from momlint.analysers.bridged.lowering.listing import list_requirements
 from momlint.analysers.bridged.matching.patterns import TopicSets
 from momlint.analysers.bridged.model.client_links import ClientLinks
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
 from momlint.analysers.bridged.model.scenarios import Scenario
-from momlint.analysers.bridged.propagation.outcomes import Outcomes
-from momlint.analysers.bridged.route_results import VIOLATIONS, Result, RouteResults, RouteSet, ScenarioResults
-from momlint.base.phrasing import counted
+from momlint.analysers.explanations import Destination, ReplayedRoute
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName
-from momlint.model.facts.stores import Location, Store
+from momlint.model.facts.grants import right_of
 from momlint.model.topology.resolution.clients import client_end
 from momlint.model.topology.resolved import QueueSubscriber, Topic, Topology
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.model.topology.takeover import Role
-from momlint.tools.flow.client_topics import ClientTopics, right_of
-
-_REASONS: Final[dict[Result, str]] = {
-    "exempt": "the route is exempt in this scenario",
-    "lost": "the message misses the subscriber, or arrives under another name than required",
-}
-
-
-class Destination(NamedTuple):
-    """A `client`, or else the `broker` with this index in normal operation.
-
-    The message reaches its broker as `arrives_as`, unless that is None. The client reads it through `name`.
-    """
-
-    broker: int
-    client: ClientHop | None = None
-    arrives_as: str | None = None
-    name: ClientName | None = None
-
-
-class ReplayedRoute(NamedTuple):
-    """The result of one route. `requirement` is None for a probe. `reason` is a clause, and `location` its setting."""
-
-    requirement: Topic | None
-    result: Result
-    reason: str
-    location: Location | None = None
-    #: Whether a client's link stops every topic of the requirement.
-    is_closed: bool = False
-    #: The client whose link or queue stops the message.
-    client: ClientEnd | None = None
-
-    @property
-    def decides_delivery(self) -> bool:
-        """Return whether the route was checked from end to end. An exempt or forbidden one was not."""
-        return self.result in ("ok", "lost", "refused", "stalled", "late")
-
-    @property
-    def is_stopped(self) -> bool:
-        """Return whether a client's link or a store stops the message."""
-        return self.result in ("refused", "stalled")
 
 
 def serving_end(role: Role, hop: ClientHop, scenario: Scenario) -> ClientEnd:
@@ -80,6 +40,14 @@ def serving_end(role: Role, hop: ClientHop, scenario: Scenario) -> ClientEnd:
         others = (*(standby.broker for standby in end.standbys), *relay.membership.namesakes.get(end.broker, ()))
         moves = {**moves, end.broker: next((broker for broker in others if broker not in scenario.down), None)}
     return end.after(moves) or end
+
+
+class _Checked(NamedTuple):
+    """A replayed route. It `is_doubtful` if its filter fails, but perhaps only for other topics than the traced one."""
+
+    route: Route
+    replayed: ReplayedRoute
+    is_doubtful: bool
 
 
 class Replay:
@@ -101,10 +69,10 @@ class Replay:
         """Return the required and forbidden routes to each destination, and a probe if none is required."""
         declared: dict[int | str, list[ReplayedRoute]] = defaultdict(list)
         required = set()
-        for route_set, route in self._declared():
-            declared[_receiver(route_set)].append(route)
-            if route.decides_delivery:
-                required.add(_receiver(route_set))
+        for checked in self._declared():
+            declared[_receiver(checked.route)].append(checked.replayed)
+            if checked.replayed.decides_delivery:
+                required.add(_receiver(checked.route))
         routes = []
         probes: dict[str, tuple[Topic, list[ReplayedRoute]]] = {}
         for number, destination in enumerate(destinations):
@@ -119,11 +87,11 @@ class Replay:
         requirements = (
             [entry for entry in requirements_of(relay_of(probed)) if entry.topic.name in probes] if probes else []
         )
-        for route_set, route in self._checked(probed, requirements, self._serving_start()):
-            probes[route_set.requirement.topic.name][1].append(route._replace(requirement=None))
+        for checked in self._checked(probed, requirements, self._serving_start()):
+            probes[checked.route.topic or ""][1].append(checked.replayed._replace(requirement=None))
         return routes
 
-    def _declared(self) -> list[tuple[RouteSet, ReplayedRoute]]:
+    def _declared(self) -> list[_Checked]:
         """Return the results of the entries that cover the topic. A filter may fail for other topics only."""
         relay, topic = self._relay, self._topic
         covering = [
@@ -133,50 +101,33 @@ class Replay:
             return [*self._checked(relay.topology, covering, self._start)]
         covering = [entry for entry in covering if _concerns(entry, relay, self._start, topic)]
         routes = [*self._checked(relay.topology, covering, self._start)]
-        doubtful = [
-            route_set.requirement.topic.is_filter and route.result in VIOLATIONS and not route.is_closed
-            for route_set, route in routes
-        ]
-        if not any(doubtful):
+        if not any(checked.is_doubtful for checked in routes):
             return routes
         unprefixed = topic.removeprefix(relay.topology.brokers[self._start].prefix)
         for number, entry in enumerate(covering):
             one_topic = replace(entry.topic, stated_filter=unprefixed, is_filter=False)
             covering[number] = entry._replace(topic=one_topic, publication=None, part=None)
         of_topics = self._checked(relay.topology, covering, self._start)
-        results = zip(doubtful, routes, of_topics, strict=True)
-        return [of_topic if is_doubtful else of_filter for is_doubtful, of_filter, of_topic in results]
+        pairs = zip(routes, of_topics, strict=True)
+        return [of_topic if of_filter.is_doubtful else of_filter for of_filter, of_topic in pairs]
 
-    def _checked(
-        self, topology: Topology, requirements: Sequence[Requirement], start: int
-    ) -> Iterator[tuple[RouteSet, ReplayedRoute]]:
+    def _checked(self, topology: Topology, requirements: Sequence[Requirement], start: int) -> Iterator[_Checked]:
         """Yield the sender's routes in some requirements of a topology."""
         if not requirements:
             return
         relay = relay_of(topology)
-        declared = replace(self._with_broken_links, topics=topology.topics)
-        checker, links = RouteResults(Outcomes(relay, "graph"), requirements, declared), ClientLinks(relay)
-        scenario = replace(self._scenario, normal=relay)
-        results = checker.of(scenario)
-        # These messages reach the broker of a queue, but no binding takes them.
-        unbound = {(loss.requirement.topic.name, loss.subscriber) for loss in results.verdict.lost if loss.nearly}
+        required = RequiredAnswers(relay, replace(self._with_broken_links, topics=topology.topics), requirements)
+        results, links = required.in_scenario(replace(self._scenario, normal=relay)), ClientLinks(relay)
         sender = None if self._sender is None else self._sender.client
         entries: dict[str | None, Topic] = {topic.name: topic for topic in topology.topics}
-        for route_set, by_result in zip(checker.sets, results.publishers, strict=True):
-            if (route_set.client and route_set.client.name) != sender or not route_set.publishers >> start & 1:
+        for route in required.routes_from(start):
+            if (route.sender and route.sender.name) != sender:
                 continue
-            topic = route_set.requirement.topic
-            entry = entries[route_set.requirement.entry]
-            result = next(name for name, publishers in by_result.items() if publishers >> start & 1)
-            if result == "refused":
-                yield route_set, _refused(route_set, results, links)
-            elif result == "stalled":
-                store = checker.stopped_store(route_set.route_from(start), scenario) or results.stores[topic.name]
-                yield route_set, _stalled(entry, store)
-            else:
-                is_unbound = result == "lost" and (topic.name, route_set.subscriber) in unbound
-                client = route_set.subscriber.client if is_unbound else None
-                yield route_set, ReplayedRoute(entry, result, _REASONS.get(result, ""), client=client)
+            answer, topic = results.without_walk(route), required.topic_of(route)
+            client = answer.stop.client if answer.stop and answer.stop.reason == "client" else None
+            is_closed = client is not None and links.of(topic, client).fault is not None
+            is_doubtful = topic.is_filter and answer.status in VIOLATIONS and not is_closed
+            yield _Checked(route, ReplayedRoute(entries[route.topic], answer), is_doubtful)
 
     def _probe(self, key: str, destination: Destination) -> Topic | None:
         """Return the requirement for a route between the serving brokers. Only clients and stores make it needed."""
@@ -249,29 +200,8 @@ def _using(end: ClientEnd, name: ClientName | None) -> ClientEnd:
     return replace(end, hop=end.hop._replace(conditions=(*end.hop.conditions, fault)))
 
 
-def _receiver(route_set: RouteSet) -> int | str:
+def _receiver(route: Route) -> int | str:
     """Return the name of the subscribing client, or else the index of the broker."""
-    subscriber = route_set.subscriber
-    if subscriber.client is not None:
-        return subscriber.client.name
-    return subscriber.broker if subscriber.queue is None else subscriber.queue.broker
-
-
-def _refused(route_set: RouteSet, results: ScenarioResults, links: ClientLinks) -> ReplayedRoute:
-    topic = route_set.requirement.topic
-    keys = ((topic.name, end.role, end.name) for end in (route_set.client, route_set.subscriber.client) if end)
-    stopped = next(results.verdict.stopped[key] for key in keys if key in results.verdict.stopped)
-    reason = f"the client `{stopped.client.name}` {stopped.fault.why}"
-    is_closed = links.of(topic, stopped.client).fault is not None
-    return ReplayedRoute(topic, "refused", reason, stopped.fault.location, is_closed=is_closed, client=stopped.client)
-
-
-def _stalled(topic: Topic, store: Store) -> ReplayedRoute:
-    subject = f"the {store.noun} `{store.name}`" if store.name else f"the {store.noun}"
-    if store.holds_nothing:
-        reason = f"too few of the members that {subject} needs are left"
-    else:
-        copies = counted(store.copies or 0, "copy", "copies")
-        reason = f"{subject} may not be writable: it has {copies}, and a write needs {store.needs}"
-    location = store.location if store.copies_setting is None else store.copies_setting.location
-    return ReplayedRoute(topic, "stalled", reason, location)
+    if route.receiver is not None:
+        return route.receiver.name
+    return route.subscriber if route.queue is None else route.queue.broker

@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from momlint.analysers.bridged.answers.filters import FilterDescriber
 from momlint.analysers.bridged.matching.language import Language, SearchLanguage
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, TopicSets, whole
 from momlint.analysers.bridged.model.client_rights import TopicRights
 from momlint.findings.change_records import TopicDescription
 from momlint.model.facts.clients import Filters
 from momlint.model.network.facts import NameRule, RuleSyntax
-from momlint.tools.flow.filters import FilterDescriber
 
 
 class Surplus(NamedTuple):

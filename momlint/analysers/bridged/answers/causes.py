@@ -4,38 +4,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Sequence
-from typing import NamedTuple
 
+from momlint.analysers.bridged.answers.message import TracedMessage
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, repairs
 from momlint.analysers.bridged.model.form import Need
 from momlint.analysers.bridged.search.classes import Passed
 from momlint.analysers.bridged.search.graph import Copy
+from momlint.analysers.explanations import REASONS, Crossing, DeliveryCause, Explanation
 from momlint.base.phrasing import arrow
 from momlint.base.search import shortest_paths
 from momlint.findings import Place
-from momlint.tools.flow.conditions import Crossing
-from momlint.tools.flow.message import REASONS, TracedMessage
-
-
-class DeliveryCause(NamedTuple):
-    """A line that forwards a message over `hop`, or that blocks it for the given `reason`."""
-
-    place: Place
-    hop: str
-    reason: str = ""
-
-
-class Explanation(NamedTuple):
-    """Why a message arrives or not. `path` is a shortest path, or empty if the message does not arrive.
-
-    `lines` are on every path, or else block the path with the fewest obstacles. `alternatives` are on some paths.
-    `crossings` are the hops of `path`, or else those up to the first obstacle and those with an obstacle.
-    """
-
-    path: list[str]
-    lines: list[DeliveryCause]
-    alternatives: list[DeliveryCause]
-    crossings: Sequence[Crossing] = ()
 
 
 def explain(message: TracedMessage, goal: int) -> Explanation:
@@ -47,7 +25,7 @@ def explain(message: TracedMessage, goal: int) -> Explanation:
         need = Need(goal, None, "", relay.topology.place)
         obstacles = repairs(relay, message.classes.sets, origin, message.topic_class.example, [need]).get(need, ())
         lines = [
-            DeliveryCause(change.setting, arrow((names[change.tail], names[change.head])), _reason(change))
+            DeliveryCause(change.setting, arrow((names[change.tail], names[change.head])), _reason(change), change.kind)
             for change in obstacles
         ]
         return Explanation([], lines, [], _blocked_crossings(message, obstacles))
@@ -56,6 +34,9 @@ def explain(message: TracedMessage, goal: int) -> Explanation:
         arc = relay.arcs[step.arc]
         return DeliveryCause(message.place(step), arrow((names[arc.tail], names[arc.head])))
 
+    if not any(copy.broker == names[goal] for copy in message.deliveries()):
+        dropping = [cause(step) for step in path if relay.arcs[step.arc].deduplicated]
+        return Explanation([], [line._replace(reason=REASONS["dropped"], kind="dropped") for line in dropping], [])
     required = {line.place: line for line in map(cause, path) if not _shortest_path(message, goal, {line.place})}
     others = {line.place: line for line in map(cause, _steps_towards(message, goal)) if line.place not in required}
     return Explanation(

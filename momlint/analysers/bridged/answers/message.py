@@ -1,0 +1,168 @@
+"""Follows every copy of one message through a bridged topology, using the same engine as ``check``."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property
+from typing import Literal
+
+from momlint.analysers.answers import Walk
+from momlint.analysers.bridged.answers.walks import ClassWalks, Obstacles, OnwardLinks
+from momlint.analysers.bridged.choices.certainty import Diversion
+from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert, uncertain_spots
+from momlint.analysers.bridged.model.delays import has_times
+from momlint.analysers.bridged.model.form import Arc, Need, Relay
+from momlint.analysers.bridged.search.arrivals import Arrivals
+from momlint.analysers.bridged.search.classes import Classes, Passed, Rewritten
+from momlint.analysers.bridged.search.following import Followed
+from momlint.analysers.bridged.search.graph import Copy, Guards, compute_outcome, sends
+from momlint.analysers.bridged.search.states import Spot
+from momlint.analysers.explanations import BrokerDelivery, TracedHop, TracedStop
+from momlint.base.search import reachable
+from momlint.findings import Place
+
+
+class TracedMessage:
+    """A message published at broker index `origin`. The constructor raises `TooLarge`."""
+
+    def __init__(self, relay: Relay, origin: int, topic: str) -> None:
+        publication = Need(origin, relay.language.topic(topic), topic, relay.topology.place)
+        self.relay = replace(relay, published=(publication,))
+        self.classes = Classes(self.relay)
+        (self.topic_class,) = self.classes.of(origin)
+        self.outcome = compute_outcome(self.relay, self.topic_class)
+        self.start = Copy.published_at(origin)
+        self.loops = bool(self.outcome.cycles or self.outcome.growth)
+
+    def deliveries(self) -> list[BrokerDelivery]:
+        """Return the deliveries, without the original message at its own broker."""
+        counts: dict[tuple[int, Rewritten], int | None] = {**self.outcome.arrivals}
+        counts.update(dict.fromkeys(sorted(self.outcome.endless)))
+        names, uncertain = self.relay.names, uncertain_spots(self.relay, self.topic_class)
+        return [
+            BrokerDelivery(names[spot[0]], self._name(spot[1]), copies, self._subscribed(*spot), spot not in uncertain)
+            for spot, copies in counts.items()
+        ]
+
+    def spots_at(self, broker: int) -> list[Spot]:
+        """Return the names under which the message may arrive at a broker."""
+        return [spot for spot in self._arrivals.spots if spot[0] == broker]
+
+    @cached_property
+    def _arrivals(self) -> Arrivals:
+        return Arrivals(self.relay, self.topic_class, [self.start.broker])
+
+    def diversion(self, broker: int) -> Diversion | None:
+        """Return the choice that may keep the message from a broker that it can reach, or None."""
+        if not may_divert(self.relay, self.topic_class) or not (spots := self.spots_at(broker)):
+            return None
+        guarantees = Guarantees(self.relay, self._arrivals, {0: spots})
+        return None if guarantees.origins() else guarantees.diversion(self.start.broker, 0)
+
+    def walk(self, broker: int) -> Walk:
+        """Return the path to a broker that the message reaches, or else the path that gets nearest to it."""
+        spots = self.spots_at(broker)
+        wanted = [spot for spot in spots if self._subscribed(*spot)] or spots
+        followed = Followed(self.topic_class, 1 << self.start.broker, self._arrivals, {0: wanted}, {})
+        walks = ClassWalks(self.relay, followed)
+        if not spots:
+            return walks.nearest(self.start.broker, broker, OnwardLinks(self.relay))
+        timed = walks.slowest(self.start.broker, 0) if has_times(self.relay) else None
+        return timed or walks.shortest(self.start.broker, wanted)
+
+    @cached_property
+    def graph(self) -> dict[Copy, list[tuple[Passed, Copy]]]:
+        """Map each copy to the steps that forward it, in breadth-first order."""
+        graph: dict[Copy, list[tuple[Passed, Copy]]] = {}
+        queue = [self.start]
+        for copy in queue:
+            if copy not in graph:
+                cut_off = (copy.broker, copy.topic) in self.topic_class.deep
+                graph[copy] = [] if cut_off else [*sends(self.relay, self.topic_class, copy, Guards())]
+                queue += [after for _, after in graph[copy]]
+        return graph
+
+    def place(self, step: Passed) -> Place:
+        """Return the location of the filter that forwards a step."""
+        return self.relay.arcs[step.arc].entries[step.entry].place
+
+    def route(
+        self, goal: int | None = None, approach: Collection[int] = ()
+    ) -> tuple[list[TracedHop], list[TracedStop]]:
+        """Return the hops in depth-first order, and the links that do not forward the listed copies.
+
+        With a `goal`, only some are relevant. If the message misses it, `approach` holds the brokers next to the gap.
+        """
+        hops = []
+        ends: list[Copy] = []  # The copy after each hop.
+        seen = {self.start: None}
+        path: dict[Copy, int] = {self.start: -1}  # Each copy on the current path, with the arc that carried it.
+        stack = [iter(self.graph[self.start])]
+        while stack:
+            following = next(stack[-1], None)
+            if following is None:
+                stack.pop()
+                path.popitem()
+                continue
+            step, copy = following
+            repeats: Literal["loop", "growth", "duplicate"] | None = None
+            if copy in seen:
+                repeats = "loop" if copy in path else "duplicate"
+            elif self.outcome.growth and step.arc in path.values():
+                repeats = "growth"
+            is_certain = step.arc not in self.relay.forks.of_arc
+            hops.append(
+                TracedHop(len(stack), *self._describe(step.arc, copy.topic), self.place(step), repeats, is_certain)
+            )
+            ends.append(copy)
+            if repeats is None:
+                seen[copy], path[copy] = None, step.arc
+                stack.append(iter(self.graph[copy]))
+        if goal is None:
+            return hops, [*dict.fromkeys(stop for _, stop in self._stops(seen))]
+        looping = (copy for hop, copy in zip(hops, ends, strict=True) if hop.repeats in ("loop", "growth"))
+        near = (copy for copy in self.graph if copy.broker == goal or copy.broker in approach)
+        relevant = self._leading_to([*looping, *near])
+        hops = [hop._replace(is_relevant=copy in relevant) for hop, copy in zip(hops, ends, strict=True)]
+        reached = {copy.broker for copy in self.graph}
+        blocked: dict[TracedStop, bool] = {}
+        for arc, stop in self._stops(seen):
+            is_at_gap = arc.tail in approach and arc.head in approach and arc.head not in reached
+            blocked[stop] = blocked.get(stop, False) or is_at_gap
+        return hops, [stop._replace(is_relevant=is_at_gap) for stop, is_at_gap in blocked.items()]
+
+    def _leading_to(self, copies: Sequence[Copy]) -> set[Copy]:
+        """Return some copies, and each copy from which one of them may come."""
+        senders: dict[Copy, list[Copy]] = defaultdict(list)
+        for copy, steps in self.graph.items():
+            for _, after in steps:
+                senders[after].append(copy)
+        return set(reachable(copies, senders.__getitem__))
+
+    def _stops(self, copies: Iterable[Copy]) -> Iterator[tuple[Arc, TracedStop]]:
+        # `Relay.outs` omits failed links.
+        outgoing = defaultdict(list)
+        for number, arc in enumerate(self.relay.arcs):
+            outgoing[arc.tail].append(number)
+        for copy in copies:
+            if copy.spot in self.topic_class.deep:
+                continue
+            obstacles = Obstacles(self.relay, self.classes.sets, self.topic_class, copy)
+            for number in outgoing[copy.broker]:
+                if (obstacle := obstacles.at(number)) is not None:
+                    yield self.relay.arcs[number], TracedStop(*self._describe(number, copy.topic), *obstacle)
+
+    def _describe(self, number: int, topic: Rewritten) -> tuple[str, str, str, str]:
+        arc, names = self.relay.arcs[number], self.relay.names
+        return names[arc.tail], names[arc.head], self._name(topic), self.relay.topology.links[arc.link].id
+
+    def _name(self, topic: Rewritten) -> str:
+        return self.relay.language.text(self.topic_class.called(topic))
+
+    def _subscribed(self, broker: int, topic: Rewritten) -> bool | None:
+        if self.relay.subscriptions_unknown(broker) or self.relay.topology.brokers[broker].external:
+            return None
+        needs = (need for need in self.relay.wanted if need.broker == broker)
+        return any(self.classes.meets(self.topic_class, topic, need) for need in needs)

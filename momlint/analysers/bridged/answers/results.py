@@ -1,0 +1,234 @@
+"""Answers for the routes of requirements. `RouteResults` decides each status, with the checks of ``check``.
+
+A *group* is the index of a `RouteSet`, which holds the routes of a requirement to one subscriber. A set of publishers
+is an integer with one bit per broker.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from fractions import Fraction
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from momlint.analysers.answers import Route, RouteAnswer, Status, Stop, Walk, overruns_of
+from momlint.analysers.bridged.answers.walks import RequirementWalks, walk_along
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.route_results import Result, RouteResults, RouteSet
+from momlint.analysers.bridged.search.arrivals import bit_set, members_of
+from momlint.base.decimals import decimal_of
+from momlint.base.phrasing import counted
+from momlint.findings.change_records import Overrun
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.model.form import Relay
+    from momlint.analysers.bridged.model.requirements import Requirement
+    from momlint.analysers.bridged.model.scenarios import Scenario
+    from momlint.model.facts.stores import Store
+    from momlint.model.topology.resolved import Topic, Topology
+
+_STATUSES: Final[dict[Result, Status]] = {
+    "ok": "holds",
+    "exempt": "exempt",
+    "lost": "lost",
+    "refused": "lost",
+    "stalled": "lost",
+    "late": "late",
+    "blocked": "blocked",
+    "leaks": "leaks",
+    "unknown": "in doubt",
+}
+
+
+class RequiredAnswers:
+    """The routes of a topology, or of some of its `requirements`. The arguments are those of `RouteResults`.
+
+    All methods of this module raise `TooLarge` or `ReplayError`.
+    """
+
+    def __init__(
+        self,
+        relay: Relay,
+        declared: Topology,
+        requirements: Sequence[Requirement] | None = None,
+        most_blocked: int | None = None,
+    ) -> None:
+        self.checker = RouteResults(Outcomes(relay, "graph"), requirements, declared, most_blocked)
+
+    def route(self, group: int, publisher: int) -> Route:
+        """Return one route of a group."""
+        requirement, _, sender, (broker, _, queue, receiver), is_forbidden = self.checker.sets[group]
+        return Route(publisher, broker, requirement.entry, sender, receiver, queue, is_forbidden, group)
+
+    def routes(self) -> Iterator[Route]:
+        """Yield all routes."""
+        for group, routes in enumerate(self.checker.sets):
+            yield from (self.route(group, publisher) for publisher in members_of(routes.publishers))
+
+    def routes_from(self, publisher: int) -> Iterator[Route]:
+        """Yield the routes from one broker."""
+        for group, routes in enumerate(self.checker.sets):
+            if routes.publishers >> publisher & 1:
+                yield self.route(group, publisher)
+
+    def topic_of(self, route: Route) -> Topic:
+        """Return the topic of a route's requirement. An entry has several if it shares the publishers of others."""
+        return self.checker.sets[route.group].requirement.topic
+
+    def in_scenario(self, scenario: Scenario) -> ScenarioAnswers:
+        """Check all routes in a scenario."""
+        return ScenarioAnswers(self, scenario)
+
+
+class ScenarioAnswers:
+    """The answers for all routes in one scenario."""
+
+    def __init__(self, required: RequiredAnswers, scenario: Scenario) -> None:
+        self._required, self._checker = required, required.checker
+        # The copies of a scenario cache the topology that it leaves, so that is not kept.
+        self.results, self.scenario = required.checker.of(replace(scenario)), scenario
+
+    def _results_of(self, group: int) -> dict[Result, int]:
+        # A later scenario may have added the routes on which it leaks.
+        is_known = group < len(self.results.publishers)
+        return self.results.publishers[group] if is_known else {"blocked": self._checker.sets[group].publishers}
+
+    def statuses(self) -> Iterator[tuple[int, Status, int]]:
+        """Yield each group with each status of its routes, and the set of the publishers that have it."""
+        moved = self.scenario.moved
+        stranded = bit_set(broker for broker, target in moved.publishers.items() if target is None)
+        for group, routes in enumerate(self._checker.sets):
+            for result, publishers in self._results_of(group).items():
+                down = 0
+                if result == "exempt":
+                    down = publishers if routes.subscriber.moved(moved.subscribers) is None else publishers & stranded
+                if down:
+                    yield group, "down", down
+                if publishers != down:
+                    yield group, _STATUSES[result], publishers ^ down
+
+    def counts(self) -> dict[str | None, Counter[Status]]:
+        """Count the routes of each entry of ``topics`` with each status. None stands for ``subscriptions``."""
+        counts: dict[str | None, Counter[Status]] = defaultdict(Counter)
+        for group, status, publishers in self.statuses():
+            counts[self._checker.sets[group].requirement.entry][status] += publishers.bit_count()
+        for requirement in self._checker.requirements:
+            if blocked := self._checker.unlisted[requirement.topic.name]:
+                counts[requirement.entry]["blocked"] += blocked
+        return counts
+
+    def without_walk(self, route: Route) -> RouteAnswer:
+        """Return the answer without a search for its path. It has a stop only if that is at a client or a store."""
+        routes, moved = self._checker.sets[route.group], self.scenario.moved
+        results = self._results_of(route.group).items()
+        result = next(name for name, publishers in results if publishers >> route.publisher & 1)
+        publisher = moved.publishers.get(route.publisher, route.publisher)
+        subscriber = routes.subscriber.moved(moved.subscribers)
+        source = route.publisher if publisher is None else publisher
+        dest = route.subscriber if subscriber is None or route.is_forbidden else subscriber.broker
+        down = [route.publisher] if publisher is None else []
+        if subscriber is None and not route.is_forbidden:
+            down.append(route.subscriber)
+        status = "down" if result == "exempt" and down else _STATUSES[result]
+        stop = self._stop(routes, route.publisher, result, dest)
+        walks = () if stop is None else (Walk(source, stop=stop),)
+        return RouteAnswer(status, source, dest, walks, down=tuple(dict.fromkeys(down)), is_cut=status == "exempt")
+
+    def _stop(self, routes: RouteSet, publisher: int, result: Result, dest: int) -> Stop | None:
+        key, verdict = routes.requirement.topic.name, self.results.verdict
+        if result == "refused":
+            ends = ((key, end.role, end.name) for end in (routes.client, routes.subscriber.client) if end)
+            stopped = next(verdict.stopped[end] for end in ends if end in verdict.stopped)
+            client, fault = stopped.client, stopped.fault
+            clause = f"the client `{client.name}` {fault.why}"
+            return Stop("client", client.broker, dest, location=fault.location, clause=clause, client=client)
+        if result == "stalled":
+            store = self._checker.stopped_store(routes.route_from(publisher), self.scenario) or self.results.stores[key]
+            location = store.location if store.copies_setting is None else store.copies_setting.location
+            return Stop("store", dest, dest, location=location, clause=_stalling(store), store=store)
+        if result == "lost" and routes.subscriber.client and (key, routes.subscriber) in self._unbound:
+            return Stop("unwanted", dest, dest, client=routes.subscriber.client)
+        return None
+
+    @cached_property
+    def _unbound(self) -> set[tuple[str, object]]:
+        """Return the routes whose messages reach the broker of a queue, but no binding takes them."""
+        return {(loss.requirement.topic.name, loss.subscriber) for loss in self.results.verdict.lost if loss.nearly}
+
+    def with_walks(self, routes: Sequence[Route]) -> list[RouteAnswer]:
+        """Return the answers for some routes, each with the path that shows its status."""
+        scenario = replace(self.scenario)
+        walks = RequirementWalks(scenario, self._checker.requirements, self._narrowed(routes))
+        answers = []
+        for route in routes:
+            answer = self.without_walk(route)
+            if route.is_forbidden:
+                answers.append(self._with_leak(route, answer))
+            elif answer.down or answer.status == "exempt":
+                answers.append(answer)
+            else:
+                answers.append(self._with_walk(route, answer, walks))
+        return answers
+
+    def _narrowed(self, routes: Sequence[Route]) -> list[Requirement]:
+        """Return the requirements with only the ends of those routes that must deliver."""
+        by_key: dict[str, list[tuple[RouteSet, int]]] = defaultdict(list)
+        for route in routes:
+            if not route.is_forbidden:
+                group = self._checker.sets[route.group]
+                by_key[group.requirement.topic.name].append((group, route.publisher))
+        return [
+            ends[0][0].requirement._replace(
+                publishers=tuple(dict.fromkeys(publisher for _, publisher in ends)),
+                subscribers=tuple(dict.fromkeys(group.subscriber for group, _ in ends)),
+                never=(),
+                readers=(),
+            )
+            for ends in by_key.values()
+        ]
+
+    def _with_walk(self, route: Route, answer: RouteAnswer, walks: RequirementWalks) -> RouteAnswer:
+        topic, stop = self._required.topic_of(route), answer.stop
+        subscriber = self._checker.sets[route.group].subscriber.moved(self.scenario.moved.subscribers)
+        assert subscriber is not None
+        is_at_end = stop is not None and stop.reason in ("client", "store")
+        walk = walks.walk(topic.name, answer.source, subscriber, is_lost=answer.status == "lost" and not is_at_end)
+        if is_at_end or answer.arrives:
+            walk = walk._replace(stop=stop)
+        if answer.status != "late":
+            return answer._replace(walks=(walk,), is_cut=walk.stop is not None and walk.stop.reason == "cut")
+        has_failure = bool(self.scenario.failed)
+        walk = walk._replace(overruns=overruns_of([topic], 0, walk.latency_ms, has_failure=has_failure))
+        return answer._replace(
+            walks=(walk,), overruns=walk.overruns or (_other_overrun(topic, has_failure=has_failure),)
+        )
+
+    def _with_leak(self, route: Route, answer: RouteAnswer) -> RouteAnswer:
+        """Add the path on which a message reaches a forbidden subscriber, if the check has kept one."""
+        verdict, key = self.results.verdict, self._required.topic_of(route).name
+        if answer.status == "blocked" or answer.down:
+            return answer
+        for trip in verdict.forbidden:
+            is_target = trip.route[1] == route.subscriber
+            if trip.reader and route.receiver:
+                is_target = trip.reader.name == route.receiver.name
+            if is_target and trip.source == answer.source and trip.requirement.topic.name == key:
+                return answer._replace(walks=(walk_along(trip.relay or verdict.relay, answer.source, trip.path),))
+        return answer._replace(walks=(Walk(answer.source),))
+
+
+def _other_overrun(topic: Topic, *, has_failure: bool) -> Overrun:
+    """Return the budget of a late route whose walk is fast enough. Under other choices, it may be slower."""
+    if topic.max_hops is not None:
+        return Overrun(topic.name, "max_hops", Fraction(topic.max_hops))
+    return Overrun(topic.name, "max_latency_ms", decimal_of(topic.latency_budget(has_failure=has_failure) or 0))
+
+
+def _stalling(store: Store) -> str:
+    subject = f"the {store.noun} `{store.name}`" if store.name else f"the {store.noun}"
+    if store.holds_nothing:
+        return f"too few of the members that {subject} needs are left"
+    copies = counted(store.copies or 0, "copy", "copies")
+    return f"{subject} may not be writable: it has {copies}, and a write needs {store.needs}"

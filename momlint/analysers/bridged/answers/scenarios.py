@@ -1,0 +1,177 @@
+"""Names and lists the scenarios of a bridged topology.
+
+The commands see a `Scenario` of `momlint.analysers.answers`. `applied` turns it into the analyser's own record, which
+also holds the topology that the failure leaves.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+from itertools import chain, combinations, islice
+from typing import TYPE_CHECKING, cast
+
+from momlint.analysers.answers import Crossable, Failure, Move, Scenario
+from momlint.analysers.bridged.model import scenarios
+from momlint.analysers.bridged.model.scenarios import FailureUnit, colours_of, elements, scenario_of
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.model.form import Relay
+    from momlint.findings import Witness
+
+#: A sample has `_WORK` divided by the cost of one tolerated failure, but at least `_FEWEST` and at most `_MOST`.
+_FEWEST, _MOST, _WORK = 5, 100, 400_000
+#: The number of tolerated failures from which those of the inner brokers are chosen.
+_CONSIDERED = 20_000
+
+
+class Scenarios:
+    """The scenarios of one topology. They also apply to a version of it whose links forward less."""
+
+    def __init__(self, relay: Relay) -> None:
+        self.relay, self.topology = relay, relay.topology
+
+    @cached_property
+    def outcomes(self) -> Outcomes:
+        """Return the search of all topic classes in normal operation. It starts only when it is asked."""
+        return Outcomes(self.relay, "graph")
+
+    def scenario(self, failed: Sequence[str] = (), colour: str | None = None) -> Scenario:
+        """Return a declared scenario, or else the failure of some `meanings`. An unknown name stops nothing."""
+        if colour is not None:
+            declared = next(entry for entry in self.topology.colours if entry.name == colour)
+            return self._described(scenarios.scenario_in(self.relay, declared))
+        units = tuple(unit for name in failed for unit in self._units(name))
+        return self._described(scenarios.Scenario(self.relay, units))
+
+    def scenario_of(self, failure: Failure) -> Scenario:
+        """Return the scenario of a failure. A link fails with its whole connection."""
+        return self._described(scenario_of(self.relay, sorted(failure.links), sorted(failure.brokers)))
+
+    def declared(self) -> list[Scenario]:
+        """Return the scenario of each colour whose failures are all known."""
+        return [*map(self._described, colours_of(self.relay))]
+
+    def applied(self, scenario: Scenario) -> scenarios.Scenario:
+        """Return a scenario in this topology. Its colour matters only because that exempts the routes that it cuts."""
+        colour = self.topology.colours[scenario.colour] if scenario.colour is not None else None
+        units = cast("tuple[FailureUnit, ...]", scenario.units)
+        return scenarios.Scenario(self.relay, units, colour if scenario.accepts_cuts else None)
+
+    def _described(self, scenario: scenarios.Scenario) -> Scenario:
+        units, down = scenario.units, scenario.down
+        links = (arc.link for arc in self.relay.arcs if arc.connection in units)
+        takeovers = ((broker, takeover) for broker in sorted(down) for takeover in scenario.moved.takeovers(broker))
+        return Scenario(
+            Failure.of(links, down),
+            colour=None if scenario.colour is None else self.topology.colours.index(scenario.colour),
+            names=scenario.names,
+            moves=tuple(Move(broker, target, noun) for broker, (noun, target) in takeovers),
+            is_tolerated=bool(scenario.failed) and scenarios.is_tolerated(scenario),
+            members=scenario.members,
+            units=scenario.failed,
+        )
+
+    def links_in_use(self, scenario: Scenario) -> Sequence[Crossable]:
+        """Return each direction of a link that works in a scenario, between the brokers that it then connects."""
+        return self.applied(scenario).working.arcs if scenario.units else self.relay.arcs
+
+    # Names
+
+    def failure_names(self) -> Iterator[str]:
+        """Yield the names of everything that can fail."""
+        yield from self._named_units
+        yield from self.relay.membership.names()
+        yield from (link.id for link in self.topology.links)
+
+    def meanings(self, name: str) -> list[str]:
+        """Return a known name itself, or the connections that have it after a ``broker.`` prefix, or nothing."""
+        if self._exact_units(name):
+            return [name]
+        units = self._named_units.values()
+        connections = [unit.name for unit in units if unit.kind == "connection" and unit.name.endswith(f".{name}")]
+        return connections or ([name] if self.relay.membership.named(name) else [])
+
+    def _units(self, name: str) -> Sequence[FailureUnit]:
+        return self._exact_units(name) or scenario_of(self.relay, members=self.relay.membership.named(name)).failed
+
+    def _exact_units(self, name: str) -> Sequence[FailureUnit]:
+        """Find a broker, a member with its own broker, a group, or a connection by its name or one of its links."""
+        relay = self.relay
+        if name in relay.membership.paired:
+            return scenario_of(relay, members=[name]).failed
+        if name in self._named_units:
+            return [self._named_units[name]]
+        if name in relay.names:
+            return scenario_of(relay, brokers=[relay.names.index(name)]).failed
+        links = [number for number, link in enumerate(self.topology.links) if link.id == name]
+        return scenario_of(relay, links=links[:1]).failed
+
+    @cached_property
+    def _named_units(self) -> dict[str, FailureUnit]:
+        return {unit.name: unit for unit in elements(self.relay)}
+
+    def witnessed(self, witness: Witness) -> Scenario | None:
+        """Return the colour or the cut of a witness, or else normal operation. Return None if a name is unknown."""
+        if witness.colour is None:
+            failure = self._of_cut(witness.cut)
+            return None if failure is None else self._described(failure)
+        is_known = any(colour.name == witness.colour and not colour.incomplete for colour in self.topology.colours)
+        return self.scenario(colour=witness.colour) if is_known else None
+
+    def _of_cut(self, cut: Sequence[str]) -> scenarios.Scenario | None:
+        relay, units = self.relay, self._named_units
+        named = {name: units[name] for name in cut if name in units and units[name].size == 1}
+        members = [member for name in cut if name not in named for member in relay.membership.named(name)]
+        if len(members) + len(named) != len(cut):
+            return None
+        failed_members = scenario_of(relay, members=members).failed if members else ()
+        return scenarios.Scenario(relay, (*named.values(), *failed_members))
+
+    # Tolerated failures
+
+    def sample_of_tolerated(self, cuts: Sequence[Sequence[str]]) -> tuple[list[Scenario], bool]:
+        """Return the most useful tolerated failures, and whether there are more.
+
+        Those of some `cuts` come first, and those of edge brokers last.
+        """
+        relay, tolerance = self.relay, self.topology.tolerate
+        if tolerance is None:
+            return [], False
+        cost = self.outcomes.size + len(self.topology.topics) * (len(relay.arcs) + len(relay.outs))
+        most = min(_MOST, max(_FEWEST, _WORK // max(1, cost)))
+        leaves = self.outcomes.pruner.leaves
+
+        def is_at_edge(scenario: scenarios.Scenario) -> bool:
+            return any(element.kind == "broker" and leaves.issuperset(element.brokers) for element in scenario.failed)
+
+        others = sorted(islice(scenarios.tolerated(relay), _CONSIDERED), key=is_at_edge)
+        # A finding about a store lists the members that fail, even if they are those of a group.
+        of_groups = {_effect(entry): entry for entry in reversed(others) if _groups(entry) and entry.members}
+        named = (
+            of_groups.get(_effect(scenario), scenario) if scenario.size > tolerance.brokers else scenario
+            for scenario in filter(None, map(self._of_cut, cuts))
+        )
+        chosen: dict[object, scenarios.Scenario] = {}
+        for scenario in chain(named, islice(self._of_members(tolerance.brokers), most), others):
+            # A group may have further members in another part of the network.
+            chosen.setdefault((_effect(scenario), _groups(scenario)), scenario)
+            if len(chosen) > most:
+                break
+        return [*map(self._described, islice(chosen.values(), most))], len(chosen) > most
+
+    def _of_members(self, most: int) -> Iterator[scenarios.Scenario]:
+        """Yield the failures of cluster members that are not brokers of their own, which `tolerated` omits."""
+        membership = self.relay.membership
+        names = dict.fromkeys((*(name for group in membership.merged for name in group.members), *membership.spares))
+        for size in range(1, min(most, len(names)) + 1):
+            yield from (scenario_of(self.relay, members=members) for members in combinations(names, size))
+
+
+def _effect(scenario: scenarios.Scenario) -> object:
+    return scenario.units, scenario.members
+
+
+def _groups(scenario: scenarios.Scenario) -> tuple[str, ...]:
+    return tuple(element.name for element in scenario.failed if element.kind == "group")
