@@ -108,8 +108,6 @@ class TracedHop(NamedTuple):
     place: Place
     repeats: Literal["loop", "growth", "duplicate"] | None
     certain: bool = True
-    #: Whether the copy leads to the destination of the query, or as near to it as possible, or into a loop.
-    is_relevant: bool = True
 
 
 class TracedStop(NamedTuple):
@@ -121,7 +119,13 @@ class TracedStop(NamedTuple):
     link: str
     place: Place
     reason: str
-    is_relevant: bool = True
+
+
+class TracedSteps(NamedTuple):
+    """The hops of some copies in depth-first order, and the links that do not forward them."""
+
+    hops: list[TracedHop]
+    stops: list[TracedStop]
 
 
 class Crossing(NamedTuple):

@@ -350,7 +350,7 @@ class Reference:
 
     def _false_specifications(self):
         """Yield a fault for each false specification. They omit the tolerated failures that have no colour."""
-        colours = {name: self._stopped(names) for name, names in self.failures.get("colours", {}).items()}
+        colours = {name: self.stopped(names) for name, names in self.failures.get("colours", {}).items()}
         places = self._places_after_repairs(frozenset().union(*colours.values(), *self.tolerated()))
         for spec in self.specifications:
             states = [failed for name, failed in [(None, frozenset()), *colours.items()] if spec.covers(name, failed)]
@@ -364,7 +364,7 @@ class Reference:
 
     # What may fail
 
-    def _stopped(self, names):
+    def stopped(self, names):
         """Return the brokers and connections that some names stand for. A link fails with its whole connection."""
         connections = {link["id"]: connection_of(link) for link in self.document["links"]}
         members = [member for name in names for member in self.document.get("groups", {}).get(name, [name])]
@@ -382,7 +382,7 @@ class Reference:
             units = {
                 "links": [{connection} for connection in connections],
                 "brokers": [{name} for name in among],
-                "groups": [self._stopped([group]) for group in self.document.get("groups", {})],
+                "groups": [self.stopped([group]) for group in self.document.get("groups", {})],
                 "sites": [{name for name in brokers if brokers[name].get("site") == site} for site in sites],
             }
             for picked in product(*(_subsets(units[kind], case.get(kind, 0)) for kind in units)):
@@ -396,7 +396,7 @@ class Reference:
         yield from self._false_specifications() if self.specifications else ()
         # A colour that stops exactly what a tolerated failure stops is judged as that failure.
         tolerated = self.tolerated()
-        colours = [self._stopped(names) for names in self.failures.get("colours", {}).values()]
+        colours = [self.stopped(names) for names in self.failures.get("colours", {}).values()]
         failures = [*dict.fromkeys([frozenset(), *colours, *tolerated])]
         places = self._places_after_repairs(frozenset().union(*failures))
         for placed, failed in product(places, failures):
@@ -528,7 +528,7 @@ class Scenario:
                 yield from self._loops_and_duplicates(publisher, topic)
         for requirement in self.reference.requirements:
             publisher, subscriber = requirement.publisher, requirement.subscriber
-            for kind in self._violations(requirement):
+            for kind in self.violations(requirement):
                 yield self._fault(kind, subscriber.key, publisher, requirement.topic, subscriber.home)
         for route in self.reference.measured:
             is_served = self.server(route.subscriber, "subscribers")
@@ -583,7 +583,7 @@ class Scenario:
         runs = self.runs(requirement.publisher, requirement.topic)
         return all(self._received(requirement, run) for run in runs if not run.deprives)
 
-    def _violations(self, requirement):
+    def violations(self, requirement):
         """Yield the kinds of fault of one requirement."""
         source = self.server(requirement.publisher, "publishers")
         destination = self.server(requirement.subscriber, "subscribers")

@@ -171,7 +171,8 @@ class TopicNeeds:
     def _by_need(self, limits: Sequence[int | None]) -> NDArray[Any]:
         known = [-1 if limit is None else limit for limit in limits]
         # Python integers keep the comparison with a huge limit exact.
-        return np.array(known, np.int64 if max(known, default=0) < 1 << 62 else np.object_)[self.topic]
+        by_topic: NDArray[Any] = np.array(known, np.int64 if max(known, default=0) < 1 << 62 else np.object_)
+        return by_topic[self.topic]
 
     def lengths(self, colour: int) -> NeedLengths:
         """Compare the needs with their budgets in a colour."""

@@ -228,7 +228,7 @@ def _trace_topics(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario,
 
 
 def _trace_message(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario, *, is_verbose: bool) -> _Traced:
-    message, hops, stops = answers.traced(query.message, scenario)
+    message, (hops, stops), towards = answers.traced(query.message, scenario)
     source, deliveries = query.opened.brokers[message.ends.start], message.deliveries
     data: dict[str, object] = {
         "deliveries": [
@@ -241,18 +241,17 @@ def _trace_message(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario
         ],
         "stops": [_step(query.opened, stop) | {"reason": stop.reason} for stop in stops],
     }
-    others = [hop for hop in hops if not hop.is_relevant]
-    if is_verbose or message.ends.goal == message.ends.start or len(others) <= _MAX_OTHER_HOPS:
+    others = len(hops) - len(towards.hops)
+    if is_verbose or others <= _MAX_OTHER_HOPS:
         lines = [*_route_lines(query.opened, hops, stops, deliveries, dead_ends=_dead_ends(hops, stops))]
         if not (hops or stops):
             lines.append("The broker has no outgoing link.")
     else:
         dest = _dest_name(query, message.ends)
-        shown = [hop for hop in hops if hop.is_relevant], [stop for stop in stops if stop.is_relevant]
         lines = [
-            *_route_lines(query.opened, *shown, [copy for copy in deliveries if copy.broker == dest], dead_ends=[])
+            *_route_lines(query.opened, *towards, [copy for copy in deliveries if copy.broker == dest], dead_ends=[])
         ]
-        lines.append(f"`--verbose` also lists {counted(len(others), 'hop')} towards other brokers.")
+        lines.append(f"`--verbose` also lists {counted(others, 'hop')} towards other brokers.")
     reached = {source, *(delivery.broker for delivery in deliveries)}
     certain = {source, *(delivery.broker for delivery in deliveries if delivery.certain)}
     return _Traced(lines, data, message.loops, reached, certain, message)

@@ -26,8 +26,7 @@ from momlint.analysers.explanations import (
     MessageAnswer,
     MessageQuery,
     ServedEnds,
-    TracedHop,
-    TracedStop,
+    TracedSteps,
     Travelling,
 )
 from momlint.base.search import reachable
@@ -96,10 +95,12 @@ class Journey:
         is_cut = walk.stop is not None and walk.stop.reason == "cut"
         return RouteAnswer(status if is_reached else "lost", start, goal, (walk,), is_cut=is_cut)
 
-    def steps(self) -> tuple[list[TracedHop], list[TracedStop]]:
-        """Return every hop in depth-first order, and the links that do not forward a copy."""
-        goal = self._ends.goal
-        return self._message.route(goal, () if goal is None else self._approach(goal))
+    def steps(self) -> tuple[TracedSteps, TracedSteps]:
+        """Return the steps of all copies, and those that concern the goal. Without another broker as goal, all do."""
+        (start, goal, _, _), everything = self._ends, self._message.route()
+        if goal is None or goal == start:
+            return everything, everything
+        return everything, self._message.route_towards(goal, self._approach(goal))
 
     def _approach(self, goal: int) -> set[int]:
         """Return the brokers without a copy from which links lead to `goal`, and those with a copy next to them.

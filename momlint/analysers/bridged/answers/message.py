@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
-from typing import Literal
+from typing import Literal, TypeAlias
 
 from momlint.analysers.answers import Walk
 from momlint.analysers.bridged.answers.walks import ClassWalks, Obstacles, OnwardLinks
@@ -19,9 +19,11 @@ from momlint.analysers.bridged.search.classes import Classes, Passed, Rewritten
 from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.bridged.search.graph import Copy, Guards, compute_outcome, sends
 from momlint.analysers.bridged.search.states import Spot
-from momlint.analysers.explanations import BrokerDelivery, TracedHop, TracedStop
+from momlint.analysers.explanations import BrokerDelivery, TracedHop, TracedSteps, TracedStop
 from momlint.base.search import reachable
 from momlint.findings import Place
+
+_CopyGraph: TypeAlias = dict[Copy, list[tuple[Passed, Copy]]]
 
 
 class TracedMessage:
@@ -73,9 +75,9 @@ class TracedMessage:
         return timed or walks.shortest(self.start.broker, wanted)
 
     @cached_property
-    def graph(self) -> dict[Copy, list[tuple[Passed, Copy]]]:
+    def graph(self) -> _CopyGraph:
         """Map each copy to the steps that forward it, in breadth-first order."""
-        graph: dict[Copy, list[tuple[Passed, Copy]]] = {}
+        graph: _CopyGraph = {}
         queue = [self.start]
         for copy in queue:
             if copy not in graph:
@@ -88,18 +90,33 @@ class TracedMessage:
         """Return the location of the filter that forwards a step."""
         return self.relay.arcs[step.arc].entries[step.entry].place
 
-    def route(
-        self, goal: int | None = None, approach: Collection[int] = ()
-    ) -> tuple[list[TracedHop], list[TracedStop]]:
-        """Return the hops in depth-first order, and the links that do not forward the listed copies.
+    def route(self) -> TracedSteps:
+        """Return the steps of all copies."""
+        hops, copies = self._hops(self.graph)
+        return TracedSteps(hops, [*dict.fromkeys(stop for _, stop in self._stops(copies))])
 
-        With a `goal`, only some are relevant. If the message misses it, `approach` holds the brokers next to the gap.
+    def route_towards(self, goal: int, approach: Collection[int]) -> TracedSteps:
+        """Return the steps that lead to `goal`, or into an endless loop.
+
+        If the message misses `goal`, `approach` holds the brokers in the gap and next to it, and the steps lead there.
         """
+        graph = {copy: [] if copy.broker == goal and not self.loops else steps for copy, steps in self.graph.items()}
+        ends = [copy for copy in graph if copy.broker == goal or copy.broker in approach]
+        if self.loops:
+            looping = {*self.outcome.looping, *(step.arc for step in self.outcome.growth)}
+            ends += (after for steps in graph.values() for step, after in steps if step.arc in looping)
+        relevant = _leading_to(graph, ends)
+        hops, copies = self._hops({copy: [move for move in graph[copy] if move[1] in relevant] for copy in graph})
+        gap = set(approach).difference(copy.broker for copy in graph)
+        stops = (stop for arc, stop in self._stops(copies) if arc.head in gap) if gap else ()
+        return TracedSteps(hops, [*dict.fromkeys(stops)])
+
+    def _hops(self, graph: _CopyGraph) -> tuple[list[TracedHop], list[Copy]]:
+        """Return the hops of a part of `graph` in depth-first order, and the copies that they list."""
         hops = []
-        ends: list[Copy] = []  # The copy after each hop.
         seen = {self.start: None}
         path: dict[Copy, int] = {self.start: -1}  # Each copy on the current path, with the arc that carried it.
-        stack = [iter(self.graph[self.start])]
+        stack = [iter(graph[self.start])]
         while stack:
             following = next(stack[-1], None)
             if following is None:
@@ -116,30 +133,10 @@ class TracedMessage:
             hops.append(
                 TracedHop(len(stack), *self._describe(step.arc, copy.topic), self.place(step), repeats, is_certain)
             )
-            ends.append(copy)
             if repeats is None:
                 seen[copy], path[copy] = None, step.arc
-                stack.append(iter(self.graph[copy]))
-        if goal is None:
-            return hops, [*dict.fromkeys(stop for _, stop in self._stops(seen))]
-        looping = (copy for hop, copy in zip(hops, ends, strict=True) if hop.repeats in ("loop", "growth"))
-        near = (copy for copy in self.graph if copy.broker == goal or copy.broker in approach)
-        relevant = self._leading_to([*looping, *near])
-        hops = [hop._replace(is_relevant=copy in relevant) for hop, copy in zip(hops, ends, strict=True)]
-        reached = {copy.broker for copy in self.graph}
-        blocked: dict[TracedStop, bool] = {}
-        for arc, stop in self._stops(seen):
-            is_at_gap = arc.tail in approach and arc.head in approach and arc.head not in reached
-            blocked[stop] = blocked.get(stop, False) or is_at_gap
-        return hops, [stop._replace(is_relevant=is_at_gap) for stop, is_at_gap in blocked.items()]
-
-    def _leading_to(self, copies: Sequence[Copy]) -> set[Copy]:
-        """Return some copies, and each copy from which one of them may come."""
-        senders: dict[Copy, list[Copy]] = defaultdict(list)
-        for copy, steps in self.graph.items():
-            for _, after in steps:
-                senders[after].append(copy)
-        return set(reachable(copies, senders.__getitem__))
+                stack.append(iter(graph[copy]))
+        return hops, [*seen]
 
     def _stops(self, copies: Iterable[Copy]) -> Iterator[tuple[Arc, TracedStop]]:
         # `Relay.outs` omits failed links.
@@ -166,3 +163,12 @@ class TracedMessage:
             return None
         needs = (need for need in self.relay.wanted if need.broker == broker)
         return any(self.classes.meets(self.topic_class, topic, need) for need in needs)
+
+
+def _leading_to(graph: _CopyGraph, copies: Sequence[Copy]) -> set[Copy]:
+    """Return some copies, and each copy from which one of them may come."""
+    senders: dict[Copy, list[Copy]] = defaultdict(list)
+    for copy, steps in graph.items():
+        for _, after in steps:
+            senders[after].append(copy)
+    return set(reachable(copies, senders.__getitem__))

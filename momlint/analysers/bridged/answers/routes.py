@@ -32,8 +32,7 @@ if TYPE_CHECKING:
         MessageQuery,
         ReplayedRoute,
         ServedEnds,
-        TracedHop,
-        TracedStop,
+        TracedSteps,
         Travelling,
     )
     from momlint.model.topology.resolved import Topology
@@ -151,10 +150,8 @@ class BridgedAnswers(Scenarios):
         """Return what happens to a message between the brokers."""
         return Journey(query, self.applied(scenario)).answer
 
-    def traced(
-        self, query: MessageQuery, scenario: Scenario
-    ) -> tuple[MessageAnswer, list[TracedHop], list[TracedStop]]:
-        """Return the `message`, the hops of all its copies, and the links that do not forward one."""
+    def traced(self, query: MessageQuery, scenario: Scenario) -> tuple[MessageAnswer, TracedSteps, TracedSteps]:
+        """Return the `message`, the steps of all its copies, and those that concern the goal."""
         journey = Journey(query, self.applied(scenario))
         return journey.answer, *journey.steps()
 

@@ -18,6 +18,7 @@ from momlint.analysers.bridged.model.delays import lacks_latency, path_time, sta
 from momlint.analysers.bridged.route_results import receiver_of
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
 from momlint.analysers.bridged.search.graph import Copy, Guards, Refusal, offered
+from momlint.analysers.bridged.search.topic_class import Passed, TopicClass
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import Relay
@@ -25,7 +26,6 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.model.scenarios import Scenario
     from momlint.analysers.bridged.search.arrivals import FewestLinkPaths
     from momlint.analysers.bridged.search.states import Path, Spot
-    from momlint.analysers.bridged.search.topic_class import TopicClass
     from momlint.findings import Place
 
 
@@ -51,10 +51,8 @@ class Obstacles:
         self._relay, self._sets, self._copy = relay, sets, copy
         self._topic = topic_class.called(copy.topic)
         self._refused: dict[int, Refusal] = {}
-        steps, unasked = topic_class.steps.get(copy.spot, ()), topic_class.unasked.get(copy.spot, ())
+        steps = topic_class.steps.get(copy.spot, ())
         self._used = {step.arc for step, _ in offered(relay, steps, copy, Guards(), self._refused)}
-        # The broker would forward these if a subscription were in range.
-        self._unasked = {step.arc for step, _ in offered(relay, unasked, copy, Guards(), self._refused)}
 
     def at(self, number: int) -> tuple[Place, StopReason] | None:
         """Return the setting that stops the copy at an arc, and the reason. Return None if the arc forwards it."""
@@ -74,8 +72,11 @@ class Obstacles:
             return entry.place, "denied"
         if number not in relay.outs[arc.tail]:
             return entry.place, "failed"
-        if number in self._unasked or number not in self._refused:
-            return arc.place, "demand"
+        if number not in self._refused:
+            # The class lacks the step. If the broker would take it, the only reason left is a lack of demand.
+            step = Passed(number, arc.entries.index(entry), self._copy.topic)
+            if list(offered(relay, [step], self._copy, Guards(), self._refused)):
+                return arc.place, "demand"
         reason = self._refused[number]
         places = {"transit": relay.topology.brokers[arc.tail].place, "hops": arc.place}
         return places.get(reason, entry.place), reason

@@ -103,7 +103,7 @@ class RouteTable:
         takeover = self.topology.takeover
         sources, dests = Keys(len(self.topology.brokers)).split_pair(self.pairs)
         may_move = np.isin(sources, [*takeover]) | np.isin(dests, [*takeover])
-        moved = set()
+        moved: set[tuple[int, int]] = set()
         for publisher, subscriber in zip(sources[may_move].tolist(), dests[may_move].tolist(), strict=True):
             for source in (publisher, *targets_of(takeover, publisher, "publishers")):
                 moved.update((source, dest) for dest in (subscriber, *targets_of(takeover, subscriber, "subscribers")))
@@ -147,10 +147,11 @@ class RouteTable:
         overlay, colour = self.overlay, self.colour_of(scenario)
         is_exempt = unprotected_cuts(self.topology, overlay, colour, self.pairs).exempt
         if scenario.accepts_cuts:
-            homes = [ends.astype(np.int32) for ends in overlay.keys.split_pair(self.pairs)]
-            source, dest = placed_ends(overlay, np.full(self.pairs.size, colour), *homes, self.topology.takeover)
-            _, is_cut = next(unconnected(overlay, np.array([colour]), *homes))
-            is_exempt = is_exempt | (is_cut & (source == homes[0]) & (dest == homes[1]))
+            publishers, subscribers = (ends.astype(np.int32) for ends in overlay.keys.split_pair(self.pairs))
+            colours = np.full(self.pairs.size, colour)
+            source, dest = placed_ends(overlay, colours, publishers, subscribers, self.topology.takeover)
+            _, is_cut = next(unconnected(overlay, np.array([colour]), publishers, subscribers))
+            is_exempt = is_exempt | (is_cut & (source == publishers) & (dest == subscribers))
         if is_exempt.any():
             is_exempt = is_exempt & ~self._is_always_cut
         self._last_exempt = scenario, is_exempt
