@@ -29,7 +29,7 @@ def topology_from(text):
 
 def wrong_walks(topology, answer, scenario):
     """Yield what is wrong with the form of an answer's walks. This is the same for both kinds."""
-    if answer.status in ("holds", "late", "lost", "in doubt", "leaks") and not answer.walks:
+    if answer.status in ("holds", "late", "lost", "in doubt") and not answer.walks:
         yield "has no walk"
     for walk in answer.walks:
         if walk.source != answer.source or any(first.head != second.tail for first, second in pairwise(walk.attempted)):
@@ -153,6 +153,28 @@ def worst(statuses):
     return min(statuses, key=_WORST_FIRST.index)
 
 
+def wrong_statuses(statuses, expected, seen):
+    """Compare the worst status between each two brokers, and that of each entry which has the route on both sides.
+
+    If several entries require the same delivery, momlint may count it in only one of them.
+    """
+    between, expected_between = defaultdict(set), defaultdict(set)
+    for merged, by_entry in ((between, statuses), (expected_between, expected)):
+        for key, of_entry in by_entry.items():
+            merged[key[1:]] |= of_entry
+    for key in statuses.keys() & expected.keys():
+        if worst(statuses[key]) != worst(expected[key]):
+            yield f"{key} is {sorted(statuses[key])}, and not {sorted(expected[key])}"
+    for ends in between.keys() | expected_between.keys():
+        (publisher, subscriber, is_forbidden), actual, wanted = ends, between[ends], expected_between[ends]
+        seen.update([worst(wanted)] if wanted else [])
+        # A route within one broker is listed only if a takeover can separate its ends.
+        if not actual and publisher == subscriber and not is_forbidden and wanted <= {"holds", "down"}:
+            continue
+        if not (actual and wanted) or worst(actual) != worst(wanted):
+            yield f"{ends} is {sorted(actual)}, and not {sorted(wanted)}"
+
+
 def wrong_messages(answers, asked, reference, scenario, seen):
     """Follow one required message between each two brokers, as ``trace`` and ``why`` do."""
     numbers = {broker.id: number for number, broker in enumerate(answers.topology.brokers)}
@@ -178,6 +200,8 @@ def compare_bridged(document, seen):
     reference, topology = bridged.Reference(document), topology_from(bridged_comparison.text_of(document))
     answers, names = BridgedAnswers(topology), [broker.id for broker in topology.brokers]
     routes, tolerated = [*answers.routes()], reference.tolerated()
+    # An entry that shares the publishers of another gets a further topic, at its own place.
+    entries = {topic.name: topic.place.path[1] for topic in topology.topics}
     link_of = {bridged_flow.connection_of(link): link["id"] for link in document["links"]}
     scenarios = [
         (reference.stopped(failed), answers.scenario(colour=name))
@@ -189,14 +213,10 @@ def compare_bridged(document, seen):
         scenario = bridged.Scenario(reference, failed, is_tolerated=failed in tolerated)
         expected, statuses = bridged_statuses(reference, scenario), defaultdict(set)
         for route, answer in zip(routes, answers.of_each(routes, asked), strict=True):
-            key = route.topic, names[route.publisher], names[route.subscriber], route.is_forbidden
+            key = entries.get(route.topic), names[route.publisher], names[route.subscriber], route.is_forbidden
             statuses[key].add(answer.status)
             yield from (f"{key} in {sorted(failed)} {line}" for line in wrong_walks(topology, answer, asked))
-        for key in expected.keys() | statuses.keys():
-            status, wanted = worst(statuses[key] or ["blocked"]), worst(expected[key] or ["blocked"])
-            seen[wanted] += 1
-            if status != wanted:
-                yield f"{key} in {sorted(failed)} is {sorted(statuses[key])}, and not {sorted(expected[key])}"
+        yield from (f"in {sorted(failed)}, {line}" for line in wrong_statuses(statuses, expected, seen))
         yield from wrong_messages(answers, asked, reference, scenario, seen)
 
 
@@ -204,7 +224,7 @@ KINDS = {"routed": (routed_document, compare_routed), "bridged": (bridged_genera
 
 
 def disagreements(kind, seed, seen):
-    """Return the disagreements about the file of a seed. `seen` counts the answers, and the files that are too large."""
+    """Return the disagreements about the file of a seed. `seen` counts the answers and the files that are too large."""
     document_of, compare = KINDS[kind]
     try:
         return [*compare(document_of(seed), seen)]

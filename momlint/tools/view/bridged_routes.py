@@ -240,10 +240,10 @@ class BridgedRoutes:
     def _forbidden_way(self, route: Route, answer: RouteAnswer) -> DrawnPath:
         """Return the path on which a message reaches a forbidden subscriber, or an empty path if none does."""
         target = f"the client {route.receiver.name}" if route.receiver else self._name(route.subscriber)
-        if not answer.walks:
+        if answer.status == "blocked" or answer.down:
             return DrawnPath((), (), (), f"no message reaches {target}", arrives=True)
         description = f"reaches {target}" if answer.status == "leaks" else f"the rights of {target} are unknown"
-        return self._drawn(answer.worst, description, arrives=False)
+        return self._drawn(answer.worst if answer.walks else Walk(answer.source), description, arrives=False)
 
     def _drawn(self, walk: Walk, says: str, *, arrives: bool) -> DrawnPath:
         """Convert a walk to a path of the diagram. A link that refuses the message becomes its last hop."""

@@ -216,7 +216,7 @@ class ScenarioAnswers:
                 is_target = trip.reader.name == route.receiver.name
             if is_target and trip.source == answer.source and trip.requirement.topic.name == key:
                 return answer._replace(walks=(walk_along(trip.relay or verdict.relay, answer.source, trip.path),))
-        return answer._replace(walks=(Walk(answer.source),))
+        return answer
 
 
 def _other_overrun(topic: Topic, *, has_failure: bool) -> Overrun:

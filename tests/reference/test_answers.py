@@ -1,0 +1,63 @@
+"""Runs a sample of the series of answers, and compares the answers with ``check``, which asks for no single route."""
+
+from collections import Counter, defaultdict
+
+import pytest
+
+from momlint.analysers.answers import VIOLATIONS
+from momlint.analysers.bridged.answers.routes import BridgedAnswers
+from momlint.analysers.routed.answers.routes import RoutedAnswers
+from tests.reference import bridged_comparison, routed_series
+from tests.reference.answers_series import KINDS, disagreements, topology_from
+from tests.support.budget import ALL
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_answers_agree_with_the_reference(kind):
+    seen = Counter()
+    assert [(seed, line) for seed in range(2000 if ALL else 60) for line in disagreements(kind, seed, seen)] == []
+    assert {"holds", "lost", "exempt", "down", "in doubt" if kind == "routed" else "leaks"} <= seen.keys()
+
+
+def statuses_by_topic(answers, scenarios):
+    statuses = defaultdict(set)
+    for scenario in scenarios:
+        for route in answers.routes():
+            statuses[route.topic].add(answers.of(route, scenario).status)
+    return statuses
+
+
+def assert_agrees(report, statuses):
+    """A proved requirement has no violation and no doubt. One that a finding refutes has a violation."""
+    for record in report.verdict.requirements:
+        if record.state == "holds":
+            assert statuses[record.topic].isdisjoint({*VIOLATIONS, "in doubt"}), record.topic
+        if any(finding.code in ("MOM502", "MOM601", "MOM602") for finding in record.findings):
+            assert not statuses[record.topic].isdisjoint(VIOLATIONS), record.topic
+        if any(finding.code in ("MOM307", "MOM604") for finding in record.findings):
+            assert not statuses[record.topic].isdisjoint({*VIOLATIONS, "in doubt"}), record.topic
+
+
+@pytest.mark.parametrize("seed", range(500 if ALL else 30))
+def test_check_agrees_with_the_routed_answers(seed):
+    document = routed_series.topology_of(seed)
+    answers = RoutedAnswers(topology_from(routed_series.text_of(document)))
+    scenarios = [*answers.declared(), answers.scenario(), *map(answers.scenario_of, answers.tolerated())]
+    followed = [scenario for scenario in scenarios if answers.has_next_hops(scenario)]
+    if len(followed) < len(scenarios):
+        pytest.skip("the recovery tables lack a tolerated failure")
+    answers.prepare(answers.routes(), scenarios)
+    assert_agrees(routed_series.checked(document, is_reduced=seed % 2 == 0), statuses_by_topic(answers, scenarios))
+
+
+@pytest.mark.parametrize("seed", range(500 if ALL else 30))
+def test_check_agrees_with_the_bridged_answers(seed):
+    document = KINDS["bridged"][0](seed)
+    answers = BridgedAnswers(topology_from(bridged_comparison.text_of(document)))
+    tolerated, has_more = answers.sample_of_tolerated([])
+    if has_more:
+        pytest.skip("the tolerated failures are too many to list")
+    statuses = statuses_by_topic(answers, [answers.scenario(), *answers.declared(), *tolerated])
+    assert_agrees(bridged_comparison.check(document, reduced=seed % 4 < 2), statuses)
