@@ -65,8 +65,12 @@ MOVED_MODULES = {
     "momlint.analysers.routed.certificate.accept": "momlint.certificates.routed",
     "momlint.analysers.routed.checks.find_isolated_broker": "momlint.analysers.checks.find_isolated_broker",
     "momlint.analysers.routed.checks.find_partitioned_overlay": "momlint.analysers.checks.find_partitioned_overlay",
-    "momlint.analysers.routed.checks.find_topic_without_publisher": "momlint.analysers.checks.find_topic_without_publisher",
-    "momlint.analysers.routed.checks.find_topic_without_subscriber": "momlint.analysers.checks.find_topic_without_subscriber",
+    "momlint.analysers.routed.checks.find_topic_without_publisher": (
+        "momlint.analysers.checks.find_topic_without_publisher"
+    ),
+    "momlint.analysers.routed.checks.find_topic_without_subscriber": (
+        "momlint.analysers.checks.find_topic_without_subscriber"
+    ),
     "momlint.analysers.routed.recovery.quoting": "momlint.source.quoting",
     "momlint.analysers.routed.why.lines": "momlint.analysers.config_lines",
     "momlint.base.records": "momlint.compat.records",
@@ -197,7 +201,9 @@ MOVED_MODULES = {
     "momlint.inputs.formats.kubernetes.operators.nats_chart": "momlint.products.nats.packaging.chart",
     "momlint.inputs.formats.kubernetes.operators.nats_chart.patches": "momlint.formats.kubernetes.model.value_patches",
     "momlint.inputs.formats.kubernetes.operators.rabbitmq": "momlint.products.rabbitmq.packaging.cluster_operator",
-    "momlint.inputs.formats.kubernetes.operators.rabbitmq_topology": "momlint.products.rabbitmq.packaging.topology_operator",
+    "momlint.inputs.formats.kubernetes.operators.rabbitmq_topology": (
+        "momlint.products.rabbitmq.packaging.topology_operator"
+    ),
     "momlint.inputs.formats.kubernetes.operators.strimzi": "momlint.products.kafka.packaging.strimzi",
     "momlint.inputs.formats.kubernetes.outer_names": "momlint.formats.kubernetes.addresses.outer_names",
     "momlint.inputs.formats.kubernetes.relevance": "momlint.formats.kubernetes.parsing.relevance",
@@ -345,7 +351,9 @@ MOVED_MODULES = {
     "momlint.resources": "momlint.base.resources",
     "momlint.routed": "momlint.analysers.routed",
     "momlint.routed.checks.find_colour_clash": "momlint.analysers.routed.checks.find_scenario_clash",
-    "momlint.routed.checks.find_failure_without_colour": "momlint.analysers.routed.checks.find_failure_without_scenario",
+    "momlint.routed.checks.find_failure_without_colour": (
+        "momlint.analysers.routed.checks.find_failure_without_scenario"
+    ),
     "momlint.routed.checks.find_mixed_colour_loop": "momlint.analysers.routed.checks.find_mixed_scenario_loop",
     "momlint.routed.checks.find_promise_broken": "momlint.analysers.routed.checks.find_failure_not_tolerated",
     "momlint.routed.diagnosis.specifications": "momlint.analysers.temporal.reading",
