@@ -1,6 +1,7 @@
 """Defines the interface of an analyser, which checks one routing model, such as routed or bridged.
 
 The linter, fleet and commands use analysers only through these protocols. `momlint.analysers.registry` lists them.
+`momlint.analysers.answers` defines what they tell the commands about a route.
 """
 
 from __future__ import annotations

@@ -460,6 +460,7 @@ def trace_schema() -> dict[str, Any]:
             "clients": list_of(client),
             "requirements": _replayed_requirements(),
             "walk": {**TEXTS, "description": "The path in a routed topology."},
+            "ties": _ties(),
         },
     )
 
@@ -467,6 +468,11 @@ def trace_schema() -> dict[str, Any]:
 def _overruns() -> dict[str, Any]:
     overrun = object_of({"topic": TEXT, "key": {"enum": ["max_latency_ms", "max_hops"]}, "allowed": {"type": "number"}})
     return {**list_of(overrun), "description": "The budgets that the route exceeds."}
+
+
+def _ties() -> dict[str, Any]:
+    tie = object_of({"links": TEXTS, "arrives": BOOLEAN, "walk": TEXTS, "exceeds": _overruns()})
+    return {**list_of(tie), "description": "Equally short paths that lose the message or exceed a budget."}
 
 
 def _replayed_requirements() -> dict[str, Any]:
@@ -519,6 +525,11 @@ def why_schema() -> dict[str, Any]:
             "over_budget_in": {
                 **object_of({"failed": TEXTS, "exceeds": _overruns()}, {"colour": TEXT}),
                 "description": "Another scenario, in which the route exceeds a budget.",
+            },
+            "ties": _ties(),
+            "in_doubt_in": {
+                **object_of({"failed": TEXTS, "ties": _ties()}, {"colour": TEXT}),
+                "description": "Another scenario, in which a tie puts the route in doubt.",
             },
             "unmeasured": {**BOOLEAN, "description": "The tolerated failures were too many to measure the route."},
             "default_outage": {**BOOLEAN, "description": "No scenario was selected, and the first one has failures."},

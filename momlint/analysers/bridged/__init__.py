@@ -9,6 +9,7 @@ lowest layer up:
 - `solver` cross-checks the search, and `propagation` runs it for a whole topology.
 - `loops`, `deliveries`, `fault_tolerance`, `storage` and `specifications` produce the findings. `failure_search`
 selects the failures to check.
+- `answers` tells the commands what happens to a route or a message.
 - `suggestions` proposes requirements, and `certificate` proves results.
 
 The modules share these terms:

@@ -8,5 +8,6 @@ The tables are computed or configured, and recovery tables give the next hops af
 - `diagnosis` finds the causes of failed deliveries. `checks` and `policies` turn them into findings.
 - `uplinks` follows the routes over each uplink of a broker without transit.
 - `specs` checks temporal specifications, and `flooding` checks the recovery protocol.
+- `answers` tells the commands what happens to a route.
 - `recovery`, `certificate`, `why` and `difference` implement ``plan``, ``verify``, ``why`` and ``diff``.
 """
