@@ -5,8 +5,9 @@ import random
 
 import pytest
 
+from momlint.analysers.bridged.answers import footprints
 from momlint.lint import Options
-from momlint.tools.view import bridged, footprints
+from momlint.tools.view import bridged
 from momlint.tools.view.gathering import PageOptions, SimulatedFailure, gather
 
 FILTERS = [{"filter": "a/#"}, {"filter": "a/+/x"}, {"filter": "b/#"}, {"filter": "a/#", "strip": "a/", "add": "b/"}]
@@ -66,7 +67,7 @@ def test_sharing_changes_no_flow_and_no_path(seed, tmp_path, monkeypatch):
     options = Options(engine="graph", select=("MOM1",))
     (exact,) = gather([str(file)], options, looking=looking).pictures
     monkeypatch.setattr("momlint.analysers.bridged.answers.patterns.REDUCE_FROM", 0)
-    monkeypatch.setattr("momlint.analysers.bridged.answers.patterns._MAX_SEARCHES", 1000)
+    monkeypatch.setattr("momlint.analysers.bridged.answers.patterns._MAX_LEAF_PATTERNS", 1000)
     (shared,) = gather([str(file)], options, looking=looking).pictures
     assert contents(shared) == contents(exact)
 

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import UNTRACKED_LINK
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass
-from momlint.analysers.bridged.search.classes import Classes, Rewritten
+from momlint.analysers.bridged.search.classes import Classes, Passed, Rewritten
 from momlint.analysers.bridged.search.graph import MAX_STATES, Copy, Guards, compute_outcome, sends
 
 if TYPE_CHECKING:
@@ -34,6 +34,7 @@ class Footprint(NamedTuple):
     - `links`: the links that carry the messages. `looping` holds those on a loop.
     - `duplicated`: the brokers that receive several copies, or get their own message back.
     - `receivers`: the brokers that receive the messages, for each rewrite of the topic.
+    - `first_step`: the step from `origin` to its hub, if `searched` starts at another leaf.
     """
 
     origin: int
@@ -42,6 +43,7 @@ class Footprint(NamedTuple):
     looping: int
     duplicated: int
     receivers: dict[Rewritten, int]
+    first_step: Passed | None = None
 
 
 class LeafArcs(NamedTuple):
@@ -136,14 +138,14 @@ def _from_leaves(relay: Relay, leaves: dict[int, LeafArcs], origins: Iterable[in
     shared: dict[object, list[_Shared]] = {}
     for origin in origins:
         for first in first_hops.of(origin):
-            copy = next((after for _, after in sends(relay, first, Copy.published_at(origin), Guards())), None)
-            if copy is None:  # These topics do not leave the leaf.
+            sent = next(sends(relay, first, Copy.published_at(origin), Guards()), None)
+            if sent is None:  # These topics do not leave the leaf.
                 yield footprint_of(relay, analyse(relay, first))
                 continue
-            topics = first.topics.rest()
+            (step, copy), topics = sent, first.topics.rest()
             key = topics, copy.broker, copy.topic, copy.hops, copy.visited
             if key in shared:
-                yield from (sibling.moved_to(origin, leaves) for sibling in shared[key])
+                yield from (sibling.moved_to(origin, step, leaves) for sibling in shared[key])
                 continue
             footprints = [
                 footprint_of(relay, analyse(relay, topic_class)) for topic_class in classes.split(origin, [topics])
@@ -167,9 +169,9 @@ class _Shared:
         #: The topic under which the hub forwards that first copy to each neighbour, unless it came from there.
         self._forwarded = {after.broker: after.topic for _, after in unbarred}
 
-    def moved_to(self, origin: int, leaves: dict[int, LeafArcs]) -> Footprint:
+    def moved_to(self, origin: int, step: Passed, leaves: dict[int, LeafArcs]) -> Footprint:
         """Return the footprint from another leaf, which loses the hub's first copy. The former origin gains it."""
-        former, searched, links, looping, duplicated, receivers = self._footprint
+        former, searched, links, looping, duplicated, receivers, _ = self._footprint
         outcome, receivers = searched.class_outcome, {**receivers}
         for broker, change in ((former, 1), (origin, -1)):
             bit = 1 << broker
@@ -198,7 +200,7 @@ class _Shared:
             if broker == origin:
                 links |= upward
         reached = {topic: brokers for topic, brokers in receivers.items() if brokers}
-        return Footprint(origin, searched, links, looping, duplicated, receivers=reached)
+        return Footprint(origin, searched, links, looping, duplicated, receivers=reached, first_step=step)
 
 
 def _crossed(relay: Relay, topic_class: TopicClass) -> set[int]:

@@ -30,10 +30,10 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.answers.routes import BridgedAnswers
     from momlint.analysers.bridged.model.moves import Moves
     from momlint.analysers.bridged.model.requirements import Requirement
-    from momlint.analysers.bridged.search.classes import Rewritten
+    from momlint.analysers.bridged.search.classes import Passed, Rewritten
 
-#: The maximum number of searches for the paths from leaves whose footprint comes from another leaf.
-_MAX_SEARCHES = 50
+#: Of the patterns whose footprint comes from another leaf, this many get pairs.
+_MAX_LEAF_PATTERNS = 50
 #: The flows from each broker have a bit for every broker and link. Above this many bits, there are no flows.
 _MAX_FLOW_BITS = 40_000_000
 
@@ -101,7 +101,7 @@ class Patterns:
         #: For each pair, the class and its rewritten name at the receiving broker.
         self._analysed: list[tuple[AnalysedClass, Rewritten]] = []
         self._subscriptions = _Subscriptions(self._outcomes)
-        self._searches = 0
+        self._leaf_patterns = 0
         #: Broadcasts from different origins reach the same brokers.
         self._members = cache(lambda brokers: tuple(members_of(brokers)))
 
@@ -142,7 +142,7 @@ class Patterns:
             return [numbers.setdefault(constraint, len(numbers)) for constraint in side]
 
         flows = []
-        for origin, (topic_class, _), links, looping, duplicated, receivers in self._footprints:
+        for origin, (topic_class, _), links, looping, duplicated, receivers, _ in self._footprints:
             inside, outside = map(numbered, topic_class.topics.rest())
             arrivals = [(topic.cut, topic.add, brokers) for topic, brokers in sorted(receivers.items())]
             name = self._outcomes.name(topic_class)
@@ -162,7 +162,9 @@ class Patterns:
         """Fill `patterns` and `pairs`. Return whether those are all."""
         for footprint in self._footprints[:most_patterns]:
             self._add(footprint, most_pairs)
-        is_whole = self.count <= most_patterns and len(self.pairs) <= most_pairs and self._searches <= _MAX_SEARCHES
+        is_whole = (
+            self.count <= most_patterns and len(self.pairs) <= most_pairs and self._leaf_patterns <= _MAX_LEAF_PATTERNS
+        )
         del self.pairs[most_pairs:], self._analysed[most_pairs:]
         return is_whole
 
@@ -179,18 +181,36 @@ class Patterns:
         if len(self.pairs) > most_pairs:
             return
         spots = sorted((broker, topic) for topic, brokers in receivers.items() for broker in self._members(brokers))
+        self._leaf_patterns += bool(spots and footprint.first_step)
+        if footprint.first_step and self._leaf_patterns > _MAX_LEAF_PATTERNS:
+            return
         for broker, topic in spots:
             if len(self.pairs) > most_pairs:
                 return
-            if analysed.topic_class.origin != origin:  # The paths start at another leaf.
-                self._searches += 1
-                if self._searches > _MAX_SEARCHES:
-                    return
+            step = footprint.first_step if analysed.topic_class.origin != origin else None
+            if step is not None and not self._can_borrow(analysed, broker, topic):
                 topic_class = next(outcomes.classes.split(origin, [analysed.topic_class.topics.rest()]))
-                analysed = analyse(self._relay, topic_class)
+                analysed, step = analyse(self._relay, topic_class), None
+            usual = _arrival(outcomes, analysed, broker, topic)
             received_name = outcomes.name(footprint.searched.topic_class, topic)
-            self.pairs.append(PatternPair(number, received_name, _arrival(outcomes, analysed, broker, topic)))
+            self.pairs.append(
+                PatternPair(number, received_name, usual if step is None else self._borrowed(usual, step))
+            )
             self._analysed.append((analysed, topic))
+
+    def _can_borrow(self, analysed: AnalysedClass, broker: int, topic: Rewritten) -> bool:
+        """Return whether the paths from another leaf to a broker serve a pattern, apart from their first hop.
+
+        Without subscriptions, `after` may follow the pair, and needs its own class.
+        """
+        is_counted = (broker, topic) not in analysed.class_outcome.endless
+        return bool(self._relay.wanted) and is_counted and broker != analysed.topic_class.origin
+
+    def _borrowed(self, pair: PairAnswer, step: Passed) -> PairAnswer:
+        """Replace the first hop of each walk."""
+        first = walk_along(self._relay, self._relay.arcs[step.arc].tail, (step,))
+        walks = tuple(first._replace(hops=(*first.hops, *walk.hops[1:])) for walk in pair.answer.walks)
+        return pair._replace(answer=pair.answer._replace(source=first.source, walks=walks))
 
     def is_required(self, name: str, publisher: int, keys: Collection[str]) -> bool:
         """Return whether one of some entries of ``topics`` covers a topic of a publishing broker."""

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
+from dataclasses import replace
 from fractions import Fraction
-from functools import cached_property
+from functools import cache, cached_property
 from typing import TYPE_CHECKING
 
 from momlint.analysers.answers import Hop, Stop, StopReason, Walk
+from momlint.analysers.bridged.answers.footprints import leaves_of
 from momlint.analysers.bridged.choices.timing import RouteTimes
 from momlint.analysers.bridged.matching.patterns import TopicSets, whole
 from momlint.analysers.bridged.model.delays import lacks_latency, path_time, states_latency
@@ -115,10 +117,18 @@ class ClassWalks:
     def __init__(self, relay: Relay, followed: Followed) -> None:
         self._relay, self.followed = relay, followed
         self._paths: dict[int, FewestLinkPaths] = {}
+        self._asked: set[frozenset[Spot]] = set()
+        self._moves_towards = cache(followed.arrivals.moves_towards)
 
     def shortest(self, source: int, spots: Sequence[Spot]) -> Walk:
         """Return a walk with the fewest links to one of some spots that the message reaches."""
-        return self._along(source, self._paths_from(source).to_nearest(spots))
+        # One search serves all subscribers of a publisher. The publishers of one subscriber search a smaller graph.
+        ends = frozenset(spots)
+        if source in self._paths or ends not in self._asked:
+            self._asked.add(ends)
+            return self._along(source, self._paths_from(source).to_nearest(spots))
+        paths = self.followed.arrivals.paths_from(source, self._moves_towards(ends))
+        return self._along(source, paths.to_nearest(spots))
 
     def slowest(self, source: int, subscriber: int) -> Walk | None:
         """Return the walk of the earliest copy under the slowest choices, with its time, unless that is unknown."""
@@ -177,7 +187,8 @@ class RequirementWalks:
     def __init__(self, scenario: Scenario, everything: Sequence[Requirement], asked: Sequence[Requirement]) -> None:
         self._relay = demanding(scenario, everything)
         self._requirements = {entry.topic.name: entry.moved(scenario.moved) for entry in asked}
-        self._follower = Follower(self._relay, [*self._requirements.values()])
+        moved = [*self._requirements.values()]
+        self._follower = Follower(_without_other_leaves(self._relay, moved), moved)
         self._links = OnwardLinks(self._relay)
         self._classes: dict[str, list[ClassWalks]] = {}
 
@@ -208,3 +219,13 @@ class RequirementWalks:
         if arriving is None:
             return Walk(source, stop=Stop("unwanted" if source == goal else "cut", source, goal))
         return arriving._replace(stop=Stop("choice", goal, goal)) if is_lost else arriving
+
+
+def _without_other_leaves(relay: Relay, requirements: Sequence[Requirement]) -> Relay:
+    """Disable the arcs to the leaves that have none of some subscribers. A leaf passes nothing on."""
+    if relay.has_choices:
+        return relay  # A leaf may take a message away from another broker.
+    wanted = {subscriber.broker for requirement in requirements for subscriber in requirement.subscribers}
+    others = leaves_of(relay).keys() - wanted
+    outs = tuple(tuple(number for number in arcs if relay.arcs[number].head not in others) for arcs in relay.outs)
+    return replace(relay, outs=outs)

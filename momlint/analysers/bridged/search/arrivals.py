@@ -9,7 +9,7 @@ All origins share one graph of message states. Each state stores the set of orig
 from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 
 from momlint.analysers.bridged.model.delays import path_time
@@ -21,6 +21,7 @@ from momlint.analysers.bridged.search.graph import MAX_STATES, Guards, StateSear
 from momlint.analysers.bridged.search.orders import Orders
 from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.search.states import Group, Junction, Move, Path, Spot
+from momlint.base.search import reachable
 
 
 def bit_set(members: Iterable[int]) -> int:
@@ -109,9 +110,24 @@ class Arrivals:
                 else:
                     yield move, once
 
-    def paths_from(self, origin: int) -> FewestLinkPaths:
-        """Return the shortest paths of the messages from one of the senders."""
-        return FewestLinkPaths(self._relay, self.search, self._first_states[origin])
+    def paths_from(self, origin: int, allowed: Mapping[Junction, list[Move]] | None = None) -> FewestLinkPaths:
+        """Return the shortest paths of the messages from one of the senders, over all moves or the `allowed` ones."""
+        return FewestLinkPaths(self._relay, self.search, self._first_states[origin], allowed)
+
+    def moves_towards(self, spots: Collection[Spot]) -> dict[Junction, list[Move]]:
+        """Return the moves of each junction that may lead to one of some spots. A path there needs no others."""
+        states: dict[Junction, list[int]] = defaultdict(list)
+        for state, junction in enumerate(self.search.graph.junctions):
+            if junction.moves:
+                states[junction].append(state)
+        entering: dict[int | Junction, list[int | Junction]] = defaultdict(list)
+        for junction, sharing in states.items():
+            entering[junction] += sharing
+            for move in junction.moves:
+                entering[move.target].append(junction)
+        ends = (state for state, copy in enumerate(self.search.copies) if copy.spot in spots)
+        useful = set(reachable(ends, entering.__getitem__))
+        return {junction: [move for move in junction.moves if move.target in useful] for junction in states}
 
     @cached_property
     def has_race(self) -> bool:
@@ -157,11 +173,13 @@ def _unseen(candidates: dict[int, int], reached: Sequence[int]) -> dict[int, int
 class FewestLinkPaths:
     """The paths with the fewest links from one state to all others."""
 
-    def __init__(self, relay: Relay, search: StateSearch, start: int) -> None:
+    def __init__(
+        self, relay: Relay, search: StateSearch, start: int, allowed: Mapping[Junction, list[Move]] | None = None
+    ) -> None:
         self._came: dict[int, tuple[int, Passed] | None] = {}
         #: The nearest state at each broker and name, with its rank by distance.
         self._nearest: dict[Spot, tuple[int, int]] = {}
-        untaken: dict[Junction, list[Move]] = {}
+        untaken = dict(allowed or {})
         waiting: deque[tuple[int, tuple[int, Passed] | None]] = deque([(start, None)])
         while waiting:
             state, predecessor = waiting.popleft()
