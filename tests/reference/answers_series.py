@@ -185,9 +185,12 @@ def wrong_messages(answers, asked, reference, scenario, seen):
         answer = answers.message(MessageQuery(numbers[home], numbers[goal], topic), asked).route
         expected = "down"
         if scenario.server(publisher, "publishers") and (dest := scenario.server(subscriber, "subscribers")):
-            runs = [run for run in scenario.runs(publisher, topic) if not run.deprives]
-            arrivals = {any(copy.header.broker == dest for copy in run.copies) for run in runs}
-            expected = "in doubt" if len(arrivals) > 1 else "holds" if True in arrivals else "lost"
+            runs = scenario.runs(publisher, topic)
+            arrivals = [any(copy.header.broker == dest for copy in run.copies) for run in runs]
+            is_certain = all(arrives or run.deprives for arrives, run in zip(arrivals, runs, strict=True))
+            expected = "lost"
+            if any(arrivals):
+                expected = "holds" if is_certain else "in doubt"
         seen[f"message {expected}"] += 1
         wrong = [*wrong_walks(answers.topology, answer, asked)]
         if answer.status != expected:

@@ -335,14 +335,16 @@ def _sets_of(requirement: Requirement, split: set[int], most_blocked: int | None
     """Yield the required and forbidden routes of a requirement, in sets that share a subscriber.
 
     The brokers that are named as publishers share a set. Each publishing client has its own sets. A broker in
-    `split` has a route to itself, because a split failover separates its ends.
+    `split` has a route to itself, because a split failover separates its ends. So has one with ``arrives_as``, because
+    its own message may lack that name.
     """
     topic = requirement.topic
     readers = {client.name: client for client in topic.clients_in("never")}
     for publishers, client in _senders_of(requirement):
         counted = RequiredRoutes(topic.name, publishers, requirement.subscribers, from_client=client is not None)
         for subscriber in requirement.subscribers:
-            local = 1 << subscriber.broker if counted.omits_local(subscriber) and subscriber.broker not in split else 0
+            may_fail_locally = subscriber.broker in split or topic.arrives_as is not None
+            local = 1 << subscriber.broker if counted.omits_local(subscriber) and not may_fail_locally else 0
             if publishers & ~local:
                 yield RouteSet(requirement, publishers & ~local, client, subscriber)
         yield from _forbidden_sets(requirement, publishers, client, islice(topic.never, most_blocked))
