@@ -72,7 +72,7 @@ def test_trace_to_a_broker_lists_only_the_copies_on_the_way(run):
     Path("topology.yaml").write_text(FLEET)
     out = run(*TO_KIOSK, "--topic", "fares/a").out
     assert [line.split()[2] for line in out.splitlines() if "→" in line] == ["relay-west", "kiosk-west-4"]
-    assert "`--verbose` also lists 12 hops towards other brokers.\narrives at kiosk-west-4\n" in out
+    assert "`--verbose` also lists 12 other hops.\narrives at kiosk-west-4\n" in out
     assert "kiosk-east-1" in run(*TO_KIOSK, "--topic", "fares/a", "--verbose").out
     assert len(json.loads(run(*TO_KIOSK, "--topic", "fares/a", "--format", "json").out)["hops"]) == 14
 

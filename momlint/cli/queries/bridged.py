@@ -251,7 +251,7 @@ def _trace_message(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario
         lines = [
             *_route_lines(query.opened, *towards, [copy for copy in deliveries if copy.broker == dest], dead_ends=[])
         ]
-        lines.append(f"`--verbose` also lists {counted(others, 'hop')} towards other brokers.")
+        lines.append(f"`--verbose` also lists {counted(others, 'other hop')}.")
     reached = {source, *(delivery.broker for delivery in deliveries)}
     certain = {source, *(delivery.broker for delivery in deliveries if delivery.certain)}
     return _Traced(lines, data, message.loops, reached, certain, message)

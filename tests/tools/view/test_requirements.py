@@ -10,8 +10,8 @@ from xml.etree import ElementTree
 import pytest
 import yaml
 
+from momlint.analysers.bridged.answers import scenarios
 from momlint.lint import Options
-from momlint.tools.view import scenarios
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.page import svg

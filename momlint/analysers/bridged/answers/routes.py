@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from momlint.analysers.answers import Length, Route, RouteAnswer, Scenario, Status, has_budget
+from momlint.analysers.answers import Answers, Length, Route, RouteAnswer, Scenario, Status, has_budget
 from momlint.analysers.bridged.answers.examples import example_routes, lost_route
 from momlint.analysers.bridged.answers.journeys import Journey, served_ends, topics_travelling
 from momlint.analysers.bridged.answers.lengths import longest_routes
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
 
 
-class BridgedAnswers(Scenarios):
+class BridgedAnswers(Scenarios, Answers):
     """The answers about a bridged topology. The methods raise `TooLarge` or `ReplayError`.
 
     If the broken links of the topology forward nothing, `declared` has them as they are written. With `most_blocked`,

@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from momlint.analysers.answers import Route, RouteAnswer, Scenario, Status, Tally, Walk, WorstFailure
+from momlint.analysers.answers import Answers, Route, RouteAnswer, Scenario, Status, Tally, Walk, WorstFailure
 from momlint.analysers.routed.answers.scenarios import Scenarios
 from momlint.analysers.routed.answers.table import RouteTable, RouteTopics, UsualPaths
 from momlint.analysers.routed.answers.tallies import Tallies
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 _MAX_TIE_SEARCHES = 10_000
 
 
-class RoutedAnswers(Scenarios):
+class RoutedAnswers(Scenarios, Answers):
     """The answers about a routed topology. The methods raise `InputTooLarge`.
 
     Each question needs next hops. Call `prepare` before asking about many routes or scenarios, to compute them at once.
