@@ -12,8 +12,9 @@ from typing import Any
 import networkx
 import pytest
 
+from momlint.analysers.bridged.answers import scenarios
 from momlint.lint import Options
-from momlint.tools.view import bridged_routes, routed, scenarios
+from momlint.tools.view import bridged, routed
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.results import RequirementSummary
@@ -143,7 +144,7 @@ def test_a_route_beyond_the_drawn_pairs_decides_its_cell(tmp_path: Path, monkeyp
 
 
 def test_a_leak_to_an_unlisted_broker_fails_its_colour(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(bridged_routes, "_MAX_BLOCKED", 1)
+    monkeypatch.setattr(bridged, "_MAX_BLOCKED", 1)
     picture = drawn(
         tmp_path,
         "momlint: 1\nbrokers: [a, hub, x, y, z]\nrouting: {protocol: relay}\n"
