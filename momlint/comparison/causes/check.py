@@ -34,9 +34,11 @@ from momlint.units.reopening import open_regrouped
 _ABOUT_BOTH_SIDES: Final = ("MOM808", "MOM850", "MOM854")
 #: A run searches this many deployments and topology files.
 _MAX_SEARCHES: Final = 5
-#: Each search gets between this many trials. They read at most `_MAX_CHARACTERS`, and take at most `_MAX_STEPS`.
+#: Each search gets between this many trials. They take at most `_MAX_STEPS`.
 _MIN_TRIALS, _MAX_TRIALS = 3, 24
-_MAX_CHARACTERS, _MAX_STEPS = 1_500_000, 700_000
+_MAX_STEPS: Final = 700_000
+#: The trials of a whole run read this much text. A further search gets only `_MIN_TRIALS`.
+_MAX_CHARACTERS: Final = 1_000_000
 #: Each trial of a rendered deployment starts Helm or Kustomize again.
 _MAX_RENDERINGS: Final = 8
 #: The search skips a file with more lines, such as one of recovery tables.
@@ -49,6 +51,7 @@ class ChangedLines:
     def __init__(self, texts: ChangedTexts, kinds: Mapping[str, str], options: Options) -> None:
         self._texts, self._kinds, self._options = texts, kinds, options
         self._searches = 0
+        self._characters_left = _MAX_CHARACTERS
         #: The causes so far. Deployments that share a file share its findings.
         self._causes: dict[Hashable, RootCause] = {}
         #: The causes that are at the line of their only finding. Its own help says more, unless others join it.
@@ -103,12 +106,16 @@ class ChangedLines:
             return []
         self._searches += 1
         size = sum(len(line) + 1 for file in files for line in texts.lines(file))
-        most = min(_MAX_RENDERINGS if is_rendered else _MAX_TRIALS, _MAX_CHARACTERS // (size + 1))
-        budget = Budget(trials=max(most, _MIN_TRIALS), steps=_MAX_STEPS, assured=_MIN_TRIALS)
+        most = min(_MAX_RENDERINGS if is_rendered else _MAX_TRIALS, self._characters_left // (size + 1))
+        allowed = max(most, _MIN_TRIALS)
+        budget = Budget(trials=allowed, steps=_MAX_STEPS, assured=_MIN_TRIALS)
         reopen = partial(open_regrouped, kinds={file: self._kinds[file] for file in files if file in self._kinds})
         trials = Trials(subject.unit, trial_options(self._options), budget, reopen=reopen)
         whole = replace(subject.result, findings=[finding for result in results for finding in result.findings])
-        return Search(trials, change, whole, old_faults, has_all_rules=not self._options.select).explain(findings)
+        search = Search(trials, change, whole, old_faults, has_all_rules=not self._options.select)
+        explanations = search.explain(findings)
+        self._characters_left -= size * int(allowed - budget.trials)
+        return explanations
 
     def _share(self, result: FileResult) -> None:
         """Give the findings of a result the causes that were found for them."""

@@ -156,7 +156,9 @@ def test_a_spent_budget_keeps_the_findings_own_block(monkeypatch):
     assert blocks(compared()) == blocks(check())
 
 
-def test_the_trials_are_limited(monkeypatch):
+@pytest.mark.parametrize(("characters", "most"), [(10**9, searching._MAX_TRIALS), (0, searching._MIN_TRIALS)])
+def test_the_trials_are_limited(monkeypatch, characters, most):
+    monkeypatch.setattr(searching, "_MAX_CHARACTERS", characters)
     readings = []
     read = Trials.open
     monkeypatch.setattr(Trials, "open", lambda *arguments: readings.append(arguments) or read(*arguments))
@@ -165,7 +167,7 @@ def test_the_trials_are_limited(monkeypatch):
     change(VARIABLES, ": 1\n", ": 2\n")
     edit({"templates/mosquitto.conf.j2": None})
     assert compared().verdict.status == "failed"
-    assert 0 < len(readings) <= searching._MAX_TRIALS + 1
+    assert 0 < len(readings) <= most + 1
 
 
 @pytest.mark.parametrize(
