@@ -36,6 +36,7 @@ SMALL: dict[str, list[list[str]]] = {
     "estates": [["--sizes", "0.1"]],
     "fleet": [["memory"]],  # the others need Spark
     "irregular": [["budgets", "static", "bridged", "--brokers", "200"]],
+    "leaf_clusters": [["--clusters", "4", "--runs", "1"]],
     "large": [],  # it needs scipy
     "path_lengths": [["--graphs", "2"]],
     "pubsub": [["--quick"]],

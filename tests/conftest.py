@@ -145,6 +145,13 @@ def repository(tmp_path, monkeypatch):
 
 
 @pytest.fixture
+def without_causes(monkeypatch):
+    """Skip the searches for the edit that repairs a finding. They change no verdict, and take most of the time."""
+    monkeypatch.setattr("momlint.lint.searches.needs_root_causes", lambda *_: False)
+    monkeypatch.setattr("momlint.lint.searches.needs_corrections", lambda *_: False)
+
+
+@pytest.fixture
 def empty_folder(tmp_path, monkeypatch):
     """Make `tmp_path` the working directory."""
     monkeypatch.chdir(tmp_path)

@@ -107,9 +107,12 @@ class WorkingLinks:
         """Return a link that reaches only some of the nodes at its `remote` end. Without any, it forwards nothing."""
         if not reachable:
             return replace(link, filters=(), choice=None)  # It no longer competes for messages.
-        first, *standbys = (self._numbers[name] for name in reachable)
+        # The link reaches a server of each pool, and all the links of its leaf cluster must agree on which one.
+        pool_of = {name: pool for pool in link.wiring.pools for name in pool}
+        names = dict.fromkeys(server for name in reachable for server in pool_of.get(name, (name,)))
+        first, *standbys = (self._numbers[name] for name in names)
         alternatives = ((first, tuple(standbys)),) if standbys else ()
-        if link.head == self._numbers[remote]:
+        if link.head == self._numbers[pool_of.get(remote, (remote,))[0]]:
             return replace(link, head=first, alternatives=alternatives)
         return replace(link, tail=first, alternatives=alternatives)
 

@@ -10,9 +10,10 @@ verdict:
 why: >-
   A link without `latency_ms` counts as 0 ms. If no link or broker on a topic's routes states a time, its
   `max_latency_ms` cannot fail and proves nothing. If only some links lack one, the verdict names that assumption.
+  A route or gateway that NATS servers discover has an unknown latency, so a budget that depends on one proves nothing either.
 remedy: >-
   Give the links a `latency_ms` or the brokers a `processing_ms`. Write `latency_ms: 0` for a link whose latency is
-  negligible.
+  negligible. Add a discovered link to `links`.
 mend: >-
   No automatic fix: the latencies depend on your network.
 bad: |

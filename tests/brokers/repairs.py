@@ -1,4 +1,4 @@
-"""Draws designs whose edges have standby hubs, and runs them on real brokers that fail and return.
+"""Runs real brokers that fail and return, and draws Mosquitto designs whose edges have standby hubs.
 
 Each pair of brokers has a topic of its own. Only one broker has subscribers at a time, so that no other subscription
 draws a message along.
@@ -11,10 +11,10 @@ import random
 import subprocess
 import time
 from contextlib import ExitStack
-from itertools import combinations, permutations
+from itertools import permutations
 from typing import NamedTuple
 
-from tests.brokers import mosquitto, nats
+from tests.brokers import mosquitto
 from tests.brokers.processes import program
 from tests.brokers.wire import Login, Refused, connect
 from tests.support.timing import HANG_SECONDS
@@ -27,7 +27,7 @@ _NEXT_FILE = "# next file\n"
 
 
 class Connection(NamedTuple):
-    """A bridge or a leaf node's remote. `order` is ``returns``, ``stays`` or ``shuffled``."""
+    """A bridge. `order` is ``returns`` or ``stays``."""
 
     near: str
     addresses: tuple[str, ...]
@@ -38,19 +38,18 @@ class Connection(NamedTuple):
 class Design:
     """Some hubs and edges. The hubs in `failing` may fail one at a time, and `takeover` moves their clients."""
 
-    def __init__(self, product, seed):
-        draw = random.Random(f"repairs {product} {seed}")
-        self.product, self.clusters, self.has_gateways, self.connections = product, [], False, []
-        self.hubs = [f"h{number}" for number in range(draw.randint(2, 3 if product == "mosquitto" else 4))]
+    def __init__(self, seed):
+        draw = random.Random(f"repairs mosquitto {seed}")
+        self.connections = []
+        self.hubs = [f"h{number}" for number in range(draw.randint(2, 3))]
         self.edges = [f"e{number}" for number in range(draw.randint(2, 3))]
-        (self._draw_bridges if product == "mosquitto" else self._draw_leaf_nodes)(draw)
+        self._draw_bridges(draw)
         self.failing = sorted(draw.sample(self.hubs, draw.randint(1, len(self.hubs))))
         self.takeover = {}
         if draw.random() < 0.7:
             self.takeover = {hub: draw.choice([other for other in self.hubs if other != hub]) for hub in self.failing}
         self.failures = draw.choice(self.failing), draw.choice(self.failing)
-        separator = "/" if product == "mosquitto" else "."
-        self.routes = {separator.join(("t", *ends)): ends for ends in permutations(self.hubs + self.edges, 2)}
+        self.routes = {"/".join(("t", *ends)): ends for ends in permutations(self.hubs + self.edges, 2)}
 
     def _draw_bridges(self, draw):
         for number, hub in enumerate(self.hubs[1:], 1):
@@ -62,52 +61,29 @@ class Design:
             direction = draw.choice(["both", "both", "both", "in", "out"])
             self.connections.append(Connection(edge, addresses, draw.choice(["returns", "stays"]), direction))
 
-    def _draw_leaf_nodes(self, draw):
-        size = draw.randint(1, len(self.hubs))
-        self.clusters = [cluster for cluster in (self.hubs[:size], self.hubs[size:]) if cluster]
-        self.has_gateways = len(self.clusters) > 1 and draw.random() < 0.6
-        if len(self.hubs) == len(self.clusters) and not self.has_gateways and draw.random() < 0.6:
-            self.connections.append(Connection(self.hubs[1], (self.hubs[0],), "stays"))
-        for edge in self.edges:
-            if draw.random() < 0.35:
-                self.connections.append(Connection(edge, tuple(draw.choice(self.clusters)), "shuffled"))
-            else:
-                addresses = tuple(draw.sample(self.hubs, draw.choice([1, 2, 2, len(self.hubs)])))
-                self.connections.append(Connection(edge, addresses, "stays"))
-
     def text(self):
         """Return the topology file."""
-        links = [{"between": pair, "kind": "route"} for cluster in self.clusters for pair in combinations(cluster, 2)]
-        if self.has_gateways:
-            links.append({"between": self.clusters, "kind": "gateway"})
-        links += map(self._link, self.connections)
+        links = [*map(self._link, self.connections)]
         failures = {"tolerate": {"brokers": 1, "among": self.failing}}
         if self.takeover:
             failures["takeover"] = {hub: [target] for hub, target in self.takeover.items()}
         topics = {topic: {"publishers": [ends[0]], "subscribers": [ends[1]]} for topic, ends in self.routes.items()}
-        document = {"momlint": 1, "brokers": self.hubs + self.edges, "routing": {"product": self.product}}
+        document = {"momlint": 1, "brokers": self.hubs + self.edges, "routing": {"product": "mosquitto"}}
         return json.dumps(document | {"links": links, "topics": topics, "failures": failures}, indent=1)
 
     def _link(self, connection):
         near, (first, *standbys), order, direction = connection
-        if order == "shuffled":
-            return {"between": [near, connection.addresses], "kind": "leaf"}
         ends = {
             "both": {"between": [near, first]},
             "out": {"from": near, "to": first},
             "in": {"from": first, "to": near},
         }
-        link = ends[direction] | ({"kind": "leaf"} if self.product == "nats" else {"topics": ["t/#"]})
+        link = ends[direction] | {"topics": ["t/#"]}
         if standbys:
             link["alternatives"] = {first: standbys}
-        if standbys and self.product == "mosquitto" and order == "stays":
+        if standbys and order == "stays":
             link["returns"] = False
         return link
-
-    def learnt_addresses(self, connection):
-        """Return the addresses of a connection, and then the other servers of their clusters."""
-        clusters = [cluster for cluster in self.clusters if not set(cluster).isdisjoint(connection.addresses)]
-        return [*dict.fromkeys([*connection.addresses, *(hub for cluster in clusters for hub in cluster)])]
 
     def places_of(self, broker):
         """Return the hubs at which failures may have left the connection of a broker. None leaves it as it is."""
@@ -115,9 +91,9 @@ class Design:
         if connection is None or connection.order == "returns" or broker in self.hubs:
             return [None]
         places = []
-        for hub in self.learnt_addresses(connection):
+        for hub in connection.addresses:
             places.append(hub)
-            if hub not in self.failing and connection.order != "shuffled":
+            if hub not in self.failing:
                 break
         return places
 
@@ -125,28 +101,10 @@ class Design:
         """Return the configuration of a broker. With a `place`, its connection starts at that address."""
         connections = [connection for connection in self.connections if connection.near == name]
         if place is not None:
-            addresses = self.learnt_addresses(connections[0])
+            addresses = connections[0].addresses
             rotated = addresses[addresses.index(place) :] + addresses[: addresses.index(place)]
             connections = [connections[0]._replace(addresses=rotated, order="stays")]
-        return _mosquitto_file(connections) if self.product == "mosquitto" else self._nats_file(name, connections)
-
-    def _nats_file(self, name, connections):
-        remotes = []
-        for connection in connections:
-            urls = [f"nats://{hub}.example:7422" for hub in connection.addresses]
-            remotes.append({"urls": urls, "no_randomize": connection.order != "shuffled"})
-        lines = [f"server_name: {name}", 'listen: "0.0.0.0:4222"', "accounts { SYS {} }", "system_account: SYS"]
-        lines.append(f'leafnodes {{ listen: "0.0.0.0:7422", reconnect: 1, remotes: {json.dumps(remotes)} }}')
-        gateways = []
-        for number, cluster in enumerate(self.clusters):
-            gateways.append({"name": f"c{number}", "urls": [f"nats://{hub}.example:7222" for hub in cluster]})
-        for number, cluster in enumerate(self.clusters):
-            if name in cluster and len(cluster) > 1:
-                routes = json.dumps([f"nats://{hub}.example:6222" for hub in cluster if hub != name])
-                lines.append(f'cluster {{ name: c{number}, listen: "0.0.0.0:6222", routes: {routes} }}')
-            if name in cluster and self.has_gateways:
-                lines.append(f'gateway {{ name: c{number}, listen: "0.0.0.0:7222", gateways: {json.dumps(gateways)} }}')
-        return "\n".join(lines) + "\n"
+        return _mosquitto_file(connections)
 
 
 def _mosquitto_file(connections):
@@ -158,25 +116,17 @@ def _mosquitto_file(connections):
     return text
 
 
-class Network:
-    """The running brokers of a design, for the duration of a `with` block."""
+class Brokers:
+    """The processes of one product, for the duration of a `with` block. `takeover` moves their clients."""
 
-    def __init__(self, design, folder):
-        self._design, self._folder = design, folder
+    def __init__(self, command, logins, takeover, folder):
+        self._command, self._logins, self._takeover, self._folder = command, logins, takeover, folder
         self._processes = {}
-        names = design.hubs + design.edges
-        files = {name: design.file_of(name) for name in names}
-        # Each variant of an edge's file needs the same ports, so they are all rewritten as one text.
-        self._places = {name: [None, *filter(None, design.places_of(name))] for name in names}
-        for name in design.edges:
-            files[name] = _NEXT_FILE.join(design.file_of(name, place) for place in self._places[name])
-        self._files, self._ports = (mosquitto if design.product == "mosquitto" else nats).on_loopback(files)
 
     def __enter__(self):
         with ExitStack() as stack:
             stack.push(self)
-            for name in self._files:
-                self.start(name)
+            self._start_all()
             stack.pop_all()
         return self
 
@@ -184,13 +134,15 @@ class Network:
         for name in [*self._processes]:
             self.stop(name)
 
-    def start(self, name, place=None):
-        """Start a broker, and wait until it accepts clients."""
+    def _start_all(self):
+        raise NotImplementedError
+
+    def _run(self, name, text):
+        """Start a broker on a configuration, and wait until it accepts clients."""
         path = self._folder / f"{name}.conf"
-        text = self._files[name].split(_NEXT_FILE)[self._places[name].index(place)]
-        path.write_text(text.replace("log_type all\n", ""))
-        command = [program("mosquitto" if self._design.product == "mosquitto" else "nats-server"), "-c", path]
+        path.write_text(text)
         with (self._folder / f"{name}.log").open("ab") as log:
+            command = [program(self._command), "-c", path]
             self._processes[name] = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         deadline = time.monotonic() + HANG_SECONDS
         while not self._accepts_clients(name):
@@ -204,7 +156,7 @@ class Network:
         process.wait()
 
     def _client(self, name):
-        return connect(Login("mqtt" if self._design.product == "mosquitto" else "nats", self._ports[name]))
+        return connect(self._logins[name])
 
     def _accepts_clients(self, name):
         try:
@@ -215,7 +167,32 @@ class Network:
 
     def _server_of(self, home):
         """Return the broker that serves the clients of `home` now, or None."""
-        return home if home in self._processes else self._design.takeover.get(home)
+        return home if home in self._processes else self._takeover.get(home)
+
+
+class Network(Brokers):
+    """The running brokers of a Mosquitto design."""
+
+    def __init__(self, design, folder):
+        self._design = design
+        names = design.hubs + design.edges
+        files = {name: design.file_of(name) for name in names}
+        # Each variant of an edge's file needs the same ports, so they are all rewritten as one text.
+        self._places = {name: [None, *filter(None, design.places_of(name))] for name in names}
+        for name in design.edges:
+            files[name] = _NEXT_FILE.join(design.file_of(name, place) for place in self._places[name])
+        self._files, ports = mosquitto.on_loopback(files)
+        logins = {name: Login("mqtt", port) for name, port in ports.items()}
+        super().__init__("mosquitto", logins, design.takeover, folder)
+
+    def _start_all(self):
+        for name in self._files:
+            self.start(name)
+
+    def start(self, name, place=None):
+        """Start a broker. With a `place`, its connection starts at that address."""
+        text = self._files[name].split(_NEXT_FILE)[self._places[name].index(place)]
+        self._run(name, text.replace("log_type all\n", ""))
 
     def lost(self, expected):
         """Return the topics that do not arrive although both ends are served. Wait for the `expected` ones."""
@@ -235,10 +212,8 @@ class Network:
         design = self._design
         probes = []
         for connection in design.connections:
-            hubs = [hub for hub in design.learnt_addresses(connection) if hub in self._processes]
+            hubs = [hub for hub in connection.addresses if hub in self._processes]
             probes.append((connection.near, hubs[:1] if connection.order == "returns" else hubs))
-        for mesh in [design.hubs] if design.has_gateways else design.clusters:
-            probes += [(sender, [hub]) for sender, hub in permutations(mesh, 2) if hub in self._processes]
         for sender, receivers in probes:
             if receivers and sender in self._processes:
                 topic = f"probe-{sender}"

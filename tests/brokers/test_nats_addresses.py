@@ -1,13 +1,20 @@
-"""Confirms which addresses a real leaf node dials. The tests read its log, and depend on no particular pick."""
+"""Confirms which addresses a real leaf node dials, and which wildcards it passes on. No test depends on a pick."""
 
+import json
 import re
 import socket
 import time
 from contextlib import ExitStack
+from itertools import product
 
 import pytest
 
+from momlint.base.versions import parse_version
+from momlint.model.network.locations import TOP, Token
+from momlint.readers.products.nats.permissions import SubjectRule
+from tests.brokers.nats import nats_version
 from tests.brokers.processes import program, running
+from tests.brokers.wire import Login, connect
 from tests.support.ports import closed_port, free_ports
 from tests.support.timing import HANG_SECONDS
 
@@ -85,3 +92,37 @@ def test_a_leaf_node_learns_the_advertised_addresses(more, is_learnt, tmp_path):
                     # With a second address, the leaf node would alternate between the two.
                     wait_for(logs["leaf"], r"Error trying to connect as leafnode .*attempt 2")
                     assert f":{second_leaf}" not in logs["leaf"].read_text()
+
+
+@pytest.mark.parametrize("is_at_hub", [False, True])
+def test_the_wildcards_that_cross_a_leaf_connection(is_at_hub, tmp_path):
+    """Each pair of an allowed subject and a subscription has a first token of its own."""
+    patterns = [".".join(tokens) for tokens in product(["a", "*"], ["b", "*", ">"])] + [">"]
+    pairs = [(f"t{n}.{allowed}", f"t{n}.{wanted}") for n, (allowed, wanted) in enumerate(product(patterns, patterns))]
+    rule = json.dumps({"allow": ["probe", *(allowed for allowed, _ in pairs)]})
+    hub, leaf, uplink = free_ports(3)
+    user = f"{{user: van, password: fern, permissions: {{publish: {rule}, subscribe: {rule}}}}}"
+    files = {
+        "hub": f'listen: "127.0.0.1:{hub}"\nleafnodes {{ listen: "127.0.0.1:{uplink}" }}\n'
+        f"authorization {{ users: [{user}, {{user: app, password: fern}}] }}\n",
+        "leaf": leaf_node(leaf, [uplink]).replace("nats-leaf://", "nats-leaf://van:fern@"),
+    }
+    logins = [Login("nats", hub, "app", "fern"), Login("nats", leaf)]
+    subjects = [f"t{number}.a.b" for number in range(len(pairs))]
+    with servers(files, {"hub": hub, "leaf": leaf}, tmp_path) as logs:
+        wait_for(logs["leaf"], "LS[+] [$]LDS")
+        with connect(logins[0] if is_at_hub else logins[1]) as receiver:
+            # The probe comes last, so it arrives after each subscription and each message that crosses.
+            receiver.subscribe([*(wanted for _, wanted in pairs), "probe"])
+            until = time.monotonic() + HANG_SECONDS
+            with connect(logins[1] if is_at_hub else logins[0]) as sender:
+                for probe in ("probe", "probe again"):
+                    while probe not in receiver.received:
+                        assert time.monotonic() < until
+                        sender.publish(subjects)
+                        sender.publish(["probe"], probe.removeprefix("probe"))
+                        receiver.flush()
+    version = parse_version(nats_version(), "the server")
+    for (allowed, wanted), subject in zip(pairs, subjects, strict=True):
+        is_refused = SubjectRule((Token(allowed, TOP),)).refuses(wanted, version)
+        assert is_refused == (subject not in receiver.received), (allowed, wanted)

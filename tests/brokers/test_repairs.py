@@ -1,15 +1,23 @@
-"""Compares random designs with real brokers in four phases: normal, a failure, its repair, and another failure."""
+"""Compares random designs with real brokers in normal operation, in failures and after their repair."""
 
+import random
 from collections import defaultdict
-from itertools import product
+from itertools import cycle, product
 
 import pytest
 
 import momlint
+from tests.brokers.nats_repairs import NatsServers
 from tests.brokers.repairs import Design, Network
+from tests.deployments.designs.kind_estates import ClusteredEstate, design_of, topology_text
 from tests.support.budget import ALL
+from tests.support.repositories import check, write
 
 pytestmark = pytest.mark.slow
+
+#: A finding about NATS counts as false if this many failures and repairs do not produce it.
+_MAX_STEPS = 100
+_MAX_ATTEMPTS = 5
 
 
 class Observations:
@@ -82,7 +90,101 @@ def failures_named(report, design, topic):
 
 
 @pytest.mark.parametrize("seed", range(50 if ALL else 2))
-@pytest.mark.parametrize("broker", ["mosquitto", "nats"])
-def test_no_proved_route_is_lost_and_each_failing_route_is(broker, seed, tmp_path):
-    wrong, _ = compare(Design(broker, seed), tmp_path)
+def test_no_proved_route_is_lost_and_each_failing_route_is(seed, tmp_path):
+    wrong, _ = compare(Design(seed), tmp_path)
     assert wrong == []
+
+
+class NatsObservations:
+    """The losses and duplicates of a running NATS design, compared with the `report` about it."""
+
+    def __init__(self, servers, report):
+        states = {entry.topic: entry.state for entry in report.verdict.requirements}
+        self.undecided = {subject for subject, state in states.items() if state not in ("holds", "fails")}
+        self.proved = {subject for subject, state in states.items() if state == "holds"}
+        self.failing = states.keys() - self.proved - self.undecided
+        self.expects_duplicates = any(finding.code in ("MOM801", "MOM804") for finding in report.findings)
+        self.wrong, self.lost, self.duplicated = [], set(), set()
+        self.states = 0
+        self._servers = servers
+
+    @property
+    def unproduced(self):
+        """Return the findings that the servers have not shown yet."""
+        return sorted(self.failing - self.lost) + ["duplicates"] * (self.expects_duplicates and not self.duplicated)
+
+    def observe(self, state):
+        copies = self._servers.copies(self.proved)
+        lost = {subject for subject, count in copies.items() if count == 0}
+        duplicated = {subject for subject, count in copies.items() if count > 1}
+        where = f"{state}, with the leaf nodes at {self._servers.hubs_in_use()}"
+        self.wrong += [f"{subject} is proved, but lost {where}" for subject in sorted(lost & self.proved)]
+        if not self.expects_duplicates:
+            self.wrong += [f"{subject} is duplicated {where}" for subject in sorted(duplicated)]
+        self.lost |= lost
+        self.duplicated |= duplicated
+        self.states += 1
+
+    def go_through(self, estate, draw):
+        """Observe a failure, its repair and the cut. Then go on at random while a finding has not been produced."""
+        self.observe("in normal operation")
+        self.fail_and_repair(draw.choice(estate.failing))
+        self.cut_and_repair()
+        hubs = cycle(estate.failing)
+        for _ in range(_MAX_STEPS):
+            if self.wrong or not self.unproduced:
+                return
+            if draw.random() < 0.5:
+                self._servers.pick_again()
+                self.observe("in normal operation")
+            if draw.random() < 0.5:
+                self.fail_and_repair(next(hubs))
+            else:
+                self.cut_and_repair()
+
+    def fail_and_repair(self, hub):
+        self._servers.stop(hub)
+        self.observe(f"without {hub}")
+        self._servers.start(hub)
+        self.observe(f"after the repair of {hub}")
+
+    def cut_and_repair(self):
+        with self._servers.with_cut():
+            self.observe("while the link is cut")
+        self.observe("after the repair of the link")
+
+
+def nats_report(estate):
+    """Check the design of an estate. Check its files instead if a design cannot state their permissions."""
+    write(estate.files(), "deploy")
+    sections = estate.sections_for_files("deploy") if estate.strict_servers else design_of(estate)
+    write({"topology.yaml": topology_text(sections, estate.requirements)})
+    return check("topology.yaml")
+
+
+@pytest.mark.usefixtures("repository", "without_causes")
+@pytest.mark.parametrize("seed", range(70 if ALL else 2))
+def test_nats_clusters_lose_only_the_failing_routes(seed, tmp_path, record_property):
+    """The servers pick their hubs and gateways themselves. From seed 60 on, one hub has other permissions."""
+    estate, draw = ClusteredEstate(seed, most_servers=12), random.Random(seed)
+    if seed >= 60:
+        estate.strict_servers = draw.choice([estate.clusters[name] for name in estate.hubs])[-1:]
+    report = nats_report(estate)
+    for attempt in range(_MAX_ATTEMPTS):
+        folder = tmp_path / f"attempt-{attempt}"
+        folder.mkdir()
+        with NatsServers(estate, folder) as servers:
+            seen = NatsObservations(servers, report)
+            seen.go_through(estate, draw)
+        # A missed hub is a failure that the design does not declare, so it can explain a loss.
+        if not (seen.wrong and servers.has_missed_a_hub()):
+            break
+    record_property("repeats", attempt)
+    for name in ("proved", "failing", "undecided", "unproduced"):
+        record_property(name, len(getattr(seen, name)))
+    record_property("servers", len(estate.brokers))
+    record_property("states", seen.states)
+    record_property("duplicates", int(seen.expects_duplicates))
+    assert seen.wrong == []
+    assert not seen.undecided
+    assert seen.unproduced == []

@@ -6,6 +6,7 @@ import json
 import socket
 import ssl
 import struct
+from collections import Counter
 from typing import NamedTuple
 
 from tests.support.timing import HANG_SECONDS
@@ -34,6 +35,8 @@ class _Client:
         self._socket.settimeout(HANG_SECONDS)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._buffer = b""
+        #: The number of times that each payload has arrived. Only the NATS client counts them.
+        self.copies: Counter[str] = Counter()
         try:
             self._socket.connect(("127.0.0.1", login.port))
             self._log_in(login)
@@ -82,9 +85,9 @@ class NatsClient(_Client):
         first, self._subscriptions = self._subscriptions, self._subscriptions + len(subjects)
         self._send("".join(f"SUB {subject} {group} {number}\r\n" for number, subject in enumerate(subjects, first)))
 
-    def publish(self, subjects: list[str]) -> None:
-        """Publish each subject with itself as the payload."""
-        self._send("".join(f"PUB {subject} {len(subject)}\r\n{subject}\r\n" for subject in subjects))
+    def publish(self, subjects: list[str], suffix: str = "") -> None:
+        """Publish each subject with itself and a suffix as the payload."""
+        self._send("".join(f"PUB {subject} {len(subject + suffix)}\r\n{subject}{suffix}\r\n" for subject in subjects))
 
     def flush(self) -> None:
         self._send("")
@@ -93,7 +96,9 @@ class NatsClient(_Client):
         self._socket.sendall(f"{commands}PING\r\n".encode())
         while (line := self._line()) != "PONG":
             if line.startswith("MSG"):
-                self.received.add(self._line())
+                payload = self._line()
+                self.received.add(payload)
+                self.copies[payload] += 1
             elif line == "PING":
                 self._socket.sendall(b"PONG\r\n")
             elif line.startswith("-ERR") and "Permissions Violation" not in line:

@@ -156,7 +156,8 @@ def _behaviour(link: Link) -> tuple[object, ...]:
     filters = tuple((rule.pattern, rule.denied, rule.strip, rule.add, rule.to) for rule in route.filters)
     picks = frozenset(frozenset(choice.brokers) for choice in link.address_choices)
     is_optional = route.choice is not None
-    return route.kind, route.outward, link.tail, link.head, filters, frozenset(link.alternatives), picks, is_optional
+    ends = link.tail, link.head, frozenset(link.alternatives)
+    return route.kind, route.outward, *ends, filters, route.wiring.variants, picks, is_optional
 
 
 def _line(entry: _Entry, quote: Quote) -> str:

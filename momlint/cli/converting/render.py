@@ -125,7 +125,7 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
     except TooLarge:
         raise UsageError(f"{path}: this topology has too many topic classes or paths to render") from None
     covered = {"delivery of topics", "takeover"}
-    if all(map(export.relay.is_hop, export.relay.arcs)):
+    if all(export.relay.hops_of(arc) == 1 for arc in export.relay.arcs):
         covered.add("max_hops")
     if arguments.to == "smv":
         covered.add("specs")

@@ -22,7 +22,8 @@ class Forwarding(NamedTuple):
     uplinks: Uplinks = "best"
     #: Whether each connection joins a leaf node to its hub. The brokers refuse a cycle of those.
     has_leaf_nodes: bool = False
-    #: Whether a link goes back from a standby address once its first address works again, by default.
+    #: Whether a link goes back from a standby address once its first address works again, by default. No product has
+    #: a setting that changes False.
     returns: bool | None = None
     #: Whether the keys of ``topics`` are Zenoh's key expressions, which extend the wildcards of `syntax`.
     has_key_expressions: bool = False

@@ -7,14 +7,17 @@ that only names the configuration file and the addresses of each broker.
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from momlint.findings import Severity
+from momlint.base.phrasing import phrase
+from momlint.findings import Problem, Severity
 from momlint.findings.masking import mask
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.network import Network
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode, Source
+from momlint.source.gaps import gap
 
 #: Quotes a string as a YAML scalar.
 Quote = Callable[[str], str]
@@ -41,6 +44,7 @@ def topology_lines(
     yield from _section(joined, "subscriptions", quote)
     # `findings` has no severity, so a refusal by another version of the broker would become an error.
     problems = [problem for problem in joined.problems if (problem.code, problem.severity) != ("MOM813", Severity.NOTE)]
+    problems += _varying_links(joined)
     if problems:
         yield "# Problems in the original files. `check` reports each one until you remove it:\nfindings:\n"
     for problem in problems:
@@ -108,7 +112,7 @@ def _lines(node: Node) -> Iterator[int]:
 
 def _section(joined: Lowered, section: str, quote: Quote) -> Iterator[str]:
     """Yield one section as YAML, merged from the documents of all brokers."""
-    begun = False
+    begun, further = False, _keys_of_origins(joined, quote) if section == "links" else {}
     for source in joined.sources:
         node = source.documents[0].find((section,))
         if node is None:
@@ -122,11 +126,53 @@ def _section(joined: Lowered, section: str, quote: Quote) -> Iterator[str]:
         for key, child in _parts(node):
             written = _flow(child, quote)
             if key is None:
+                written = written.removesuffix("}") + further.get(_id_of(child), "") + "}"
                 yield f"  - {written}  # {_where(source, child)}{',' if source.suppressions else ''}\n"
             else:
                 yield f"  {quote(key)}: {written}\n" if written != "{}" else f"  {quote(key)}:\n"
     if section == "brokers" and not begun:
         yield "brokers: {}\n"
+
+
+def _keys_of_origins(joined: Lowered, quote: Quote) -> dict[str, str]:
+    """Return the further keys with which a hub cluster sends nothing back to a leaf cluster, by link id.
+
+    The links of a leaf cluster share a hop counter. A stream resets it, because it sends a new message.
+    """
+    name_of = joined.network.peers.name_of
+    links = {f"{name_of(link.owner)}.{link.route.id}": link for link in joined.network.all_links()}
+    by_origin: dict[str, list[str]] = defaultdict(list)
+    for id_, link in links.items():
+        dialling = link.route.remote.dialling
+        if dialling is not None and any(len(cluster.servers) > 1 for cluster in dialling.clusters):
+            by_origin[dialling.origin].append(id_)
+    keys = {}
+    for origin, ids in by_origin.items():
+        if len({links[id_].owner.id for id_ in ids}) > 1:
+            keys.update(dict.fromkeys(ids, f", counter: {quote(origin)}, max_hops: 1"))
+    streams = joined.parts if keys else {}
+    families = {links[id_].owner.family.name for id_ in keys}
+    for id_, link in links.items():
+        if link.head in streams and link.owner.family.name in families and not link.route.forgets:
+            keys[id_] = ", forgets: true"
+    return keys
+
+
+def _id_of(entry: Node) -> str:
+    ids = (value for key, value in _parts(entry) if key == "id")
+    return next((value.text for value in ids if isinstance(value, ScalarNode)), "")
+
+
+def _varying_links(joined: Lowered) -> list[Problem]:
+    """Return a gap for each connection whose filters depend on its hub. A topology file has only those of the first."""
+    gaps = {}
+    for link in joined.network.all_links():
+        for variant in link.route.wiring.variants[:1]:
+            first, at = link.head if link.route.outward else link.tail, link.route.at
+            message = phrase("hub-logins-differ", first=first, other=variant.broker)
+            help_ = "check the servers' files, or give the user the same permissions on each server"
+            gaps[link.owner.id, at] = gap(at.span, message, help_, file=link.owner.file_of(at))
+    return [*gaps.values()]
 
 
 def _parts(node: Node) -> Iterator[tuple[str | None, Node]]:

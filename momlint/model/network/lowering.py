@@ -18,6 +18,7 @@ from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Cluster
+from momlint.model.facts.wiring import UNWIRED, Wiring
 from momlint.model.network.broker import Broker
 from momlint.model.network.choices import link_choices
 from momlint.model.network.comments import suppressions_of
@@ -106,6 +107,19 @@ class Lowered(NamedTuple):
         name_of = self.network.peers.name_of
         links = self.network.all_links()
         return {f"{name_of(link.owner)}.{link.route.id}": link.route.selector for link in links if link.route.selector}
+
+    @property
+    def wirings(self) -> dict[str, Wiring]:
+        """Return the facts about the links of clusters, by link id."""
+        wirings = {}
+        for link in self.network.all_links():
+            route, wiring = link.route, link.route.wiring
+            if route.source.dialling or route.target.dialling or not route.remote.can_return:
+                tail, head = route.source.dialling, route.target.dialling
+                wiring = wiring._replace(tail=tail, head=head, can_return=route.remote.can_return)
+            if wiring is not UNWIRED:
+                wirings[f"{self.network.peers.name_of(link.owner)}.{route.id}"] = wiring
+        return wirings
 
     @property
     def client_hops(self) -> Sequence[ClientHop]:

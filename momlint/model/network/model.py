@@ -12,6 +12,7 @@ from momlint.model.facts.choices import Choice, ChoiceCause
 from momlint.model.facts.durability import KEPT, UNSTATED, Durability
 from momlint.model.facts.forwarding import KindName
 from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.wiring import UNWIRED, Dialling, Wiring
 from momlint.model.network.addresses import Address
 from momlint.model.network.hop_facts import Feature, SizeLimit
 from momlint.model.network.locations import At
@@ -159,6 +160,10 @@ class End(NamedTuple):
     #: Whether the route leaves a standby once its first address works again, if that is known, and the setting for it.
     returns: bool | None = None
     returns_at: At | None = None
+    #: Whether the product has a setting for `returns`.
+    can_return: bool = True
+    #: Set if the end is in a hub cluster.
+    dialling: Dialling | None = None
 
 
 HERE: Final = End()
@@ -252,6 +257,8 @@ class Route(NamedTuple):
     selector: LinkSelector | None = None
     #: The largest message that the link itself carries, also by default.
     size_limit: SizeLimit | None = None
+    #: The facts about a link of a cluster. Lowering adds those of its ends.
+    wiring: Wiring = UNWIRED
 
     # Loop prevention.
     #: The split-horizon group. It is unique within the broker or, with `global_connection`, the network.

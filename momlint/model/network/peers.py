@@ -268,6 +268,12 @@ class Peers:
         """Return the prefix that a broker adds to topics in the topology's syntax."""
         return self.manifest.prefixes.get(broker.id, broker.family.default_prefix(self.syntax))
 
+    def all_subscribed(self, syntax: Syntax) -> list[tuple[str, str]]:
+        """Return each filter that the manifest subscribes to anywhere: as it is written, and in another `syntax`."""
+        lists = (*self.manifest.subscriptions.values(), *self.manifest.pattern_subscriptions.values())
+        filters = dict.fromkeys(entry for entries in lists for entry in entries)
+        return [(pattern, translated(pattern, own or self.syntax, syntax)) for pattern, own in filters]
+
     def subscribed(self, broker: BrokerView, key: str) -> list[str]:
         """Return the filters that the manifest subscribes to at a node, in the product's topic syntax."""
         own_syntax = self.brokers[broker.id].family.syntax

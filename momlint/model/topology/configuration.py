@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from momlint.model.facts.link_traits import LinkTraits
     from momlint.model.facts.selectors import LinkSelector
     from momlint.model.facts.stores import Cluster
+    from momlint.model.facts.wiring import Wiring
     from momlint.model.network.content import ContentNetwork
     from momlint.model.network.designed import DesignedLink
     from momlint.model.network.lowering import Lowered
@@ -75,6 +76,10 @@ class LoweredConfiguration(Protocol):
     @property
     def selectors(self) -> Mapping[str, LinkSelector]:
         """Return the settings that select the topics of links from elsewhere, by link id."""
+
+    @property
+    def wirings(self) -> Mapping[str, Wiring]:
+        """Return the facts about the links of clusters, by link id."""
 
     @property
     def client_hops(self) -> Sequence[ClientHop]:

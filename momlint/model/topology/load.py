@@ -20,6 +20,7 @@ from momlint.model.topology.alike_includes import AlikeIncludes
 from momlint.model.topology.configuration import DesignedNetwork, LinkDesign, LoweredConfiguration
 from momlint.model.topology.files import IncludedFiles, directory, is_address, is_pattern, join
 from momlint.model.topology.requirements.required_messages import MessageFiles, reject_messages
+from momlint.model.topology.resolution.links import LinkFacts
 from momlint.model.topology.resolution.resolve import Resolver
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.rows import USED_BY_ENTRY
@@ -424,9 +425,7 @@ class Loader:
                 has_routers=files.routed,
                 products=set(files.kinds.values()),
                 inlets=files.inlets,
-                choices=files.choices,
-                address_choices=files.address_choices,
-                selectors=files.selectors,
+                link_facts=LinkFacts.of(files),
                 parts=files.parts,
                 hosts=files.hosts,
                 clusters=files.clusters,

@@ -18,6 +18,7 @@ from momlint.model.facts.forwarding import FORWARDING, Uplinks
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Cluster
+from momlint.model.facts.wiring import UNWIRED, Wiring
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
 from momlint.model.topology.guards import Guard
 from momlint.model.topology.sharing import Sharing
@@ -150,6 +151,12 @@ class Link:
     #: Whether the file states a latency for each direction, which may be 0.
     has_latency: bool = field(default=False, compare=False)
     returns: bool | None = None
+    wiring: Wiring = UNWIRED
+
+    @property
+    def wire(self) -> str | None:
+        """Return the name under which the link fails together with others, or None if it fails alone."""
+        return self.wiring.wire or self.connection
 
 
 @dataclass(frozen=True, slots=True)
@@ -521,8 +528,10 @@ class Topology:
     routes_by_latency: bool = False
     product: str | None = None
     uplinks: Uplinks = "best"
-    #: Whether a checked failure can move a link that is not known to return.
-    assumes_returns: bool = False
+    #: What a proof assumes about the return of the links that a checked failure can move.
+    assumed_returns: frozenset[str] = frozenset()
+    #: The links with a pick for each server, if `links` treats some servers as interchangeable.
+    links_without_pools: Sequence[Link] | None = None
     #: How each router with a configuration distributes messages among subscribers, by broker name.
     distributions: Mapping[str, LocatedDistribution] = field(default_factory=dict, compare=False)
 

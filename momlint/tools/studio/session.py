@@ -103,7 +103,7 @@ class StudioSession:
                 loaded and forms(loaded, picture, is_design=loaded.source.file in self._descriptions)
                 for loaded, picture in zip(editable, self.gathered.pictures, strict=True)
             ],
-            "connections": [[link.connection for link in self._links(number)] for number in range(len(names))],
+            "connections": [[link.wire for link in self._links(number)] for number in range(len(names))],
         }
         return page_data
 
@@ -260,8 +260,8 @@ class StudioSession:
         if not 0 <= number < len(self.gathered.topologies) or self.gathered.pictures[number].kind != "relayed":
             return links
         known = self._links(number)
-        failed = {link.connection for link in known if link.id in links} - {None}
-        return (*links, *(link.id for link in known if link.connection in failed and link.id not in links))
+        failed = {link.wire for link in known if link.id in links} - {None}
+        return (*links, *(link.id for link in known if link.wire in failed and link.id not in links))
 
     def _known(self, supposed: SimulatedFailure | None) -> str | None:
         """Return the name of a failure's scenario, an empty string if it has none, or None if it is not drawn."""

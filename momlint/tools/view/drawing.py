@@ -119,6 +119,8 @@ def _failure_units(topology: Topology) -> dict[str, tuple[tuple[int, ...], tuple
     for number, link in enumerate(topology.links):
         if link.connection is not None:
             by_connection[link.connection].append(number)
+        if link.wiring.wire is not None:
+            by_connection[link.wiring.wire].append(number)
     groups = {group.name: (group.links, group.brokers) for group in topology.groups}
     return groups | {name: (tuple(links), ()) for name, links in by_connection.items()}
 

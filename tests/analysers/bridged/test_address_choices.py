@@ -165,6 +165,9 @@ def test_a_fleet_needs_few_ways(monkeypatch):
     workload("till", leaf("hub"), 30, NATS)
     require("t.>", publishers=["till*"], subscribers=["hub-1"])
     assert verdict(check()).startswith("Proved")
+    assert sizes == []  # Only a budget makes the server matter.
+    require("t.>", publishers=["till*"], subscribers=["hub-1"], max_hops=2)
+    assert verdict(check()).startswith("Proved")
     assert sizes[0] == 2
     assert max(sizes) < 15
 
@@ -173,7 +176,7 @@ def test_too_many_ways_leave_the_requirement_undecided(monkeypatch):
     monkeypatch.setattr(ways, "MAX_WAYS", 2)
     clustered_hub()
     workload("till", leaf("hub"), product=NATS)
-    require("t.>", publishers=["till"], subscribers=["hub-1"])
+    require("t.>", publishers=["till"], subscribers=["hub-1"], max_hops=2)
     report = check()
     assert {finding.code for finding in report.findings} == {"MOM901"}
     assert [entry.state for entry in report.verdict.requirements] == ["undecided"]
@@ -188,13 +191,13 @@ def test_leaf_urls_are_shuffled(more, expected):
     assert codes(check()) == expected
 
 
-def test_shuffled_hubs_with_other_permissions_are_not_proved():
+def test_shuffled_hubs_with_other_permissions_lose_messages():
     users = 'authorization { users: [{user: till, password: secret, permissions: {publish: {deny: "%s"}}}] }\n'
     for name, denied in (("main", "other.>"), ("spare", "t.>")):
         workload(name, cluster("main", "spare", more=HUB + users % denied), product=NATS)
     workload("till", leaf("till:secret@main", "till:secret@spare"), product=NATS)
     require("t.>", publishers=["till"], subscribers=["main"])
-    assert verdict(check()).startswith("Incomplete")
+    assert codes(check()) == ["MOM803 error"]
 
 
 def test_a_leaf_cluster_with_the_urls_of_one_hub_cluster_has_no_duplicates():

@@ -24,6 +24,8 @@ class NatsEstate:
     """Up to four clusters. Gateways or leaf connections join them to a tree, which may have one more edge."""
 
     product = "nats"
+    #: The servers at which no leaf node may publish or receive the subjects below ``x.a``. A design cannot state that.
+    strict_servers = ()
 
     def __init__(self, seed):
         self._draw = draw = random.Random(f"nats {seed}")
@@ -97,7 +99,7 @@ class NatsEstate:
         return {"brokers": {server: {"config": f"{folder}/{server}.conf"} for server in self.brokers}}
 
     def _server(self, server):
-        cluster, users = server[0], []
+        cluster, users = server[0], [{"user": "app", "password": "fern"}]
         lines = [f"server_name: {server}", "port: 4222", "accounts { SYS {} }", "system_account: SYS"]
         routes = [f"nats://{second}:6222" for first, second in self.routes if first == server]
         if len(self.clusters[cluster]) > 1:
@@ -109,17 +111,104 @@ class NatsEstate:
         remotes = []
         for number, remote in enumerate(self.remotes):
             user = {"user": f"u{number}", "password": "fern"}
-            if remote.allowed:
-                rule = {"allow": remote.allowed} | ({"deny": remote.denied} if remote.denied else {})
+            denied = [*remote.denied, "x.a.>"] if server in self.strict_servers else remote.denied
+            if remote.allowed or denied:
+                rule = {"allow": remote.allowed or [">"]} | ({"deny": denied} if denied else {})
                 user["permissions"] = {"publish": rule, "subscribe": rule}
             users.append(user)
             if remote.server == server:
                 urls = [f"nats-leaf://u{number}:fern@{hub}:7422" for hub in remote.hubs]
                 remotes.append({"urls": urls, "no_randomize": remote.is_ordered})
-        if users:
-            lines.append(f"authorization {{ users: {json.dumps(users)} }}")
+        lines.append(f"authorization {{ users: {json.dumps(users)} }}")
         lines.append(f"leafnodes {{\n  port: 7422\n  remotes: {json.dumps(remotes, indent=2)}\n}}")
         return "\n".join(lines) + "\n"
+
+
+class ClusteredEstate(NatsEstate):
+    """Hub clusters that gateways may join, with leaf clusters below them. It has at most `most_servers`.
+
+    Each topic has one publisher and one subscriber. One server of the hubs may fail, and a scenario cuts one link.
+    """
+
+    def __init__(self, seed, most_servers=30):
+        self._draw = draw = random.Random(f"nats clusters {most_servers} {seed}")
+        self.clusters, self.routes, self.gateways, self.remotes = {}, [], [], []
+        self.hubs = hubs = [*"abc"[: draw.choice([1, 2, 2, 3])]]
+        for name in hubs:
+            self._add_cluster(name, draw.choice([1, 2, 2, 3] if len(hubs) > 1 else [2, 3]))
+        if draw.random() < 0.85:
+            self.gateways = [*draw.choice([pairwise(hubs), combinations(hubs, 2)])]
+        for name in "defghijklm"[: draw.randint(2, most_servers // 3)]:
+            room = most_servers - sum(map(len, self.clusters.values()))
+            if room > 0:
+                above = draw.choice(hubs if draw.random() < 0.85 else [*self.clusters])
+                self._add_cluster(name, min(room, draw.choice([1, 2, 2, 3, 3])))
+                self._add_leaf_cluster(name, above)
+        self.brokers = [server for servers in self.clusters.values() for server in servers]
+        hub_servers = [server for name in hubs for server in self.clusters[name]]
+        self.failing = sorted(draw.sample(hub_servers, draw.randint(1, len(hub_servers))))
+        self.takeover = {}
+        if draw.random() < 0.6:
+            neighbours = {hub: [other for other in self.clusters[hub[0]] if other != hub] for hub in self.failing}
+            self.takeover = {hub: draw.choice(others) for hub, others in neighbours.items() if others}
+        self.cut = self._draw_cut()
+        #: The publisher, the subscriber and the subscription of each subject.
+        self.subjects = dict(map(self._draw_subject, range(16)))
+        self.requirements = self._requirements()
+
+    def _add_cluster(self, name, size):
+        self.clusters[name] = servers = [f"{name}{number}" for number in range(1, size + 1)]
+        self.routes += self._draw.choice([pairwise(servers), combinations(servers, 2), combinations(servers, 2)])
+
+    def _add_leaf_cluster(self, name, above):
+        draw, servers = self._draw, self.clusters[above]
+        style = draw.choice(["any", "any", "some", "ordered", "own", "standby"])
+        listed = draw.sample(servers, draw.randint(1, len(servers)))
+        others = [other for other in self.hubs if other != above]
+        if style == "standby" and others and above in self.hubs:
+            listed.append(draw.choice(self.clusters[draw.choice(others)]))
+        allowed = draw.choice([[], [], [], ["x.>"], ["x.>", "y.a.*"], ["x.>", "y.a.*"]])
+        denied = draw.choice([[], ["x.b.>"]]) if allowed else []
+        leaves = self.clusters[name] if draw.random() < 0.9 else self.clusters[name][:1]
+        for number, leaf in enumerate(leaves):
+            hubs = {"any": servers, "some": sorted(listed), "own": [servers[number % len(servers)]]}.get(style, listed)
+            is_ordered = style in ("ordered", "standby") and len(hubs) > 1
+            self.remotes.append(Remote(leaf, hubs, is_ordered, allowed, denied))
+
+    def _draw_cut(self):
+        """Return the kind and the two ends of the link that a scenario cuts."""
+        links = {
+            "route": [ends for servers in self.clusters.values() for ends in combinations(servers, 2)],
+            "gateway": [],
+            "leaf": [(remote.server, remote.hubs[0]) for remote in self.remotes],
+        }
+        if self.gateways:
+            links["gateway"] = [(f"{first}1", f"{second}1") for first, second in combinations(self.hubs, 2)]
+        kind = self._draw.choice([kind for kind, pairs in links.items() if pairs])
+        return kind, *self._draw.choice(links[kind])
+
+    def _draw_subject(self, number):
+        draw = self._draw
+        word, part = draw.choice(["xa", "xa", "xb", "ya", "ya", "yb"])
+        subscription = f"{word}.{draw.choice([part, part, '*'])}.{number}"
+        return f"{word}.{part}.{number}", (*draw.sample(self.brokers, 2), subscription)
+
+    def _requirements(self):
+        topics = {}
+        for subject, (publisher, subscriber, subscription) in self.subjects.items():
+            topics[subject] = {"publishers": [publisher], "subscribers": [subscriber]}
+            if subscription != subject:
+                topics[subject]["arrives_as"] = subscription
+        kind, first, second = self.cut
+        # The servers of a leaf link's cluster stand for each other.
+        far_end = self.clusters[second[0]] if kind == "leaf" else second
+        failures = {
+            "tolerate": {"brokers": 1, "among": self.failing},
+            "scenarios": {"cut": [{"between": [first, far_end]}]},
+        }
+        if self.takeover:
+            failures["takeover"] = {hub: [target] for hub, target in self.takeover.items()}
+        return {"topics": topics, "failures": failures}
 
 
 class Flow(NamedTuple):

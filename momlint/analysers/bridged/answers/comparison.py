@@ -139,7 +139,7 @@ class VersionComparison:
         old, new = self._old, self._new
         brokers = {new.names[broker] for broker in scenario.down}
         connections = {name for element in scenario.failed for name in element.connections}
-        links = _link_names(new, (arc.link for arc in new.arcs if arc.connection in connections))
+        links = _link_names(new, (arc.link for arc in new.arcs if arc.wire in connections))
         old_links = []
         if links:
             old_links = [number for number in range(len(old.topology.links)) if links & _link_names(old, [number])]
@@ -163,7 +163,7 @@ def _homes(server: int, moves: Mapping[int, int | None]) -> list[int]:
 
 
 def _link_names(relay: Relay, links: Iterable[int]) -> set[str]:
-    return {relay.topology.links[number].connection or relay.topology.links[number].id for number in links}
+    return {relay.topology.links[number].wire or relay.topology.links[number].id for number in links}
 
 
 def _key(change: FlowChange, broker: str) -> tuple[object, ...]:

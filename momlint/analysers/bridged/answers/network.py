@@ -70,6 +70,7 @@ class NamedNetwork:
             key = link.id, arc.link if uses[link.id] > 1 else None
             connection = key if link.connection is None else link.connection
             settings = arc._replace(link=0, tail=0, head=0, entries=(), connection="", place=NOWHERE)
+            settings = settings._replace(own_wire=None, needs=(), hops=1)
             yield NamedArc(
                 tail=self.names[arc.tail],
                 head=self.names[arc.head],

@@ -61,7 +61,7 @@ class Scenarios:
 
     def _described(self, scenario: scenarios.Scenario) -> Scenario:
         units, down = scenario.units, scenario.down
-        links = (arc.link for arc in self.relay.arcs if arc.connection in units)
+        links = (arc.link for arc in self.relay.arcs if arc.is_cut(units))
         takeovers = ((broker, takeover) for broker in sorted(down) for takeover in scenario.moved.takeovers(broker))
         return Scenario(
             Failure.of(links, down),

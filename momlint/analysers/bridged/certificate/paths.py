@@ -84,7 +84,7 @@ class PathChecker:
         by_ends: dict[tuple[int, int], list[list[int]]] = defaultdict(list)
         for path in paths:
             limit = requirement.topic.max_hops
-            if limit is None or sum(relay.is_hop(relay.arcs[number]) for number in path) <= limit:
+            if limit is None or sum(relay.hops_of(relay.arcs[number]) for number in path) <= limit:
                 by_ends[relay.arcs[path[0]].tail, relay.arcs[path[-1]].head].append(path)
         subscribers: dict[int, list[Subscriber]] = defaultdict(list)
         for subscriber in requirement.with_picks().subscribers:

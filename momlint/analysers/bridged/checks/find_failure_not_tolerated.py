@@ -31,8 +31,7 @@ def _failures(context: BridgedContext) -> list[Draft]:
         context.ask(subject, check, lambda: failures.open_keys)
     for subject, check in failures.last_checks(with_single_moves=not context.request.is_replay):
         context.ask(subject, check)
-    if context.topology.assumes_returns:
-        context.assumed.add("links-return")
+    context.assumed.update(context.topology.assumed_returns)
     context.undecided[:] = dict.fromkeys(context.undecided)
     context.scenarios, context.scenario_description = failures.scenarios, failures.description
     return failures.drafts

@@ -78,7 +78,7 @@ class Certainty:
     def __init__(
         self, relay: Relay, graph: StateGraph, goals: Sequence[int], length: Callable[[Arc], Time] | None = None
     ) -> None:
-        self._length: Callable[[Arc], Time] = length or relay.is_hop
+        self._length: Callable[[Arc], Time] = length or relay.hops_of
         self._relay, self._graph, self._goals = relay, graph, goals
         self._gains = [[_Gain(0, 0, targets)] for targets in goals]
         self._reached = [*goals]

@@ -25,7 +25,7 @@ from momlint.analysers.bridged.search.cycles import components
 from momlint.analysers.bridged.search.states import Junction, Move, StateGraph
 from momlint.analysers.bridged.search.topic_class import Passed, Rewritten
 
-#: `Dependence.inner_sets` intersects at most this many pairs of link sets.
+#: `Dependence.inner_groups` intersects at most this many pairs of link sets.
 _MAX_PAIRS = 1_000_000
 
 
@@ -62,8 +62,13 @@ class Dependence:
                 self._add_terminal(broker, names)
         self._inner_links = [number for number in range(len(self._links)) if self._inner_choices(number)]
 
-    def inner_sets(self, sources: Iterable[int], targets: Iterable[int]) -> list[tuple[str, ...]]:
-        """Return the inner choices of each message from a source to a target, without repeats. Raises `TooLarge`."""
+    def inner_groups(
+        self, sources: Iterable[int], targets: Iterable[int], *, joins_uplinks: bool = False
+    ) -> list[tuple[tuple[str, ...], ...]]:
+        """Return the inner choices of each message from a source to a target, without repeats. Raises `TooLarge`.
+
+        The choices of a group may pick alike. Only if it `joins_uplinks` can a group have several.
+        """
         if not self._inner_links:
             return []
         after, before = self._links_around
@@ -72,11 +77,11 @@ class Dependence:
         if len(starts) * len(ends) > _MAX_PAIRS:
             raise TooLarge
         shared = {start & end for start in starts for end in ends} - {0}
-        return sorted({self._names(links) for links in shared})
+        return sorted({self._groups(links, joins_uplinks and self._has_only_wires) for links in shared})
 
     def between(self, source: int, target: int) -> set[str]:
         """Return all the choices that the messages from one broker to another can depend on."""
-        inner = (name for names in self.inner_sets([source], [target]) for name in names)
+        inner = (name for groups in self.inner_groups([source], [target]) for names in groups for name in names)
         return {*self.sending.get(source, ()), *inner, *self.receiving.get(target, ())}
 
     def _choices_by_fixed_end(self) -> dict[int, set[str]]:
@@ -124,11 +129,31 @@ class Dependence:
     def _inner_choices(self, link: int) -> list[str]:
         return [choice.name for choice in self._links[link].address_choices if choice.name not in self.ranks]
 
-    def _names(self, links: int) -> tuple[str, ...]:
-        """Return the inner choices of a bit set of links."""
-        return tuple(
-            sorted({name for bit in members_of(links) for name in self._inner_choices(self._inner_links[bit])})
-        )
+    def _groups(self, links: int, joins_uplinks: bool) -> tuple[tuple[str, ...], ...]:
+        """Group the inner choices of a bit set of links.
+
+        A message crosses only one of the links on which the servers of a leaf cluster send to their hubs, and only one
+        of those on which they receive. Their choices may pick alike, unless the message needs both kinds.
+        """
+        numbers = [self._inner_links[bit] for bit in members_of(links)]
+        wirings = [self._links[number].wiring for number in numbers]
+        sending = {wiring.head.origin for wiring in wirings if wiring.head}
+        receiving = {wiring.tail.origin for wiring in wirings if wiring.tail}
+        groups: dict[object, set[str]] = defaultdict(set)
+        for number, wiring in zip(numbers, wirings, strict=True):
+            dialling = wiring.head or wiring.tail
+            origin = dialling.origin if dialling and joins_uplinks else None
+            for position, name in enumerate(self._inner_choices(number)):
+                is_alone = origin is None or (origin in sending and origin in receiving)
+                groups[name if is_alone else (origin, position)].add(name)
+        return tuple(sorted(tuple(sorted(names)) for names in groups.values()))
+
+    @cached_property
+    def _has_only_wires(self) -> bool:
+        """Return whether each link is a route, a gateway or a leaf connection, so that no path enters a mesh twice."""
+        wirings = [link.wiring for link in self._links]
+        # A short cut for a path needs its own wire.
+        return all(wiring.noun and wiring.wire not in dict(wiring.needs) for wiring in wirings)
 
     @cached_property
     def _links_around(self) -> tuple[Mapping[int, int], Mapping[int, int]]:

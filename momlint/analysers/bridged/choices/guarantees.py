@@ -72,7 +72,7 @@ class Guarantees:
         return max(self._arrivals.shortest_path(origin, self._targets[target]), path, key=self._hops)
 
     def _hops(self, path: Path) -> int:
-        return sum(self._relay.is_hop(self._relay.arcs[step.arc]) for step in path)
+        return sum(self._relay.hops_of(self._relay.arcs[step.arc]) for step in path)
 
     def diversion(self, origin: int, target: int) -> Diversion:
         """Return the choice to blame for an origin that may reach a target, but need not."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import product
 from math import prod
 from typing import NamedTuple
@@ -32,13 +32,14 @@ class TrafficEnds(NamedTuple):
     """The messages from some brokers to others.
 
     `sample` returns sources and targets whose pairs stand for all pairs. With `merges_topics`, a target accepts one
-    message under several names.
+    message under several names. If it `is_for_faults`, only the loops and duplicates of the messages matter.
     """
 
     sources: Collection[int]
     targets: Collection[int]
     sample: Callable[[], tuple[Collection[int], Collection[int]]] | None = None
     merges_topics: bool = False
+    is_for_faults: bool = False
 
 
 class Ways:
@@ -114,10 +115,11 @@ class Ways:
 
     def _of(self, traffic: TrafficEnds) -> Iterator[Way]:
         """Yield ways that combine the picks of the terminals with the picks of the inner choices, for some messages."""
-        sets = self.dependence.inner_sets(traffic.sources, traffic.targets)
-        inner = _packed(way for names in sets for way in self._combinations([[name] for name in names])) or [{}]
+        sets = self.dependence.inner_groups(traffic.sources, traffic.targets, joins_uplinks=not traffic.is_for_faults)
+        combinations = partial(self._combinations, is_for_faults=traffic.is_for_faults)
+        inner = _packed(way for groups in sets for way in combinations(groups)) or [{}]
         for groups in self._terminal_groups(traffic):
-            yield from ({**outer, **way} for outer in self._combinations(groups) for way in inner)
+            yield from ({**outer, **way} for outer in combinations(groups) for way in inner)
 
     def _terminal_groups(self, traffic: TrafficEnds) -> Iterator[list[list[str]]]:
         """Yield groupings of the terminals' choices. The choices of a group pick alike.
@@ -147,22 +149,38 @@ class Ways:
                 groups[code >> bit & 1, ranks[name]].append(name)
             yield [groups[key] for key in sorted(groups)]
 
-    def _combinations(self, groups: Sequence[Sequence[str]]) -> Iterator[Way]:
+    def _combinations(self, groups: Sequence[Sequence[str]], *, is_for_faults: bool = False) -> Iterator[Way]:
         """Yield each way in which the choices of a group pick alike. Raises `TooLarge`."""
-        sizes = [max(map(self._size, names)) for names in groups]
+        known = self._picks_for_faults if is_for_faults else {}
+        options = {name: known.get(name) or range(self._size(name)) for names in groups for name in names}
+        sizes = [max(len(options[name]) for name in names) for names in groups]
         if prod(sizes) > MAX_WAYS:
             raise TooLarge
         for picks in product(*map(range, sizes)):
-            yield {name: pick % self._size(name) for names, pick in zip(groups, picks, strict=True) for name in names}
+            named = ((name, pick) for names, pick in zip(groups, picks, strict=True) for name in names)
+            yield {name: options[name][pick % len(options[name])] for name, pick in named}
+
+    @cached_property
+    def _picks_for_faults(self) -> dict[str, Sequence[int]]:
+        """Return the picks of some choices without those that add no loop or duplicate to an earlier one."""
+        picks: dict[str, Sequence[int]] = {}
+        for link in self._relay.topology.links:
+            pool_of = {name: pool for pool in link.wiring.fault_pools for name in pool}
+            for choice in link.address_choices:
+                first: dict[object, int] = {}
+                for pick, name in enumerate(choice.brokers):
+                    first.setdefault(pool_of.get(name, name), pick)
+                picks[choice.name] = [*first.values()]
+        return picks
 
     def _size(self, name: str) -> int:
         return len(self.choices[name].brokers)
 
 
-def _packed(partial: Iterable[Way]) -> list[Way]:
+def _packed(parts: Iterable[Way]) -> list[Way]:
     """Merge each way into the first one that agrees with it. Raises `TooLarge`."""
     ways: list[dict[str, int]] = []
-    for picks in partial:
+    for picks in parts:
         agreeing = (way for way in ways if all(way.get(name, pick) == pick for name, pick in picks.items()))
         if (way := next(agreeing, None)) is not None:
             way.update(picks)

@@ -13,14 +13,31 @@ from itertools import chain
 
 from momlint.analysers.bridged.choices.timing import RouteTimes
 from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.delays import lacks_latency, processing_time, states_latency, time_limit
+from momlint.analysers.bridged.model.delays import (
+    has_times,
+    has_unknown_latency,
+    lacks_latency,
+    processing_time,
+    states_latency,
+    time_limit,
+)
 from momlint.analysers.bridged.model.form import Arc, Relay
+from momlint.analysers.bridged.model.picks import with_every_end
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.model.scenarios import Scenario, colours_of, tolerance_of, tolerated
+from momlint.analysers.bridged.model.scenarios import (
+    MAX_FAILURES,
+    Scenario,
+    colours_of,
+    movable_brokers,
+    tolerance_of,
+    tolerated,
+)
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
-from momlint.analysers.bridged.search.states import Spot
+from momlint.analysers.bridged.search.states import Junction, Move
 from momlint.analysers.unmeasured_budgets import unmeasured_budgets
-from momlint.findings import Draft
+from momlint.base.phrasing import listed, phrase
+from momlint.findings import Affected, Draft
+from momlint.model.topology.resolved import Topic
 
 #: All scenarios are measured if their number, times the arcs and the requirements with a budget, is at most this.
 _MAX_MEASURED = 20_000
@@ -64,14 +81,61 @@ def summarise_latencies(relay: Relay, requirements: Sequence[Requirement]) -> La
     if untimed or not is_small:
         summary.assumed.add("missing-latencies")
     unmeasured = [topic for topic in topics if topic.name in untimed and topic.name not in timed]
-    summary.drafts += unmeasured_budgets(unmeasured)
+    crossing = _over_discovered_links(relay, requirements)
+    unknown = [topic for topic in topics if topic.name in crossing]
+    summary.drafts += unmeasured_budgets([topic for topic in unmeasured if topic not in unknown])
+    if unknown:
+        summary.drafts.append(_unknown_latency(relay, unknown, crossing[unknown[0].name]))
     return summary
 
 
-def _budgeted_classes(scenario: Scenario, requirements: Sequence[Requirement]) -> Iterator[tuple[Relay, str, Followed]]:
-    """Yield the classes that have a budget in a scenario, each with the topology and the key of its entry."""
+def _over_discovered_links(relay: Relay, requirements: Sequence[Requirement]) -> dict[str, Arc]:
+    """Return an arc with an unknown latency for each entry that may cross one. Raises `TooLarge`."""
+    if not (has_times(relay) and any(has_unknown_latency(relay, arc) for arc in relay.arcs)):
+        return {}
+    picked = with_every_end(relay).arcs[len(relay.arcs) :]
+    # Only a failure that moves a link or a client gives a route another path.
+    movable = movable_brokers(relay).union(relay.topology.with_hosted(relay.topology.takeover))
+    moving = tolerated(relay, lambda unit: movable.isdisjoint(unit.brokers))
+    crossing: dict[str, Arc] = {}
+    for number, scenario in enumerate(chain([Scenario(relay, ())], colours_of(relay), moving)):
+        if number > MAX_FAILURES + len(relay.topology.colours):
+            raise TooLarge
+        units = scenario.units
+        others = [arc for arc in picked if not arc.is_cut(units) and units.isdisjoint((arc.tail, arc.head))]
+        for working, key, followed in _budgeted_classes(scenario, requirements, others):
+            for arc in _delivering_arcs(working, followed):
+                if has_unknown_latency(working, arc):
+                    crossing.setdefault(key, arc)
+    return crossing
+
+
+def _unknown_latency(relay: Relay, topics: Sequence[Topic], arc: Arc) -> Draft:
+    """Return MOM603 for some budgets. The first one depends on `arc`."""
+    names, tail, head = tuple(topic.name for topic in topics), relay.names[arc.tail], relay.names[arc.head]
+    wiring = relay.topology.links[arc.link].wiring
+    link = f"the {wiring.noun} between `{tail}` and `{head}`" if wiring.is_discovered else f"a route to `{head}`"
+    return Draft(
+        "MOM603",
+        topics[0].latency_place,
+        phrase("budget-over-discovered-link", topics=listed(names), link=link),
+        label="depends on an unknown latency",
+        help="add the discovered link to `links`, with its `latency_ms`",
+        affected=Affected(names),
+        data={"topics": tuple(sorted(names))},
+    )
+
+
+def _budgeted_classes(
+    scenario: Scenario, requirements: Sequence[Requirement], further: Sequence[Arc] = ()
+) -> Iterator[tuple[Relay, str, Followed]]:
+    """Yield the classes that have a budget in a scenario, each with the topology and the key of its entry.
+
+    The topology also has the `further` arcs.
+    """
     moved = [entry.moved(scenario.moved) for entry in requirements] if scenario.moved else requirements
-    relay = with_demand(scenario.working, moved)
+    working = scenario.working.with_arcs([*scenario.working.arcs, *further]) if further else scenario.working
+    relay = with_demand(working, moved)
     budgeted = [entry.with_picks() for entry in moved if time_limit(relay, entry.topic) is not None]
     follower = Follower(relay, budgeted)
     for requirement in budgeted:
@@ -88,14 +152,21 @@ def _slowest_ms(relay: Relay, followed: Followed, highest_budget: float) -> floa
 
 
 def _delivering_arcs(relay: Relay, followed: Followed) -> Iterator[Arc]:
-    """Yield the arcs from which the link filters let a class go on to a subscriber."""
-    entering: dict[Spot, list[tuple[Spot, Arc]]] = defaultdict(list)
-    for spot, steps in followed.found.steps.items():
-        for step in steps:
-            arc = relay.arcs[step.arc]
-            entering[arc.head, step.topic].append((spot, arc))
-    waiting = [spot for spots in followed.accepted.values() for spot in spots]
+    """Yield the arcs over which the copies of a class go on to a subscriber."""
+    search = followed.arrivals.search
+    graph = search.graph
+    # The states of each junction that are not yet known to lead to a subscriber.
+    unseen: dict[Junction, list[int]] = defaultdict(list)
+    for state, junction in enumerate(graph.junctions):
+        unseen[junction].append(state)
+    entering: dict[int, list[tuple[Junction, Move]]] = defaultdict(list)
+    for junction in unseen:
+        for move in junction.moves:
+            entering[move.target].append((junction, move))
+    accepted = {spot for spots in followed.accepted.values() for spot in spots}
+    waiting = [state for state, copy in enumerate(search.copies) if copy.spot in accepted]
     while waiting:
-        for sender, arc in entering.pop(waiting.pop(), ()):
-            waiting.append(sender)
-            yield arc
+        for junction, move in entering.pop(waiting.pop(), ()):
+            waiting += (state for state in unseen[junction] if graph.barred[state] != move.group)
+            unseen[junction] = [state for state in unseen[junction] if graph.barred[state] == move.group]
+            yield relay.arcs[move.passed.arc]

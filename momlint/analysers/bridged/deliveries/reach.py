@@ -220,6 +220,9 @@ def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Delivery
     others = [change for change in changes[1:] if change.place != cause.place]
     further = _further_changes(relay, others)
     match kind:
+        case "hops" if relay.topology.links[first.arc.link].wiring.noun:
+            reason = phrase("returns-to-origin", tail=tail, head=head)
+            return reason, f"let the routes of its own cluster take the topic to `{head}`{further}", "not sent back"
         case "hops":
             hop = max(message.changes[0].hop for message in cause.missing if message.changes)
             limit = counted(first.arc.max_hops or 0, "hop", "hops")

@@ -30,7 +30,7 @@ from momlint.analysers.bridged.model.requirements import Requirement, queue_filt
 from momlint.analysers.bridged.propagation.outcomes import REDUCE_FROM, Outcomes
 from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.base.errors import ReplayError
-from momlint.base.phrasing import counted, phrase
+from momlint.base.phrasing import counted, joined, phrase
 from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.model.facts.inlets import Inlet
@@ -393,7 +393,7 @@ def _slow(verdict: DeliveryVerdict, slow_routes: Counter[str], trip: Trip) -> Dr
         help=f"allow more time or shorten the path: {shares}",
         witness=witness_of(relay, trip),
         affected=Affected((key,), slow_routes[topic.name]),
-        related=picked_addresses(relay, (step.arc for step in trip.path)),
+        related=_lengthening(relay, trip),
         steps=steps_of(relay, trip),
         label="exceeded",
         label_place=topic.latency_budget_place(has_failure=relay.has_failure),
@@ -401,10 +401,20 @@ def _slow(verdict: DeliveryVerdict, slow_routes: Counter[str], trip: Trip) -> Dr
     )
 
 
+def _lengthening(relay: Relay, trip: Trip) -> tuple[RelatedDraft, ...]:
+    """Locate the picks that the path of a trip needs, and the links that may take one more hop."""
+    related = [*picked_addresses(relay, (step.arc for step in trip.path))]
+    for arc in (relay.arcs[step.arc] for step in trip.path):
+        if entries := relay.topology.links[arc.link].wiring.entries:
+            servers, head = joined([f"`{name}`" for name in entries], "or"), relay.names[arc.head]
+            related.append(RelatedDraft(arc.place, f"this may lead to {servers}, and then over a route to `{head}`"))
+    return tuple(related)
+
+
 def _late(verdict: DeliveryVerdict, trip: Trip) -> Draft:
     relay, topic = trip.relay or verdict.relay, trip.requirement.topic
     source, broker, text = relay.names[trip.source], relay.names[trip.broker], relay.language.text(trip.topic)
-    hops = sum(relay.is_hop(relay.arcs[step.arc]) for step in trip.path)
+    hops = sum(relay.hops_of(relay.arcs[step.arc]) for step in trip.path)
     pairs = sum(sources.bit_count() for (name, _), sources in verdict.too_far.items() if name == topic.name)
     limit = topic.max_hops or 0
     return Draft(
@@ -414,7 +424,7 @@ def _late(verdict: DeliveryVerdict, trip: Trip) -> Draft:
         help=f"add a shorter path, or raise `max_hops` to {hops}",
         witness=witness_of(relay, trip),
         affected=Affected((trip.requirement.label,), pairs),
-        related=picked_addresses(relay, (step.arc for step in trip.path)),
+        related=_lengthening(relay, trip),
         steps=steps_of(relay, trip),
         label=f"at most {counted(limit, 'hop')}",
         data={"topic": trip.requirement.label, "broker": broker, "source": source, "hops": hops, "max_hops": limit},

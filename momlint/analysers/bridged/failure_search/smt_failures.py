@@ -180,7 +180,10 @@ class FailureModel:
 
     def _positions(self, arc: Arc) -> Iterator[tuple[Arc, Condition]]:
         """Yield an arc for each pair of brokers that `arc` may join after a failover, with its condition."""
-        link, works = self.relay.topology.links[arc.link], negated(self.down(arc.connection))
+        link, works = self.relay.topology.links[arc.link], negated(self.down(arc.wire))
+        for wire, via in arc.needs:
+            is_spared = NEVER if via is None else self.down(via)
+            works = self.conditions.every((works, self.conditions.some((negated(self.down(wire)), is_spared))))
         tails, heads = self._ends(link, arc.tail), self._ends(link, arc.head)
         for tail, head in product(tails, heads):
             condition = self.conditions.every((works, tails[tail], heads[head]))

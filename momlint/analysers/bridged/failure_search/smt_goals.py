@@ -220,14 +220,14 @@ class Goals:
             delaying.append(_Target(present[number], nodes, normal.too_far.get((key, subscriber), 0)))
         is_exact = not (unrolled.grows or unrolled.has_race or self._is_relaxed(unrolled))
         lost = self._lost(ViolationGoal("MOM502", key, is_exact=is_exact), unrolled, losing, self._protection.get(key))
-        counted = frozenset(node for node, hop in unrolled.hops.items() if union.is_hop(union.arcs[hop.step.arc]))
+        counted = {node: union.hops_of(union.arcs[hop.step.arc]) for node, hop in unrolled.hops.items()}
         if limit is None:
             return DeliveryQuery(unrolled.graph, lost)
         if may_keep_long_copy(union, followed, limit, has_time_limit=requirement.topic.max_latency_ms is not None):
             raise TooLarge  # The query does not know which copy a broker keeps.
-        delaying = _beyond(unrolled, delaying, counted.__contains__, limit)
+        delaying = _beyond(unrolled, delaying, lambda node: counted.get(node, 0), limit)
         late = self._routes(ViolationGoal("MOM602", key, is_exact=self._has_exact_paths(unrolled)), unrolled, delaying)
-        return DeliveryQuery(unrolled.graph, lost, late=late, counted=counted, hops=limit)
+        return DeliveryQuery(unrolled.graph, lost, late=late, counted=frozenset(counted.items()), hops=limit)
 
     def _with_latency(
         self,

@@ -19,6 +19,7 @@ from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condit
 from momlint.analysers.bridged.failure_search.smt_tolerance import ConditionalGraph, DuplicateGraph
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, TooLarge, whole
 from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.meshes import without_pendant_meshes
 from momlint.analysers.bridged.model.ports import Channel, families_of, is_tree_edge, topic_channels
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.search.classes import Classes, NarrowingSet, Passed, Rewritten, TopicClass
@@ -135,7 +136,7 @@ class Graphs:
         relay = replace(union, guards=tuple(guard._replace(once=False) for guard in union.guards))
         copies: list[DuplicateGraph] = []
         for family in families_of(union, topic_channels(union)):
-            channels = self._without_leaves(family.core)
+            channels = without_pendant_meshes(union, self._without_leaves(family.core), self._are_exclusive).channels
             if channels and self._shares_connections(channels, family.channels):
                 channels = sorted(family.channels)
             steps: dict[Place, tuple[Passed, ...]] = defaultdict(tuple)

@@ -116,7 +116,8 @@ class DeliveryQuery(NamedTuple):
     lost: tuple[GoalRoutes, ...] = ()
     reached: tuple[GoalRoutes, ...] = ()
     late: tuple[GoalRoutes, ...] = ()
-    counted: frozenset[int] = frozenset()
+    #: The nodes that may cross links, each with their number.
+    counted: frozenset[tuple[int, int]] = frozenset()
     hops: int = 0
     detours: tuple[GoalRoutes, ...] = ()
     stations: tuple[Nodes, ...] = ()

@@ -122,7 +122,7 @@ class Surroundings:
         self._leaves = leaves
         self._arcs_of: dict[int | str, list[Arc]] = defaultdict(list)
         for arc in model.relay.arcs:
-            for part in (arc.tail, arc.head, arc.connection):
+            for part in (arc.tail, arc.head, arc.wire):
                 self._arcs_of[part].append(arc)
 
     def of(self, parts: Sequence[int | str]) -> Hashable:
@@ -140,7 +140,7 @@ class Surroundings:
             rows.append((part in topology.unprotected,))
             for arc in self._arcs_of[part]:
                 ends = labels.get(arc.tail, arc.tail), labels.get(arc.head, arc.head)
-                connection = labels.get(arc.connection) or self._model.exposure(arc.connection)
+                connection = labels.get(arc.wire) or self._model.exposure(arc.wire), arc.needs
                 link = topology.links[arc.link]
                 rows.append((ends, connection, link.alternatives, *(choice.brokers for choice in link.address_choices)))
         return tuple(rows)

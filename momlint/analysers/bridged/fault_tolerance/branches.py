@@ -105,17 +105,19 @@ class TreeBranches:
         edges += [(channel.arc, channel.head, channel.tail) for channel in family.outward]
         connections: dict[int, str] = {}
         for arc, child, parent in edges:
-            connection = relay.arcs[arc].connection
+            connection = relay.arcs[arc].wire
+            self._searched.update(wire for wire, _ in relay.arcs[arc].needs)
             self._children[parent].add(child)
             self._below[connection].add(child)
             if connections.setdefault(child, connection) != connection or len(self._below[connection]) > 1:
                 self._searched.update((connection, connections[child]))
         # A detour through the core can change a topic, reset the hop count or get around split horizon.
         detours = has_aliases or any(relay.arcs[channel.arc].forgets for channel in family.channels)
-        detours = detours or any(len(self._below[relay.arcs[arc].connection]) > 1 for arc, _, _ in edges)
+        detours = detours or any(len(self._below[relay.arcs[arc].wire]) > 1 for arc, _, _ in edges)
         searched = family.channels if family.core and detours else family.core
         for channel in searched:
-            self._searched.update((channel.tail, channel.head, relay.arcs[channel.arc].connection))
+            crossed = relay.arcs[channel.arc]
+            self._searched.update((channel.tail, channel.head, crossed.wire, *(wire for wire, _ in crossed.needs)))
 
     def decides(self, unit: str | int) -> bool:
         """Return whether `loss` applies to a unit."""

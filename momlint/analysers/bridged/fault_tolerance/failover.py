@@ -157,6 +157,7 @@ class Failovers:
         ]
         is_sampled = len(self._pruner.leaves) > _FEW_LEAVES
         traffic = TrafficEnds(outcomes.origins, brokers, (lambda: (sample, sample)) if is_sampled else None)
+        traffic = traffic._replace(is_for_faults=True)
         if self._relay.topology.takeover:
             traffic = traffic._replace(sources=brokers)
         ways = outcomes.ways.covering([traffic])

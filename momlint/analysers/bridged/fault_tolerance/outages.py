@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import replace
+from itertools import product
 from typing import TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -57,7 +58,7 @@ class Outages:
         relay = self._relay
         arcs, outs = [*relay.arcs], [[*leaving] for leaving in relay.outs]
         for number, arc in enumerate(relay.arcs):
-            for unit in (arc.connection, arc.tail, arc.head):
+            for unit in (arc.wire, *(wire for wire, _ in arc.needs), arc.tail, arc.head):
                 self._switched[unit].append(number)
             for end, others in relay.topology.links[arc.link].alternatives:
                 standby = next((other for other in others if other != end), end)
@@ -195,9 +196,9 @@ class _ClassGraph:
             for arc in (relay.arcs[number] for number, _, _, _ in moves if number < len(relay.arcs)):
                 if node >= len(self._senders):
                     transit.add(arc.tail)
-                for end in (arc.tail, arc.head):
-                    ends[arc.connection].add(end)
-                    connections[end].add(arc.connection)
+                for wire, end in product((arc.wire, *(wire for wire, _ in arc.needs)), (arc.tail, arc.head)):
+                    ends[wire].add(end)
+                    connections[end].add(wire)
         yield from ((broker, None) for broker in transit)
         for connection, brokers in ends.items():
             leaves = (broker for broker in brokers if broker not in transit and len(connections[broker]) == 1)

@@ -50,7 +50,10 @@ def _advised(outcomes: Outcomes) -> list[Requirement]:
     """Return the deliveries that get advice. A file with richer entries of ``topics`` states its own failures."""
     topology = outcomes.relay.topology
     is_plain = all(topic.is_plain for topic in topology.topics)
-    has_choices = topology.has_choices or topology.has_address_choices
+    # The servers of a pool are interchangeable only in the failures that the file declares.
+    has_choices = topology.has_choices or any(
+        link.address_choices for link in topology.links_without_pools or topology.links
+    )
     advises_entries = is_plain and not (topology.partial_topics or has_choices)
     advised = []
     for entry in outcomes.listed.required:

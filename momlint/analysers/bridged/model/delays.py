@@ -69,8 +69,18 @@ def states_latency(relay: Relay, arc: Arc) -> bool:
 
 
 def lacks_latency(relay: Relay, arc: Arc) -> bool:
-    """Return whether an arc between two brokers counts as 0 ms only because the file gives it no latency."""
+    """Return whether an arc between two brokers counts a link as 0 ms only because the file gives it no latency."""
+    if relay.topology.links[arc.link].wiring.latency_gap is not None:
+        return True
     return not (states_latency(relay, arc) or _is_inside_broker(relay, arc))
+
+
+def has_unknown_latency(relay: Relay, arc: Arc) -> bool:
+    """Return whether an arc may cross a link that the brokers discover, and that has no latency."""
+    wiring = relay.topology.links[arc.link].wiring
+    return wiring.latency_gap == "discovered" or (
+        wiring.is_discovered and not relay.topology.links[arc.link].has_latency
+    )
 
 
 def _is_inside_broker(relay: Relay, arc: Arc) -> bool:

@@ -10,20 +10,22 @@ apply:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from collections.abc import Callable, Mapping, Sequence, Set
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.matching.automata import floating
 from momlint.analysers.bridged.matching.patterns import Language, Pattern, Tokens
-from momlint.analysers.bridged.matching.tokenising import ends_within, has_dollar_topics, is_glued, new_name, unshared
+from momlint.analysers.bridged.matching.tokenising import has_dollar_topics, is_glued, unshared
+from momlint.analysers.bridged.model.arc_filters import ArcFilter as ArcFilter  # noqa: PLC0414 - a part of each `Arc`
+from momlint.analysers.bridged.model.arc_filters import entries_of
 from momlint.analysers.bridged.model.forks import Forks
 from momlint.findings import Place
 from momlint.model.facts.choices import Choice
 from momlint.model.topology.guards import Guard
 from momlint.model.topology.membership import ClusterMembership
-from momlint.model.topology.resolved import Broker, Link, LinkFilter, Topic, Topology
+from momlint.model.topology.resolved import Broker, Link, Topic, Topology
 
 _NO_GUARD: Final = Guard()
 
@@ -31,34 +33,6 @@ _NO_GUARD: Final = Guard()
 NO_LINK = -1
 #: The incoming link of a message that split horizon does not restrict.
 UNTRACKED_LINK = -2
-
-
-class ArcFilter(NamedTuple):
-    """A link's topic filter: forward topics that match `pattern`, remove the prefix `strip`, and prepend `add`.
-
-    The first matching entry of an arc applies. With `deny`, it blocks the topic. `given` is the entry as written, or
-    None if the arc has no filters. With `whole`, `add` is the complete new name of every matching topic.
-    """
-
-    pattern: Pattern | None
-    strip: Tokens
-    add: Tokens
-    deny: bool
-    place: Place
-    given: LinkFilter | None
-    whole: bool = False
-
-    def renamed(self, topic: Tokens, *, glued: bool) -> Tokens:
-        """Return the new name of a matching topic. The prefix is not stripped if the result would be empty."""
-        if self.whole:
-            return self.add
-        if self.strip and topic[: len(self.strip)] == self.strip:
-            rest = topic[len(self.strip) :]
-            empties = rest == () if glued else rest == ("",)
-            # Strip the prefix if the rest has some text, or if `add` gives an empty rest a name.
-            if (empties and self.add) or (rest and not empties):
-                topic = rest
-        return (*self.add, *topic)
 
 
 class Arc(NamedTuple):
@@ -77,7 +51,10 @@ class Arc(NamedTuple):
     - `choice`: the run-time choice that decides whether the arc gets a copy, if any.
     - `is_client`: it joins an end node to its broker. It is no hop, and the broker treats its messages as local.
     - `deduplicated`: the receiver drops a message that it has seen. An arc that forgets carries no such message.
-    - `latency_ms`: the latency of the link in this direction. It stays the same if an end moves to a standby.
+    - `latency_ms`: the latency of the link in this direction. Only a `Variant` changes it if an end moves.
+    - `own_wire`: the unit of failure, if that is not the `connection`.
+    - `needs`: the further wires that its messages may cross, each with the broker whose failure spares them that.
+    - `hops`: the most links that it stands for in a topic's ``max_hops``.
     """
 
     link: int
@@ -97,6 +74,18 @@ class Arc(NamedTuple):
     is_client: bool = False
     deduplicated: bool = False
     latency_ms: float = 0.0
+    own_wire: str | None = None
+    needs: tuple[tuple[str, int | None], ...] = ()
+    hops: int = 1
+
+    @property
+    def wire(self) -> str:
+        """Return the unit of failure that the arc belongs to."""
+        return self.own_wire or self.connection
+
+    def is_cut(self, units: Set[str | int]) -> bool:
+        """Return whether the arc needs a wire among some failed wires and brokers."""
+        return self.wire in units or any(wire in units and via not in units for wire, via in self.needs)
 
     @property
     def came(self) -> tuple[str, int]:
@@ -140,6 +129,14 @@ class Need(NamedTuple):
     entry: str | None = None
 
 
+class _Varying(NamedTuple):
+    """The fields of an arc that may depend on the broker at one of its ends."""
+
+    entries: tuple[ArcFilter, ...]
+    latency_ms: float
+    counter: int
+
+
 @dataclass(frozen=True)
 class Relay:
     """A bridged topology in the form that the engines read.
@@ -150,6 +147,7 @@ class Relay:
     - `identity`: each broker's name in the visited set of a message, or None if the broker is not recorded.
     - `most_hops`: the highest hop limit.
     - `counters`: the number of hop counters. They are packed into one integer (see `counted` and `raised`).
+    - `variants`: the variants of each link that has some, by the link's index. None stands for any other broker.
     - `homes`: each floating node that a failure has moved, with the broker that it is now part of.
     - `has_failure`: whether anything has failed, which decides the latency budget that applies.
     """
@@ -169,6 +167,7 @@ class Relay:
     homes: tuple[tuple[int, int], ...] = ()
     has_deduplication: bool = False
     has_failure: bool = False
+    variants: Mapping[int, Mapping[int | None, _Varying]] = field(default_factory=dict)
 
     def with_arcs(self, arcs: Sequence[Arc]) -> Relay:
         """Return the same brokers with other arcs, all of which work."""
@@ -186,6 +185,9 @@ class Relay:
         limit = _max_hops(topology, link, tail)
         if limit == _max_hops(topology, link, arc.tail):
             limit = arc.max_hops
+        if (variants := self.variants.get(arc.link)) is not None:
+            entries, latency_ms, counter = variants.get(head) or variants.get(tail) or variants[None]
+            arc = arc._replace(entries=entries, latency_ms=latency_ms, counter=counter)
         return arc._replace(tail=tail, head=head, max_hops=limit)
 
     def counted(self, arc: Arc, hops: int) -> int:
@@ -282,6 +284,10 @@ class Relay:
         if arc.is_client:
             return False
         return self.owners[arc.head] == arc.head or self.owners[arc.head] != self.owners[arc.tail]
+
+    def hops_of(self, arc: Arc) -> int:
+        """Return how much an arc counts for a topic's ``max_hops``."""
+        return arc.hops if self.is_hop(arc) else 0
 
     @cached_property
     def topic_names(self) -> set[str]:
@@ -381,9 +387,13 @@ def relay_of(topology: Topology, *, glued: bool = False, dollars: bool = False) 
     )
     guards = tuple(_guarded(topology, broker) for broker in topology.brokers)
     arcs: list[Arc] = []
-    counters = _counters(topology)
+    counters, variants = _counters(topology), {}
+    numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
     for index, link in enumerate(topology.links):
-        arcs += _arcs(topology, language, index, link, counters.get(link.counter, -1))
+        varying = _varying(topology, language, link, counters, numbers)
+        arcs += _arcs(topology, index, link, varying.get(link.head) or varying.get(link.tail) or varying[None], numbers)
+        if len(varying) > 1:
+            variants[index] = varying
     outs: list[list[int]] = [[] for _ in topology.brokers]
     for number, arc in enumerate(arcs):
         outs[arc.tail].append(number)
@@ -405,22 +415,34 @@ def relay_of(topology: Topology, *, glued: bool = False, dollars: bool = False) 
         counters=len(counters),
         has_choices=topology.has_choices,
         has_deduplication=any(arc.deduplicated for arc in arcs),
+        variants=variants,
     )
 
 
-def _arcs(topology: Topology, language: Language, index: int, link: Link, counter: int) -> list[Arc]:
+def _varying(
+    topology: Topology, language: Language, link: Link, counters: Mapping[str | None, int], numbers: Mapping[str, int]
+) -> dict[int | None, _Varying]:
+    """Return the fields of a link at the broker of each variant, and its own under None."""
+    own = _Varying(entries_of(topology, language, link, None), link.latency_ms, counters.get(link.counter, -1))
+    varying: dict[int | None, _Varying] = {None: own}
+    for variant in link.wiring.variants:
+        if variant.broker in numbers:
+            varying[numbers[variant.broker]] = _Varying(
+                entries=own.entries if variant.filters is None else entries_of(topology, language, link, variant),
+                latency_ms=own.latency_ms if variant.latency_ms is None else variant.latency_ms,
+                counter=own.counter if variant.counter is None else counters[variant.counter],
+            )
+    return varying
+
+
+def _arcs(topology: Topology, index: int, link: Link, varying: _Varying, numbers: Mapping[str, int]) -> list[Arc]:
     """Return the one or two directions of the link with the number `index`."""
     if link.tail == link.head:
         return []
-    if link.filters is None:
-        entries: tuple[ArcFilter, ...] = (
-            ArcFilter(pattern=None, strip=(), add=(), deny=False, place=link.place, given=None),
-        )
-    else:
-        entries = tuple([_entry(topology, language, written) for written in link.filters])
+    (entries, latency_ms, counter), wiring = varying, link.wiring
     connection = f"connection {link.connection}" if link.connection is not None else f"link {index}"
     directions = [(link.tail, link.head)] if link.one_way else [(link.tail, link.head), (link.head, link.tail)]
-    latency_back = link.latency_ms if link.latency_ms_back is None else link.latency_ms_back
+    latency_back = latency_ms if link.latency_ms_back is None else link.latency_ms_back
     return [
         Arc(
             link=index,
@@ -438,46 +460,19 @@ def _arcs(topology: Topology, language: Language, index: int, link: Link, counte
             counter=counter,
             choice=link.choice,
             deduplicated=link.deduplicated and not link.forgets,
-            latency_ms=link.latency_ms if tail == link.tail else latency_back,
+            latency_ms=latency_ms if tail == link.tail else latency_back,
+            own_wire=wiring.wire and f"connection {wiring.wire}",
+            needs=tuple((f"connection {need.wire}", numbers.get(need.via)) for need in wiring.needs),
+            hops=2 if wiring.entries else 1,
         )
         for tail, head in directions
     ]
 
 
-def _entry(topology: Topology, language: Language, written: LinkFilter) -> ArcFilter:
-    """Compile a link's filter and its remapping."""
-    pattern = language.filter(written.filter, written.syntax)
-    if written.to is not None:
-        return ArcFilter(
-            pattern,
-            strip=(),
-            add=language.tokens(written.to, written.to_syntax or written.syntax),
-            deny=False,
-            place=written.place,
-            given=written,
-            whole=True,
-        )
-    if not (written.strip or written.add):
-        return ArcFilter(pattern, strip=(), add=(), deny=written.deny, place=written.place, given=written)
-    if not language.glued and ends_within(topology, written):
-        name = new_name(written.syntax or topology.syntax, written)
-        assert name is not None  # otherwise `is_glued` would be true
-        return ArcFilter(
-            pattern,
-            strip=(),
-            add=language.tokens(name, written.syntax),
-            deny=written.deny,
-            place=written.place,
-            given=written,
-            whole=True,
-        )
-    strip, add = language.prefix(written.strip, written.syntax), language.prefix(written.add, written.syntax)
-    return ArcFilter(pattern, strip, add, written.deny, written.place, given=written)
-
-
 def _counters(topology: Topology) -> dict[str | None, int]:
     """Assign an index to each named hop counter that has a limit. Other counters need no tracking."""
     limited = [link.counter for link in topology.links if _hop_limits(topology, link)]
+    limited += [variant.counter for link in topology.links for variant in link.wiring.variants if variant.counter]
     return {name: number for number, name in enumerate(dict.fromkeys(limited or [None]))}
 
 

@@ -6,7 +6,7 @@ address choices a pick. The other choices keep the broker that the topology spec
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from itertools import product
 from typing import NamedTuple, TypeAlias
@@ -29,7 +29,10 @@ class Pick(NamedTuple):
 
 
 def preferred(relay: Relay, link: Link, end: int, way: Way) -> list[int]:
-    """Return the brokers that one end of a link tries, in order. A pick comes first among those of its choice."""
+    """Return the brokers that one end of a link tries, in order. A pick comes first among those of its choice.
+
+    The brokers that are interchangeable with it follow it.
+    """
     order = [end, *dict(link.alternatives).get(end, ())]
     if len(order) == 1:
         return order
@@ -40,9 +43,19 @@ def preferred(relay: Relay, link: Link, end: int, way: Way) -> list[int]:
             if (picked := brokers[way[choice.name]]) in order:
                 assert picked is not None
                 first = next(position for position, broker in enumerate(order) if broker in brokers)
-                order.remove(picked)
-                order.insert(first, picked)
+                pool = _pool_of(link, choice, relay.names[picked])
+                moving = [picked, *(broker for broker in order if broker != picked and relay.names[broker] in pool)]
+                others = [broker for broker in order[first:] if broker not in moving]
+                order = [*(broker for broker in order[:first] if broker not in moving), *moving, *others]
     return order
+
+
+def _pool_of(link: Link, choice: AddressChoice, picked: str) -> Collection[str]:
+    """Return the brokers that a link tries directly after a pick. It may use each of them without that pick too."""
+    for pool in link.wiring.pools:
+        if picked in pool:
+            return pool
+    return next((set(choice.brokers).intersection(pool) for pool in link.wiring.fault_pools if picked in pool), ())
 
 
 def picked_topology(relay: Relay, way: Way) -> Topology:
@@ -58,9 +71,9 @@ def picked_topology(relay: Relay, way: Way) -> Topology:
 
 
 def before_failures(topology: Topology) -> Topology:
-    """Return the topology in which no failure has left a link at a standby yet."""
+    """Return the topology in which no failure has left a link at a standby yet. Each server counts as a pick."""
     links = []
-    for link in topology.links:
+    for link in topology.links_without_pools or topology.links:
         choices = tuple(choice for choice in link.address_choices if not choice.follows_failure)
         links.append(link if choices == link.address_choices else replace(link, address_choices=choices))
     return replace(topology, links=links)

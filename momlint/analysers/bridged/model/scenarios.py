@@ -32,7 +32,7 @@ _KINDS = "connection", "broker", "group"
 class FailureUnit(NamedTuple):
     """A unit of failure. `kind` is ``connection``, ``broker``, ``member`` or ``group``.
 
-    `connections` holds values of `Arc.connection`. `brokers` includes the virtual hosts and accounts of a broker.
+    `connections` holds values of `Arc.wire`. `brokers` includes the virtual hosts and accounts of a broker.
     A ``broker`` that several members run has those of them that fail with it as `members`.
     """
 
@@ -46,6 +46,8 @@ class FailureUnit(NamedTuple):
     size: int = 1
     #: The index of a ``group`` in ``Topology.groups``, which also holds the sites.
     group: int | None = None
+    #: What a message calls a ``connection`` that is one wire among several, such as ``route``.
+    noun: str = ""
 
     def counts_against(self, limit: FailureLimit) -> bool:
         """Return whether a limit of ``tolerate`` lets the unit fail."""
@@ -112,7 +114,7 @@ class Scenario:
         changed: dict[int, Arc | None] = {}
         for number, arc in enumerate(normal.arcs):
             link = links[arc.link]
-            if arc.connection in connections:
+            if arc.wire in connections or (arc.needs and arc.is_cut(connections)):
                 changed[number] = None
             elif arc.tail in down or arc.head in down or (way and _has_pick(link, way)):
                 tail, head = self._end(link, arc.tail, arc.head), self._end(link, arc.head, arc.tail)
@@ -243,7 +245,9 @@ class Scenario:
         ends = self.normal.unnamed_connections.get(element.name, ()) if element.kind == "connection" else ()
         if len(ends) == 2:
             return phrase("connection-between", first=ends[0], second=ends[1])
-        noun = element.kind if element.group is None else self.normal.topology.groups[element.group].noun
+        noun = (
+            (element.noun or element.kind) if element.group is None else self.normal.topology.groups[element.group].noun
+        )
         return f"{noun} `{element.name}`"
 
     def _first_up(self, brokers: Iterable[int]) -> int | None:
@@ -321,8 +325,8 @@ def elements(relay: Relay) -> list[FailureUnit]:
     topology = relay.topology
     connections: dict[str, FailureUnit] = {}
     for arc in relay.arcs:
-        if arc.connection not in connections and not _is_internal(relay, arc):
-            connections[arc.connection] = _connection(relay, arc)
+        if arc.wire not in connections and not _is_internal(relay, arc):
+            connections[arc.wire] = _connection(relay, arc)
     groups = [
         FailureUnit(
             kind="group",
@@ -347,13 +351,13 @@ def _is_internal(relay: Relay, arc: Arc) -> bool:
 
 def _connection(relay: Relay, arc: Arc) -> FailureUnit:
     link = relay.topology.links[arc.link]
-    name = link.id if link.connection is None else link.connection
-    return FailureUnit("connection", name, link.place, (arc.connection,))
+    noun = link.wiring.noun if link.wiring.wire else ""
+    return FailureUnit("connection", link.id if link.wire is None else link.wire, link.place, (arc.wire,), noun=noun)
 
 
 def _connections(relay: Relay, links: Iterable[int]) -> dict[str, FailureUnit]:
     chosen = set(links)
-    return {arc.connection: _connection(relay, arc) for arc in relay.arcs if arc.link in chosen} if chosen else {}
+    return {arc.wire: _connection(relay, arc) for arc in relay.arcs if arc.link in chosen} if chosen else {}
 
 
 def _brokers(relay: Relay, numbers: Iterable[int]) -> list[FailureUnit]:
@@ -486,7 +490,7 @@ def tolerance_of(relay: Relay) -> FailureCounter:
     """Return the counts for the failures that ``tolerate`` covers."""
     topology = relay.topology
     has_links = topology.tolerate is not None and topology.tolerate.links
-    connections = {arc.connection for arc in relay.arcs if not _is_internal(relay, arc)} if has_links else ()
+    connections = {arc.wire for arc in relay.arcs if not _is_internal(relay, arc)} if has_links else ()
     hosts = [broker.host or broker.id for broker in topology.brokers]
     runners, spares = relay.membership.runners, relay.membership.spares
     return FailureCounter(

@@ -10,7 +10,7 @@ from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
 from momlint.analysers.bridged.deliveries.requirement_findings import steps_of, witness_of
 from momlint.analysers.bridged.lowering.ends import Ends
 from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.form import Need, Relay, relay_of
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.policies.publishing import (
     EVERY_TOPIC,
@@ -35,8 +35,9 @@ def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
     routes = [_with_limit(route, policy.at_most) for route in _routes(policy, outcomes, entries)]
     if policy.between_sites:
         routes = list(_between_sites(outcomes.relay, routes))
+    measured = _at_each_server(outcomes)
     for _ in range(MAX_ROUNDS):
-        search = RuleSearch(outcomes, routes)
+        search = RuleSearch(measured, routes)
         state = next((state for state in search.verdicts() if state[1].late), None)
         if state is None:
             break
@@ -48,6 +49,14 @@ def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
         routes = [route for route in routes if route.label not in trips]
     if outcomes.listed.is_partial:
         raise TooLarge
+
+
+def _at_each_server(outcomes: Outcomes) -> Outcomes:
+    """Return the outcomes in which no servers are interchangeable, because a link's server decides its hops."""
+    topology = outcomes.relay.topology
+    if topology.links_without_pools is None:
+        return outcomes
+    return outcomes.of(relay_of(replace(topology, links=topology.links_without_pools)))
 
 
 def _routes(policy: CustomRule, outcomes: Outcomes, entries: Mapping[str, Topic]) -> Iterator[Requirement]:
@@ -109,7 +118,7 @@ def _between_sites(relay: Relay, routes: Iterable[Requirement]) -> Iterator[Requ
 
 def _too_long(policy: CustomRule, verdict: DeliveryVerdict, trip: Trip, entries: Mapping[str, Topic]) -> Draft:
     relay, requirement = trip.relay or verdict.relay, trip.requirement
-    name, hops = requirement.label, sum(relay.is_hop(relay.arcs[step.arc]) for step in trip.path)
+    name, hops = requirement.label, sum(relay.hops_of(relay.arcs[step.arc]) for step in trip.path)
     pairs = sum(sources.bit_count() for (key, _), sources in verdict.too_far.items() if key == requirement.topic.name)
     return Draft(
         policy.code,

@@ -135,7 +135,8 @@ class Outlines:
                 candidates = self._filters_towards(receivers, broker, prefix)
                 candidates = [pair for pair in candidates if not self._is_dead_end(pair[0], prefix, receivers)]
             filters += len(candidates)
-            if filters > MAX_FILTERS:
+            # The filters of a link with variants depend on where it is.
+            if filters > MAX_FILTERS or any(relay.arcs[number].link in relay.variants for number, _ in candidates):
                 raise TooLarge
             for number, entry in candidates:
                 if has_times:
@@ -149,6 +150,9 @@ class Outlines:
                 rows.append(
                     (settings, others[arc.link, arc.tail], others[arc.link], rest, entry.deny, prefixes[renamed], *ends)
                 )
+                if arc.own_wire is not None:
+                    needed = (parts[part] for need in arc.needs for part in need if part is not None)
+                    rows.append((parts[arc.own_wire], arc.hops, *needed))
                 for choice in relay.topology.links[arc.link].address_choices:
                     rows.append((choices[choice.name], _positions(relay, arc, choice, [*tails, *heads])))
                 for head in heads:

@@ -41,6 +41,9 @@ class Pruner:
         inner = {broker for (broker, port), channels in ports.items() if not self._is_leaf_port(port, channels)}
         for end, standbys in (pair for link in relay.topology.links for pair in link.alternatives):
             inner.update((end, *standbys))
+        for link in map(relay.topology.links.__getitem__, relay.variants):
+            if any(variant.filters is not None for variant in link.wiring.variants):
+                inner.update((link.tail, link.head))
         # Without one of its alternatives, a choice would have fewer ways to lose a message.
         inner.update(end for arc in relay.arcs if arc.choice for end in (arc.tail, arc.head))
         inner.update(number for number, owner in enumerate(relay.owners) if owner != number)
@@ -91,12 +94,14 @@ class Pruner:
         """Return the connections that only carry the messages of leaves which have no other, each with those leaves."""
         arcs, leaves_of = self._relay.arcs, defaultdict[str, set[int]](set)
         for leaf in self.leaves:
-            connections = {arcs[number].connection for number in self._arcs_at.get(leaf, ())}
+            connections = {arcs[number].wire for number in self._arcs_at.get(leaf, ())}
             if len(connections) == 1:
                 leaves_of[connections.pop()].add(leaf)
         for arc in arcs:
-            if leaves_of.get(arc.connection, set()).isdisjoint((arc.tail, arc.head)):
-                leaves_of.pop(arc.connection, None)
+            if leaves_of.get(arc.wire, set()).isdisjoint((arc.tail, arc.head)):
+                leaves_of.pop(arc.wire, None)
+            for wire, _ in arc.needs:
+                leaves_of.pop(wire, None)
         return dict(leaves_of)
 
     def keeping(self, scenario: Scenario, brokers: Collection[int]) -> tuple[Relay, list[int]]:
@@ -154,7 +159,9 @@ class Pruner:
 
     def _times(self, leaf: int) -> Hashable:
         relay = self._relay
-        return processing_time(relay, leaf), *(relay.arcs[number].latency_ms for number in self._arcs_at[leaf])
+        arcs = [relay.arcs[number] for number in self._arcs_at[leaf]]
+        variants = (relay.topology.links[arc.link].wiring.variants for arc in arcs)
+        return processing_time(relay, leaf), *(arc.latency_ms for arc in arcs), *variants
 
     def changes(self, leaf: int, scenario: Scenario) -> tuple[int | None, ...]:
         """Return the neighbour at the other end of each arc of a leaf in a scenario, or None if the arc has failed."""

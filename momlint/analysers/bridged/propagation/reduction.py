@@ -16,6 +16,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.analysers.bridged.model.form import NO_LINK, Relay
+from momlint.analysers.bridged.model.meshes import without_pendant_meshes
 from momlint.analysers.bridged.model.ports import (
     Channel,
     TopicFamily,
@@ -112,7 +113,20 @@ class Reduction:
         )
 
     def _search(self, shape: Sequence[tuple[int, int, int]]) -> Iterator[int]:
-        """Yield the suspects of a core. The search uses a class in which port n has the topic `Rewritten(n + 1)`."""
+        """Yield the suspects of a core. The ports of a pendant mesh count as suspects if one of its exits does."""
+        core = without_pendant_meshes(self._relay, [Channel(*ends, entries=(), rivals=()) for ends in shape])
+        self._applied["pendant meshes"] += len(core.removed)
+        suspects = set()
+        for port in self._search_all([channel[:3] for channel in core.channels]):
+            suspects.add(port)
+            yield port
+        for inner, outer in core.removed:
+            if not suspects.isdisjoint(outer):
+                suspects |= inner
+                yield from sorted(inner)
+
+    def _search_all(self, shape: Sequence[tuple[int, int, int]]) -> Iterator[int]:
+        """Search from each port for suspects. This uses a class in which port n has the topic `Rewritten(n + 1)`."""
         relay = self._unfiltered
         steps: dict[tuple[int, Rewritten], list[Passed]] = {}
         for number, tail, head in shape:

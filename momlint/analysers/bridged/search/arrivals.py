@@ -71,21 +71,19 @@ class Arrivals:
         """Return `spots` for the copies that cross at most `limit` links, and the most links that one of them needs."""
         reached = [0] * len(self.search.copies)
         frontier = {state: 1 << origin for state, origin in enumerate(self.senders)}
-        further: dict[int, int] = defaultdict(int)
-        hops = needed = 0
-        while frontier:
+        # The origins that may be new at each state, by the links that they have crossed.
+        waiting: dict[int, dict[int, int]] = {0: frontier}
+        needed = 0
+        while waiting:
+            hops = min(waiting)
+            frontier = _unseen(waiting.pop(hops), reached)
             for state, origins in frontier.items():
                 reached[state] |= origins
-            nearby: dict[int, int] = defaultdict(int)
+                needed = hops
             for move, origins in self.sent(frontier):
-                if not self._relay.is_hop(self._relay.arcs[move.passed.arc]):
-                    nearby[move.target] |= origins
-                elif hops < limit:
-                    further[move.target] |= origins
-            needed = hops
-            frontier = _unseen(nearby, reached)
-            if not frontier:
-                frontier, further, hops = _unseen(further, reached), defaultdict(int), hops + 1
+                after = hops + self._relay.hops_of(self._relay.arcs[move.passed.arc])
+                if after <= limit:
+                    waiting.setdefault(after, defaultdict(int))[move.target] |= origins
         spots: dict[Spot, int] = defaultdict(int)
         for copy, origins in zip(self.search.copies, reached, strict=True):
             spots[copy.spot] |= origins

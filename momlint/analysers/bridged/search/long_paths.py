@@ -117,4 +117,4 @@ class LongPaths:
             arc = relay.arcs[move.passed.arc]
             time = copy.time + arc_time(relay, arc)
             if self._time_limit is None or time <= self._time_limit:
-                yield _Copy(move.target, time, copy.hops + relay.is_hop(arc), (*copy.path, move.passed), senders)
+                yield _Copy(move.target, time, copy.hops + relay.hops_of(arc), (*copy.path, move.passed), senders)

@@ -156,7 +156,7 @@ class Saturation:
                 broker, NarrowingSet(()), name, {(broker, Rewritten()): tuple(steps)}
             )
         for step, after in sends(relay, self._steps[broker, name], at.copy, Guards()):
-            links = 0 if limit is None else min(limit + 1, at.links + relay.is_hop(relay.arcs[step.arc]))
+            links = 0 if limit is None else min(limit + 1, at.links + relay.hops_of(relay.arcs[step.arc]))
             yield step, _At(after._replace(topic=Rewritten()), links)
 
     def _goals(self, at: _At, name: Tokens) -> Iterator[_Rewrite]:

@@ -222,7 +222,7 @@ class CrossCheck:
             arriving = tuple(nodes for claim, nodes in zip(claims, numbered, strict=True) if claim.arrives)
             absent = tuple(nodes for claim, nodes in zip(claims, numbered, strict=True) if not claim.arrives)
             counted = frozenset(
-                node
+                (node, relay.hops_of(relay.arcs[hop.step.arc]))
                 for node, hop in enumerate(crossed, first_hop)
                 if hops is not None and relay.is_hop(relay.arcs[hop.step.arc])
             )

@@ -137,12 +137,25 @@ class HopGraph(NamedTuple):
         return template("relay_flow.smt2.j2").render(**self._asdict(), counting=counting)
 
     def requirement_script(
-        self, arriving: Claims, absent: Claims, counted: frozenset[int], hops: int, budget: TimeBudget | None = None
+        self,
+        arriving: Claims,
+        absent: Claims,
+        counted: frozenset[tuple[int, int]],
+        hops: int,
+        budget: TimeBudget | None = None,
     ) -> str:
-        """Return the script for claims about arrivals within `hops` of the `counted` nodes, or a time `budget`."""
+        """Return the script for claims about arrivals within `hops`, or a time `budget`.
+
+        `counted` has the nodes that cross links, each with their number.
+        """
         claims = {"arriving": arriving, "absent": absent}
         return template("relay_requirement.smt2.j2").render(
-            sources=self.sources, decisions=self.decisions, counted=counted, layers=hops + 1, budget=budget, **claims
+            sources=self.sources,
+            decisions=self.decisions,
+            counted=dict(counted),
+            layers=hops + 1,
+            budget=budget,
+            **claims,
         )
 
 

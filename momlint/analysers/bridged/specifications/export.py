@@ -211,7 +211,7 @@ class Export:
         demanding = with_demand(scenario.relay, requirements)
         follower = Follower(demanding, requirements)
         # The templates count every step, but a step inside a broker is not a hop.
-        counts_hops = all(map(demanding.is_hop, demanding.arcs))
+        counts_hops = all(demanding.hops_of(arc) == 1 for arc in demanding.arcs)
         for declared, requirement in zip(self._requirements, requirements, strict=True):
             if requirement.subscribers:
                 hops = requirement.topic.max_hops if counts_hops else None

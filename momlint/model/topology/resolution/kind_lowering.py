@@ -15,6 +15,7 @@ from momlint.base.phrasing import reason_of
 from momlint.findings import Draft, Place, Problem, RelatedDraft, Span
 from momlint.model.facts.choices import ChoiceCause
 from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.facts.wiring import Variant
 from momlint.model.network.designed import DesignedLink, is_implied, link_number
 from momlint.model.network.protocols import translated
 from momlint.model.topology.configuration import DesignedNetwork
@@ -23,8 +24,8 @@ from momlint.model.topology.resolution.bridged import with_valid_filters
 from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.kinds import KindCheck
-from momlint.model.topology.resolution.links import Links
-from momlint.model.topology.resolved import NOWHERE, Link, LinkFilter
+from momlint.model.topology.resolution.links import LinkFacts, Links
+from momlint.model.topology.resolved import NOWHERE, Broker, Link, LinkFilter
 from momlint.model.topology.syntaxes import Syntax
 from momlint.model.topology.validation.validate import changed, check_document
 
@@ -99,7 +100,9 @@ class KindLowering:
         indices: dict[Place, list[int]] = {}
         for link in written:
             if link.place in lowered:
-                indices[link.place] = [links.add(part, has_id=False) for part in lowered[link.place].links]
+                added = [(links.add(part, has_id=False), part) for part in lowered[link.place].links]
+                # A discovered link only has the place of a written one.
+                indices[link.place] = [index for index, part in added if not part.wiring.is_discovered]
             else:
                 links.add(link, has_id=bool(entries[link.place].id))
         for link in written:
@@ -178,7 +181,7 @@ class KindLowering:
         """Yield each route of a network with its link."""
         name_of, index = lowered.network.peers.name_of, self._brokers.index
         routes = {f"{name_of(link.owner)}.{link.route.id}": link.route for link in lowered.network.all_links()}
-        resolver = Links(self._context, self._brokers, lowered.choices, lowered.address_choices, lowered.selectors)
+        resolver = Links(self._context, self._brokers, LinkFacts.of(lowered))
         for entry in self._entries_of(lowered):
             route = routes[entry.id]
             written = self._written[link_number(route.at.span)]
@@ -211,7 +214,7 @@ class KindLowering:
         for part in parts:
             lowered[part.place].connection = written.place
         if any(map(_has_measures, parts)) and not is_implied(route.at):
-            link = _with_measures(link, parts)
+            link = _with_measures(link, parts, self._brokers.declared)
         choice = link.choice and link.choice._replace(causes=tuple(map(self._cause, link.choice.causes)))
         if link.connection is None:  # No connection joins the directions, so each is a link like a written one.
             link = replace(link, id=written.id if written.one_way else route.id)
@@ -271,8 +274,11 @@ def _has_measures(link: Link) -> bool:
     return bool(link.has_latency or link.latency_ms or link.latency_ms_back) or link.availability is not None
 
 
-def _with_measures(link: Link, written: Sequence[Link]) -> Link:
-    """Give a one-way link the worst latency and availability of the `written` links that it stands for."""
+def _with_measures(link: Link, written: Sequence[Link], brokers: Sequence[Broker]) -> Link:
+    """Give a one-way link the worst latency and availability of the `written` links that it stands for.
+
+    At the hub of one of them, it has the latency of that one.
+    """
     latencies = []
     for part in written:
         back = part.latency_ms if part.latency_ms_back is None else part.latency_ms_back
@@ -282,8 +288,15 @@ def _with_measures(link: Link, written: Sequence[Link]) -> Link:
             latencies.append(back)
         else:
             latencies += part.latency_ms, back
+    wiring, hubs = link.wiring, [part.head for part in written]
+    if len(set(latencies)) > 1 and len(hubs) == len(latencies):
+        # The links of a leaf node to the servers of one cluster.
+        for hub, latency in sorted(zip(hubs, latencies, strict=True)):
+            name = brokers[hub].id
+            wiring = wiring.with_variant((wiring.variant_at(name) or Variant(name))._replace(latency_ms=latency))
     return replace(
         link,
+        wiring=wiring,
         latency_ms=max(latencies),
         has_latency=all(part.has_latency for part in written),
         availability=min((part.availability for part in written if part.availability is not None), default=None),

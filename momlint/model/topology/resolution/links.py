@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.choices import AddressChoice, Choice
 from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.wiring import UNWIRED, Wiring
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Link, LinkFilter
@@ -17,8 +18,23 @@ from momlint.model.topology.syntaxes import Syntax
 from momlint.model.topology.validation.validate import Path
 
 if TYPE_CHECKING:
+    from momlint.model.topology.configuration import LoweredConfiguration
     from momlint.model.topology.model import FilterEntry, LinkEntry, TopologyFile
     from momlint.model.topology.sections.link_model import ChoiceEntry
+
+
+class LinkFacts(NamedTuple):
+    """What the products state about their links, and a document cannot. Each mapping is by link id."""
+
+    choices: Mapping[str, Choice] = {}
+    address_choices: Mapping[str, tuple[AddressChoice, ...]] = {}
+    selectors: Mapping[str, LinkSelector] = {}
+    wirings: Mapping[str, Wiring] = {}
+
+    @classmethod
+    def of(cls, lowered: LoweredConfiguration) -> LinkFacts:
+        """Return the facts of a network."""
+        return cls(lowered.choices, lowered.address_choices, lowered.selectors, lowered.wirings)
 
 
 @dataclass(slots=True)
@@ -63,14 +79,10 @@ class Links:
         self,
         context: ResolutionContext,
         brokers: BrokerResolver,
-        choices: Mapping[str, Choice],
-        address_choices: Mapping[str, tuple[AddressChoice, ...]],
-        selectors: Mapping[str, LinkSelector],
+        facts: LinkFacts,
     ) -> None:
         self._context = context
-        self._selectors = selectors
-        self._choices = choices
-        self._address_choices = address_choices
+        self._facts = facts
         self._brokers = brokers
         self.declared: list[Link] = []
         self.names = LinkNames()
@@ -205,10 +217,11 @@ class Links:
             forgets=entry.forgets,
             alternatives=self._alternatives(number, path, ends, entry.alternatives) if entry.alternatives else (),
             choice=None if entry.choice is None else self._choice(id_, entry.choice),
-            address_choices=self._address_choices.get(id_, ()),
-            selector=self._selectors.get(id_),
+            address_choices=self._facts.address_choices.get(id_, ()),
+            selector=self._facts.selectors.get(id_),
             returns=entry.returns,
             kind=entry.kind,
+            wiring=self._facts.wirings.get(id_, UNWIRED),
         )
 
     def add(self, link: Link, *, has_id: bool) -> int:
@@ -229,7 +242,7 @@ class Links:
         return link_index
 
     def _choice(self, link: str, entry: ChoiceEntry) -> Choice:
-        configured = self._choices.get(link)
+        configured = self._facts.choices.get(link)
         causes = () if configured is None else configured.causes
         return Choice(entry.group, entry.alternative or link, entry.optional, entry.fallback, causes)
 

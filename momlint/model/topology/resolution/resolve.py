@@ -12,11 +12,9 @@ from typing import TYPE_CHECKING
 from momlint.base import resources
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
-from momlint.model.facts.choices import AddressChoice, Choice
 from momlint.model.facts.clients import ClientHop
 from momlint.model.facts.forwarding import DEFAULT_KINDS
 from momlint.model.facts.inlets import Inlet
-from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.bans import unwanted_publishers
 from momlint.model.topology.guards import Guard
@@ -29,7 +27,7 @@ from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.fields import reject_bridged_fields, reject_routed_fields
 from momlint.model.topology.resolution.idle import report_idle_keys
 from momlint.model.topology.resolution.latency import routes_by_latency, with_latencies_as_costs
-from momlint.model.topology.resolution.links import Links
+from momlint.model.topology.resolution.links import LinkFacts, Links
 from momlint.model.topology.resolution.products import apply_product, resolve_product
 from momlint.model.topology.resolution.recovery import RecoveryResolver
 from momlint.model.topology.resolution.requirements import (
@@ -95,9 +93,7 @@ class Resolver:
         has_routers: bool = False,
         products: Collection[str] = (),
         inlets: Mapping[tuple[str, str], Inlet] | None = None,
-        choices: Mapping[str, Choice] | None = None,
-        address_choices: Mapping[str, tuple[AddressChoice, ...]] | None = None,
-        selectors: Mapping[str, LinkSelector] | None = None,
+        link_facts: LinkFacts | None = None,
         parts: Mapping[str, str] | None = None,
         hosts: Mapping[str, str] | None = None,
         clusters: Sequence[Cluster] = (),
@@ -121,7 +117,7 @@ class Resolver:
             if "brokers" not in context.lost and keys - {"momlint"} != {"changes"}:
                 brokers.report_none_declared()
             return None
-        links = Links(context, brokers, choices or {}, address_choices or {}, selectors or {})
+        links = Links(context, brokers, link_facts or LinkFacts())
         membership = ClusterMembership(brokers.declared, clusters)
         self._resolve_links(brokers, links, membership, products)
         scenarios = Scenarios(context, brokers, links, membership)
@@ -215,10 +211,10 @@ class Resolver:
         """Add where the clients and links of a bridged topology may be during and after a failure."""
         serve_at_active_nodes(topology, membership.active)
         add_client_takeovers(topology, membership)
-        if any(link.alternatives for link in topology.links):
-            from momlint.model.topology.resolution.staying_links import add_staying_links
+        if any(link.alternatives or link.wiring.noun for link in topology.links):
+            from momlint.model.topology.resolution.wired_links import complete_links
 
-            add_staying_links(topology, membership, self._completing)
+            complete_links(topology, membership, self._completing)
 
     def _resolve_brokers(self, names: NodeNames, clusters: Sequence[Cluster]) -> BrokerResolver:
         context = self._context

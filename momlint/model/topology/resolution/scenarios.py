@@ -264,6 +264,8 @@ class Scenarios:
         """Index the links of each connection by its name, and by each part of that name that follows a dot."""
         index: dict[str, dict[str, list[int]]] = {}
         for number, link in enumerate(self._links.declared):
+            if (wire := link.wiring.wire) is not None:
+                index.setdefault(wire, {}).setdefault(wire, []).append(number)
             rest = link.connection or ""
             while rest:
                 index.setdefault(rest, {}).setdefault(link.connection or "", []).append(number)

@@ -9,106 +9,104 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import cached_property
 
 from momlint.base.phrasing import joined, phrase
 from momlint.model.facts.choices import AddressChoice, ChoiceCause
 from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.facts.wiring import Dialling
 from momlint.model.topology.membership import ClusterMembership
-from momlint.model.topology.resolved import Colour, Group, Link, Tolerate, Topology
+from momlint.model.topology.resolution.possible_failures import PossibleFailures
+from momlint.model.topology.resolved import Link, Topology
 
 
-def add_staying_links(topology: Topology, membership: ClusterMembership, written: int) -> None:
-    """Add an address choice to each link that does not return, and record whether that is unknown for any link.
+def with_staying_links(
+    topology: Topology, links: Sequence[Link], membership: ClusterMembership, written: int
+) -> list[Link]:
+    """Return some links with an address choice for each that does not return. Record what the proof then assumes.
 
     The documents from number `written` on come from configuration files, so ``routing.product`` does not apply to them.
     """
-    failures = _Failures(topology, membership)
+    moves = _Moves(topology, membership)
     choices = _Choices(topology)
-    product_returns = None if topology.product is None else FORWARDING[topology.product].returns
-    links = []
-    for link in topology.links:
-        returns = link.returns
-        if returns is None and link.place.document < written:
-            returns = product_returns
-        moves = [] if returns else [*failures.addresses_after(link)]
-        if moves and returns is None:
-            topology.assumes_returns = True
-            moves = []
-        added = [choices.of(link, addresses) for addresses in moves]
-        links.append(replace(link, address_choices=(*link.address_choices, *added)) if added else link)
-    topology.links = links
+    product = None if topology.product is None else FORWARDING[topology.product]
+    result = []
+    for link in links:
+        returns, can_return = link.returns, link.wiring.can_return
+        if product is not None and link.place.document < written:
+            returns = product.returns if returns is None else returns
+            can_return = product.returns is not False
+        added = []
+        for addresses in moves.addresses_after(link):
+            if returns is None:
+                topology.assumed_returns |= {"links-return"}
+            elif not returns:
+                added.append(choices.staying(link, addresses, can_return=can_return))
+            else:
+                added += choices.among_learnt(link, addresses)
+                if not can_return:
+                    topology.assumed_returns |= {"links-are-returned"}
+        result.append(replace(link, address_choices=(*link.address_choices, *added)) if added else link)
+    return result
 
 
-class _Failures:
-    """The brokers and connections that a colour or ``tolerate`` lets fail."""
+class _Moves:
+    """The standbys to which the checked failures can take a link."""
 
     def __init__(self, topology: Topology, membership: ClusterMembership) -> None:
-        self._topology = topology
+        self._brokers = topology.brokers
         self._membership = membership
-        self._tolerate = topology.tolerate or Tolerate()
+        self._failures = PossibleFailures(topology, membership)
 
     def addresses_after(self, link: Link) -> Iterator[list[int]]:
         """Yield each end of a link that failures can move, followed by the standbys at which they can leave it."""
         for end, standbys in link.alternatives:
             picked = self._picked_with(link, end)
-            addresses, current = [end], end
-            for standby in dict.fromkeys(standbys):
-                # A connection that is down tries all its addresses in turn, so any may be the first to answer.
-                if current not in self._brokers and not self._stops_connection(link):
-                    break
-                current = standby
-                if standby not in picked and not self._membership.are_paired(end, standby):
+            order = [*dict.fromkeys((end, *standbys))]
+            # A connection that is down tries all its addresses in turn, so any may be the first to answer.
+            reached = order if self._failures.stop_link(link) else self._reached(link, order, picked)
+            represented = {name for pool in link.wiring.pools for name in pool[1:]}
+            addresses = [end]
+            for standby in reached:
+                is_known = standby in picked or self._brokers[standby].id in represented
+                if not (is_known or self._membership.are_paired(end, standby)):
                     addresses.append(standby)
             if len(addresses) > 1:
                 yield addresses
 
+    def _reached(self, link: Link, order: Sequence[int], picked: set[int]) -> list[int]:
+        """Return the brokers that one end reaches through the failures of brokers. It tries them in some `order`."""
+        failing, dialling = self._failures.brokers, link.wiring.dialling(at_head=order[0] == link.head)
+        reached = [order[0]]
+        for standby in order[1:]:
+            if reached[-1] not in failing or (dialling and not self._may_go_on(dialling, reached, standby)):
+                break
+            reached.append(standby)
+        if dialling is None:
+            return reached
+        numbers = {self._brokers[broker].id: broker for broker in order}
+        for cluster in dialling.clusters:
+            servers = [numbers[name] for name in cluster.servers if name in numbers]
+            if any(server in failing and (server in reached or server in picked) for server in servers):
+                learnt = (server for server in servers if self._brokers[server].id in dialling.learnt)
+                reached += [server for server in learnt if server not in reached]
+        return reached
+
+    def _may_go_on(self, dialling: Dialling, reached: Sequence[int], standby: int) -> bool:
+        """Return whether a link goes on to a standby once the last of the `reached` brokers fails."""
+        current = self._brokers[reached[-1]].id
+        servers = next((cluster.servers for cluster in dialling.clusters if current in cluster.servers), ())
+        if not dialling.keeps_cluster or self._brokers[standby].id in servers:
+            return True
+        return self._failures.stop_together([broker for broker in reached if self._brokers[broker].id in servers])
+
     def _picked_with(self, link: Link, end: int) -> set[int]:
         """Return an end and the standbys that it may pick without any failure."""
-        brokers, picked = self._topology.brokers, {end}
+        brokers, picked = self._brokers, {end}
         for choice in link.address_choices:
             if choice.at_head == (end == link.head) and brokers[end].id in choice.brokers:
                 standbys = dict(link.alternatives)[end]
                 picked.update(standby for standby in standbys if brokers[standby].id in choice.brokers)
         return picked
-
-    def _stops_connection(self, link: Link) -> bool:
-        return bool(self._tolerate.links) or _connection_of(link) in self._connections
-
-    @cached_property
-    def _groups(self) -> list[Group]:
-        """Return the groups and sites that may fail."""
-        cases, groups = self._tolerate.cases, []
-        for number, group in enumerate(self._topology.groups):
-            if any(case.groups.allows(number) or case.sites.allows(number) for case in cases):
-                groups.append(group)
-        return groups
-
-    @cached_property
-    def _colours(self) -> list[Colour]:
-        return [colour for colour in self._topology.colours if not colour.incomplete]
-
-    @cached_property
-    def _connections(self) -> set[tuple[str, bool]]:
-        numbers = [number for colour in self._colours for number in colour.failed_links]
-        numbers += [number for group in self._groups for number in group.links]
-        return {_connection_of(self._topology.links[number]) for number in numbers}
-
-    @cached_property
-    def _brokers(self) -> set[int]:
-        topology, membership, tolerate = self._topology, self._membership, self._tolerate
-        failing: set[int] = set()
-        for colour in self._colours:
-            failing.update(membership.failing(colour.failed_brokers, colour.failed_members)[0])
-        for group in self._groups:
-            failing.update(membership.failing(group.brokers, group.members)[0])
-        cases, may_restart = tolerate.cases, tolerate.restarts or tolerate.domain_counts
-        for number, broker in enumerate(topology.brokers):
-            members = max(1, len(membership.runners.get(number, ())))
-            is_tolerated = any(case.brokers.allows(number) and members <= case.brokers.most for case in cases)
-            if is_tolerated or (may_restart and not broker.external):
-                failing.add(number)
-        return set(topology.with_hosted(failing))
 
 
 class _Choices:
@@ -118,26 +116,46 @@ class _Choices:
         self._brokers = topology.brokers
         self._known: dict[object, AddressChoice] = {}
 
-    def of(self, link: Link, addresses: Sequence[int]) -> AddressChoice:
+    def staying(self, link: Link, addresses: Sequence[int], *, can_return: bool) -> AddressChoice:
         """Return the choice among an end of a link and some of its standbys."""
-        dialler = self._brokers[link.tail if addresses[0] == link.head else link.head]
-        if dialler.part_of is not None:
-            dialler = self._brokers[dialler.part_of]
-        key = _connection_of(link), dialler.host or dialler.id, addresses[0], frozenset(addresses)
+        key = self._key(link, addresses[0], addresses)
         if key not in self._known:
             first, *standbys = names = tuple(self._brokers[number].id for number in addresses)
             any_standby = joined([f"`{name}`" for name in standbys], "or")
+            advice = f"let the topic also arrive while the link is at {any_standby}"
             cause = ChoiceCause(
                 reason=phrase("link-stays", first=first, standbys=any_standby),
-                advice=f"let the topic also arrive while the link is at {any_standby}, "
-                f"or configure its broker to return to `{first}`",
+                advice=f"{advice}, or configure its broker to return to `{first}`" if can_return else advice,
                 place=link.place.below("alternatives" if link.returns is None else "returns"),
             )
             name = f"{link.id} stays {len(self._known)}"
             self._known[key] = AddressChoice(name, at_head=False, brokers=names, cause=cause, follows_failure=True)
         return self._known[key]._replace(at_head=addresses[0] == link.head)
 
+    def among_learnt(self, link: Link, addresses: Sequence[int]) -> Iterator[AddressChoice]:
+        """Yield the choices of a link that returns. It still tries the learnt servers of a cluster in any order."""
+        end = addresses[0]
+        if (dialling := link.wiring.dialling(at_head=end == link.head)) is None:
+            return
+        learnt = [number for number in addresses if self._brokers[number].id in dialling.learnt]
+        for cluster in dialling.clusters:
+            servers = [number for number in learnt if self._brokers[number].id in cluster.servers]
+            if len(servers) < 2:
+                continue
+            key = self._key(link, end, servers)
+            if key not in self._known:
+                names = tuple(self._brokers[number].id for number in servers)
+                any_server = joined([f"`{name}`" for name in names], "or")
+                advice = f"let the topic also arrive while the link is at {any_server}"
+                cause = ChoiceCause(phrase("any-learnt-server", servers=any_server), advice, place=link.place)
+                name = f"{link.id} learns {len(self._known)}"
+                self._known[key] = AddressChoice(name, at_head=False, brokers=names, cause=cause)
+            yield self._known[key]._replace(at_head=end == link.head)
 
-def _connection_of(link: Link) -> tuple[str, bool]:
-    """Identify the connection of a link. A connection may have the name of another link."""
-    return link.connection or link.id, link.connection is None
+    def _key(self, link: Link, end: int, addresses: Sequence[int]) -> object:
+        dialler = self._brokers[link.tail if end == link.head else link.head]
+        if dialler.part_of is not None:
+            dialler = self._brokers[dialler.part_of]
+        # A connection may have the name of another link.
+        connection = link.connection or link.id, link.connection is None
+        return connection, dialler.host or dialler.id, end, frozenset(addresses)

@@ -166,7 +166,7 @@ def _resolve(brokers: ArtemisBrokers, discovery: Discovery, broker: BrokerBuilde
             return route
         addresses = tuple(sorted(remote.addresses, key=is_backup))
         # A connection tries another address only when it has failed.
-        route = route._replace(remote=remote._replace(addresses=addresses, returns=False))
+        route = route._replace(remote=remote._replace(addresses=addresses, returns=False, can_return=False))
         if addresses[0].port in brokers.server(brokers.remote(broker, route)).routed_ports:
             message = phrase("connection-router")
             broker.incomplete(addresses[0].at, message, "connect to an acceptor without `router`")

@@ -3,13 +3,14 @@
 - A ``route`` puts its ends into one cluster.
 - A ``gateway`` joins the clusters of its ends. Every server of both lists the other cluster.
 - The ``leaf`` links from one server to one cluster are the ``urls`` of one remote. With standbys, the remote has
-  ``no_randomize``. Its topics are the permissions of its user at the hub.
+  ``no_randomize``. Its topics are the permissions of its user at each server of the hubs' clusters.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
+from functools import cached_property
 
 from momlint.base.components import DisjointSets
 from momlint.base.phrasing import phrase
@@ -57,11 +58,17 @@ class _Design:
                 server.routes.append(address)
                 self.servers[name].peers.append(address)
 
-    def add_gateways(self, gateways: Sequence[DesignedLink]) -> None:
-        """Let each server list all servers of the clusters that its own has a gateway to. Call `add_routes` first."""
+    @cached_property
+    def _members(self) -> dict[str, list[str]]:
+        """Return the servers of each cluster, by its root. Call `add_routes` first."""
         members: dict[str, list[str]] = defaultdict(list)
         for name in self.servers:
             members[self._clusters.root(name)].append(name)
+        return members
+
+    def add_gateways(self, gateways: Sequence[DesignedLink]) -> None:
+        """Let each server list all servers of the clusters that its own has a gateway to. Call `add_routes` first."""
+        members = self._members
         by_servers = {frozenset((link.tail, link.head)): link for link in gateways}
         joined: set[frozenset[str]] = set()
         for link in gateways:
@@ -119,12 +126,12 @@ class _Design:
         broker.peers += remote.addresses
 
     def _add_user(self, link: DesignedLink, hubs: Sequence[str]) -> str:
-        """Give some hubs a user who may exchange only the topics of a link, and return the user's name."""
+        """Give the clusters of some hubs a user who may exchange only the topics of a link, and return its name."""
         allowed = tuple(Token(subject, link.at) for subject in link.allowed or ())
         rule = SubjectRule(allowed, tuple(Token(subject, link.at) for subject in link.denied))
         name = f"leaf-{link.number}"
-        for hub in hubs:
-            users = server_of(self.servers[hub]).users
+        for server in (server for hub in hubs for server in self._members[self._clusters.root(hub)]):
+            users = server_of(self.servers[server]).users
             users[""] = NatsUser("")  # The other leaf nodes of the hub need no login.
             users[name] = NatsUser("", Permissions(rule, rule))
         return name

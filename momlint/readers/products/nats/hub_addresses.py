@@ -6,17 +6,19 @@ address that each server of the hub's cluster advertises.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 
 from momlint.base.hosts import is_loopback
 from momlint.base.phrasing import listed, phrase
 from momlint.model.facts.choices import ChoiceCause
+from momlint.model.facts.wiring import HubCluster
 from momlint.model.network.addresses import Address
 from momlint.model.network.model import AnyOf, NodeId
 from momlint.model.network.replicas import replica_cause
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.nats.meshes import Meshes
+from momlint.readers.products.nats.meshes import Meshes, may_have_gateway
 from momlint.readers.products.nats.server import LeafRemote, NatsUser, server_of
+from momlint.source.template_variables import unknown_names
 
 #: The condition in `Route.assumes` of a remote that relies on learnt addresses.
 LEARNT = "learnt-addresses"
@@ -30,8 +32,6 @@ def hub_choices(meshes: Meshes, broker: BrokerBuilder, leaf: LeafRemote, first: 
     for addresses in address_groups:
         reached = {hub.id: hub for address in addresses for hub in meshes.servers_at(broker, address)}
         hubs = [id_ for id_, hub in reached.items() if _has_account(hub, first.key)]
-        if meshes.has_many(broker):
-            hubs = _one_for_each_cluster(meshes, hubs, first.broker)
         if len(hubs) < 2:
             continue
         if len(addresses) == 1:
@@ -42,23 +42,28 @@ def hub_choices(meshes: Meshes, broker: BrokerBuilder, leaf: LeafRemote, first: 
         yield AnyOf(tuple(NodeId(id_, first.key) for id_ in hubs), cause)
 
 
-def check_same_login(meshes: Meshes, broker: BrokerBuilder, leaf: LeafRemote, first: BrokerBuilder) -> None:
-    """Report a remote that may pick a hub which gives it another account or other permissions than `first` does.
+def hub_order(
+    meshes: Meshes, broker: BrokerBuilder, leaf: LeafRemote, first: BrokerBuilder, account: str
+) -> tuple[list[BrokerBuilder], list[BrokerBuilder]]:
+    """Return the servers that a remote tries, in order, and those of them that it does not list.
 
-    The remote's links model only its login at `first`.
+    Once the remote has been in a cluster, it tries the servers that it has learnt there before any that it lists.
     """
-    addresses = leaf.addresses if leaf.is_shuffled else leaf.addresses[:1]
-    others = [hub for address in addresses for hub in meshes.servers_at(broker, address) if hub is not first]
-    if others and (expected := _rights(leaf, first)) is not None:
-        different = next((hub for hub in others if _rights(leaf, hub) not in (None, expected)), None)
-        if different is not None:
-            peers = meshes.linker.peers
-            message = phrase("hub-logins-differ", first=peers.name_of(first), other=peers.name_of(different))
-            broker.incomplete(leaf.at, message, "give the user the same account and permissions on each server")
+    listed_hubs = {hub.id: hub for address in leaf.addresses for hub in meshes.servers_at(broker, address)}
+    listed_hubs = {first.id: first} | {id_: hub for id_, hub in listed_hubs.items() if _has_account(hub, account)}
+    order: dict[str, BrokerBuilder] = {}
+    for hub in listed_hubs.values():
+        order[hub.id] = hub
+        cluster = meshes.clusters.around(hub) if leaf.learns_addresses else ()
+        for member in cluster:
+            is_usable = _has_account(member, account) and not _lacks_user(leaf, member)
+            if member.id not in listed_hubs and is_usable and _is_learnt(leaf, member, cluster):
+                order[member.id] = member
+    return [*order.values()], [hub for id_, hub in order.items() if id_ not in listed_hubs]
 
 
-def _rights(leaf: LeafRemote, hub: BrokerBuilder) -> object:
-    """Return the account and the permissions that a hub gives a remote, or None if it may refuse the remote."""
+def user_at(leaf: LeafRemote, hub: BrokerBuilder) -> NatsUser | None:
+    """Return the user that a hub gives a remote, or None if that is unknown or if it may refuse the remote."""
     server = server_of(hub)
     if server.operator or leaf.user is None:
         return None
@@ -67,31 +72,38 @@ def _rights(leaf: LeafRemote, hub: BrokerBuilder) -> object:
     if user is None and (server.users or server.open_users or server.open_accounts):
         return None
     user = user or NatsUser(server.leaf_account or "")
-    rules = user.permissions.publish, user.permissions.subscribe
-    return "" if user.account == "$G" else user.account, [{*rule.grants("")} for rule in rules]
+    return user._replace(account="") if user.account == "$G" else user
 
 
-def _one_for_each_cluster(meshes: Meshes, hubs: Sequence[str], first: str) -> list[str]:
-    """Keep one server of each cluster. The model needs all servers of a leaf cluster at the same one."""
-    cluster_of = meshes.clusters.of
-    kept = {cluster_of[id_]: id_ for id_ in sorted(hubs, reverse=True)}
-    if cluster_of[first] in kept:
-        kept[cluster_of[first]] = first
-    return [*kept.values()]
+def _lacks_user(leaf: LeafRemote, hub: BrokerBuilder) -> bool:
+    """Return whether a hub certainly does not know the user of a remote."""
+    server = server_of(hub)
+    if not (leaf.user and server.users) or server.operator or server.open_users or server.open_accounts:
+        return False
+    is_known = not (server.maps_certificates or any(map(unknown_names, (leaf.user, *server.users))))
+    return is_known and leaf.user not in server.users
 
 
-def learnt_hubs(meshes: Meshes, broker: BrokerBuilder, leaf: LeafRemote, account: str) -> list[NodeId]:
-    """Return the servers that a remote does not list, and whose addresses it learns from those that it lists."""
-    if not leaf.learns_addresses:
-        return []
-    listed_hubs = {hub.id: hub for address in leaf.addresses for hub in meshes.servers_at(broker, address)}
-    learnt: dict[str, None] = {}
-    for hub in listed_hubs.values():
-        cluster = meshes.clusters.around(hub)
-        for member in cluster:
-            if member.id not in listed_hubs and _has_account(member, account) and _is_learnt(leaf, member, cluster):
-                learnt[member.id] = None
-    return [NodeId(id_, account) for id_ in learnt]
+def hub_cluster(meshes: Meshes, hub: BrokerBuilder, account: str) -> HubCluster:
+    """Return the cluster of a hub, for one account."""
+    servers = [server for server in meshes.clusters.around(hub) if server is hub or _has_account(server, account)]
+    ids = {server.id for server in servers}
+    has_own_links = any(broker.id in ids for broker, _, _ in meshes.beyond) or not meshes.may_split.isdisjoint(ids)
+    is_restricted = any(server_of(server).route_permissions_at for server in servers)
+    is_uniform = not (has_own_links or is_restricted) and len({*map(_forwarding_of, servers)}) == 1
+    return HubCluster(tuple(meshes.linker.peers.name(server.id, account) for server in servers), is_uniform)
+
+
+def _forwarding_of(broker: BrokerBuilder) -> Hashable:
+    """Return the settings of a server that decide where it sends the messages of a leaf node."""
+    server = server_of(broker)
+    imports = set()
+    for route in broker.routes:
+        if route.id in server.import_kinds:
+            filters = tuple((entry.pattern, entry.strip, entry.add, entry.to, entry.denied) for entry in route.filters)
+            imports.add((route.source.key, route.target.key, filters))
+    accepted = frozenset(gateway.name and gateway.name.text for gateway in server.gateways)
+    return may_have_gateway(broker), server.rejects_unknown and accepted, frozenset(imports)
 
 
 def _is_learnt(leaf: LeafRemote, member: BrokerBuilder, cluster: Sequence[BrokerBuilder]) -> bool:

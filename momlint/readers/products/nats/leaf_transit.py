@@ -20,7 +20,7 @@ from momlint.base.phrasing import phrase
 from momlint.model.facts.choices import Choice, ChoiceCause
 from momlint.model.network.locations import At
 from momlint.model.network.model import Cut, NodeId
-from momlint.readers.products.nats.mesh_links import MeshLink, MeshLinks, passing_both
+from momlint.readers.products.nats.mesh_links import MeshLink, MeshLinks, passing_both, wiring_through
 from momlint.readers.products.nats.meshes import Meshes
 from momlint.readers.products.settings import NOT_MODELLED
 
@@ -113,6 +113,7 @@ def _direct_link(meshes: Meshes, path: _Path) -> MeshLink | None:
         certain=None if all(link.route.certain is None for link in path) else (),
         cuts=tuple(cuts),
         is_shortcut=True,
+        wiring=wiring_through(declaring.route, *(link.route for link in path)),
         choice=_choice(meshes, path),
     )
     return MeshLink(declaring.owner, route, last.kind)

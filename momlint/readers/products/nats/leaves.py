@@ -1,7 +1,8 @@
 """Links NATS leaf nodes to their hubs, and reports leaf node loops. The behaviour was confirmed on 2.9.10.
 
 A remote serves only the server that declares it, so every server of a leaf cluster needs one. A hub never sends a
-message back to the cluster that it came from. A remote is therefore in the split-horizon group of the leaf's mesh.
+message back to the cluster that it came from. A remote is therefore in the split-horizon group of the leaf's mesh, and
+has that mesh as its `Dialling.origin`.
 With ``hub: true``, the server that accepts the connection is the leaf node.
 
 ``deny_imports`` and the ``subscribe.deny`` of the hub's user block subjects from the hub. Once a client of the leaf
@@ -17,6 +18,7 @@ from typing import NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.facts.link_traits import TLS
+from momlint.model.facts.wiring import Dialling, HubCluster, Variant, Wiring
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import At
 from momlint.model.network.model import End, Filter, NodeId, Route
@@ -25,7 +27,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.nats.clients import attach_clients
 from momlint.readers.products.nats.hop_facts import state_hop_facts
-from momlint.readers.products.nats.hub_addresses import LEARNT, check_same_login, hub_choices, learnt_hubs
+from momlint.readers.products.nats.hub_addresses import LEARNT, hub_choices, hub_cluster, hub_order, user_at
 from momlint.readers.products.nats.jetstream.placement import record_memberships
 from momlint.readers.products.nats.jetstream.routes import link_streams
 from momlint.readers.products.nats.leaf_faults import (
@@ -40,7 +42,7 @@ from momlint.readers.products.nats.logins import log_in
 from momlint.readers.products.nats.lone_servers import check_lone_servers
 from momlint.readers.products.nats.mappings import apply_mappings
 from momlint.readers.products.nats.mesh_imports import link_mesh_imports
-from momlint.readers.products.nats.mesh_links import MeshLinks
+from momlint.readers.products.nats.mesh_links import MeshLinks, name_sole_wires
 from momlint.readers.products.nats.meshes import Meshes, RouteHandle, id_prefix
 from momlint.readers.products.nats.operator_mode import check_resolvers
 from momlint.readers.products.nats.permissions import SubjectRule, reachable
@@ -69,6 +71,10 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     mesh_links = MeshLinks(meshes, leaves.links)
     link_transit(meshes, mesh_links, leaves.looping, leaves.disconnecting)
     link_mesh_imports(meshes, mesh_links)
+    leaves.report_other_logins(
+        has_stream_sources=any(not handle.route.id.endswith(".subjects") for handle in streams.routes)
+    )
+    name_sole_wires(linker.brokers)
     check_mesh_names(meshes)
     check_lone_servers(linker)
     uplinks = (
@@ -106,6 +112,18 @@ class _Remote(NamedTuple):
         return not any(matches_literally(denied.text, subject) for denied in self.incoming.deny)
 
 
+class _Hubs(NamedTuple):
+    """The servers that a remote tries, in `order`, and those of them that it has `learnt`."""
+
+    order: list[BrokerBuilder]
+    learnt: list[BrokerBuilder]
+
+    @property
+    def listed(self) -> list[BrokerBuilder]:
+        """Return the servers that the remote lists."""
+        return [hub for hub in self.order if all(hub is not other for other in self.learnt)]
+
+
 class _Leaves:
     """Adds the links of the leaf node remotes of a deployment."""
 
@@ -116,10 +134,12 @@ class _Leaves:
         self.looping: set[str] = set()
         #: The remotes of the cycles that the servers detect, each with the id of its server.
         self.disconnecting: set[tuple[str, At]] = set()
-        #: The remotes with their outward links.
-        self.uplinks: list[tuple[_Remote, RouteHandle]] = []
-        #: The remotes by the hub's (id, account).
-        self.downlinks: dict[tuple[str, str], list[_Remote]] = {}
+        #: The remotes by the (id, account) of each hub that they may use.
+        self.downlinks: dict[tuple[str, str], list[_Remote]] = defaultdict(list)
+        #: The remotes that get other permissions at the named hub, each with one of its links and that link's filters.
+        self._varying: list[tuple[_Remote, BrokerBuilder, RouteHandle, tuple[Filter, ...]]] = []
+        self._hub_clusters: dict[tuple[str, str], HubCluster] = {}
+        self._wildcards = [subject for subject in linker.peers.all_subscribed("nats") if is_wild(subject[1])]
 
     def remotes(self) -> Iterator[_Remote]:
         """Yield the remotes whose account at the hub is known."""
@@ -137,8 +157,9 @@ class _Leaves:
         """Add the links of each remote that stays connected, and report the cycles."""
         # The linked remotes, by (leaf server, hub cluster, leaf account, hub account).
         joined: dict[tuple[str, str, str, str], LeafRemote] = {}
-        # The first hub server that is used, by (leaf mesh, hub cluster, leaf account, hub account).
-        first: dict[tuple[str, str, str, str], BrokerBuilder | None] = {}
+        # The connections that stay up, as (leaf mesh, hub cluster, leaf account, hub account).
+        lasting: set[tuple[str, str, str, str]] = set()
+        connected: list[tuple[_Remote, _Hubs]] = []
         # The remotes that join two clusters, by (leaf cluster, hub cluster, leaf account, hub account).
         parallel: dict[tuple[str, str, str, str], list[tuple[BrokerBuilder, At]]] = defaultdict(list)
         cycles = []
@@ -149,8 +170,8 @@ class _Leaves:
             broker, leaf, number, hub, user = remote
             address = leaf.addresses[0]
             external = f"{broker.id} remote {number}" if address.unknown else f"{address.host}:{address.port}"
-            leaf_cluster, hub_cluster = clusters[broker.id], clusters[hub.id] if hub else external
-            key = leaf_cluster, hub_cluster, leaf.account, user.account
+            leaf_cluster, far_cluster = clusters[broker.id], clusters[hub.id] if hub else external
+            key = leaf_cluster, far_cluster, leaf.account, user.account
             if (broker.id, *key[1:]) in joined:
                 report_second(broker, leaf, joined[broker.id, *key[1:]])
                 continue
@@ -158,67 +179,46 @@ class _Leaves:
             mesh_key = leaf_mesh, *key[1:]
             parallel[key].append((broker, leaf.at))
             if len(parallel[key]) == 1:
-                path = trees.join((leaf_cluster, leaf.account), (hub_cluster, user.account), parallel[key])
+                path = trees.join((leaf_cluster, leaf.account), (far_cluster, user.account), parallel[key])
                 if path is None:
-                    first[mesh_key] = hub
+                    lasting.add(mesh_key)
                 else:
                     cycles.append([parallel[key], *path])
-                    if mesh_key in first:
+                    if mesh_key in lasting:
                         self.looping.add(leaf_mesh)  # The servers do not detect this cycle, and stay connected.
-            if mesh_key not in first:
+            if mesh_key not in lasting:
                 continue
             joined[broker.id, *key[1:]] = leaf
-            below.setdefault(hub_cluster, {})[broker.id] = broker
-            self.add_links(remote, first[mesh_key])
+            below.setdefault(far_cluster, {})[broker.id] = broker
+            hubs = _Hubs(*hub_order(self.mesh, broker, leaf, hub, user.account)) if hub else _Hubs([], [])
+            connected.append((remote, hubs))
+            usable = hubs.order if self.linker.manifest.declares_failures else hubs.listed
+            for server in usable:
+                self.downlinks[server.id, user.account].append(remote)
+        for remote, hubs in connected:
+            self.add_links(remote, hubs)
         for cycle in cycles:
             self.disconnecting.update(report_cycle(self.mesh, cycle))
         for brokers in below.values():
             check_cluster_names(self.mesh, [*brokers.values()])
-        for remote, handle in self.uplinks:
-            self.deny_outwards(remote, handle)
 
-    def deny_outwards(self, remote: _Remote, handle: RouteHandle) -> None:
-        """Block the denied incoming subjects on the outward link too, if a wildcard subscription covers one."""
-        denied = remote.incoming.deny
-        wildcards = (subject for subject in self.subscriptions(remote) if is_wild(subject) and remote.forwards(subject))
-        if any(covers(wildcard, denial.text) for wildcard in wildcards for denial in denied):
-            blocking = (Filter(subject.text, "", "", subject.at, denied=True) for subject in denied)
-            handle.set_filters(reachable([*blocking, *handle.route.filters]))
-
-    def subscriptions(self, remote: _Remote) -> list[str]:
-        """Return the subscriptions at a remote's server and at the leaf nodes below it."""
-        account = remote.leaf.account
-        subjects = list(self.linker.peers.subscribed(remote.broker, account))
-        for below in self.downlinks.get((remote.broker.id, account), ()):
-            subjects += [subject for subject in self.subscriptions(below) if below.forwards(subject)]
-        return subjects
-
-    def add_links(self, remote: _Remote, first: BrokerBuilder | None) -> None:
-        """Add the two links of a remote.
-
-        A message keeps its origin cluster while it is in the hub's cluster. To model this, all servers of a leaf
-        cluster connect to `first`, the hub server of the first one. The hub's full mesh makes that equivalent.
-        """
+    def add_links(self, remote: _Remote, hubs: _Hubs) -> None:
+        """Add the two links of a remote."""
         broker, leaf, number, hub, user = remote
-        others = self.others(broker, leaf, hub, user.account)
-        if first is not None and hub is not None and first is not hub:
-            others = [
-                node for node in dict.fromkeys([NodeId(hub.id, user.account), *others]) if node.broker != first.id
-            ]
-            hub = first
-        self.report_unmodelled(remote)
-        bridge = f"{id_prefix(leaf.account)}leaf.{number}"
-        learnt = [node for node in learnt_hubs(self.mesh, broker, leaf, user.account) if node not in others]
-        choices = tuple(hub_choices(self.mesh, broker, leaf, NodeId(hub.id, user.account))) if hub else ()
-        hub_end = End(hub.id if hub else "", user.account, tuple(leaf.addresses), (*others, *learnt), any_of=choices)
-        hub_end = hub_end._replace(returns=FORWARDING["nats"].returns)
-        assumes = (LEARNT,) if learnt and self.linker.manifest.declares_failures else ()
-        for outward, rule in ((True, remote.outgoing), (False, remote.incoming)):
+        if leaf.is_hub and self.joins_clusters(remote):
+            broker.incomplete(leaf.at, phrase("hub-in-cluster"), NOT_MODELLED)
+        peers, bridge = self.linker.peers, f"{id_prefix(leaf.account)}leaf.{number}"
+        far_end = peers.name(hub.id, user.account) if hub else leaf.addresses[0].text
+        wire = f"{peers.name(broker.id, leaf.account)}--{far_end}"
+        hub_end, others = self.hub_end(remote, hubs), self.other_logins(remote, hubs)
+        for outward in (True, False):
+            filters = self.filters(remote, outward=outward)
+            variants = [self.variant(other, outward=outward) for other in others]
             route = Route(
                 id=f"{bridge}.{'out' if outward else 'in'}",
                 at=leaf.at,
                 outward=outward,
-                filters=tuple(rule.filters(leaf.at)),
+                filters=filters,
                 remote=hub_end,
                 local=End(key=leaf.account),
                 durability=core_durability(),
@@ -227,12 +227,124 @@ class _Leaves:
                 guarantees=frozenset({TLS} if leaf.tls else ()),
                 kind=None if leaf.is_hub else "leaf",
                 bridge=bridge,
-                assumes=assumes,
+                assumes=(LEARNT,) if hubs.learnt and self.linker.manifest.declares_failures else (),
+                wiring=Wiring(
+                    "leaf connection", wire, variants=tuple(variants), refuses=self.refused(remote, outward=outward)
+                ),
             )
             self.links.append(RouteHandle.add(broker, route if user.permissions.is_known else route.may_block()))
-            if outward:
-                self.uplinks.append((remote, self.links[-1]))
-                self.downlinks.setdefault((hub_end.broker, hub_end.key), []).append(remote)
+            if others and others[0].hub is not None:
+                self._varying.append((remote, others[0].hub, self.links[-1], filters))
+
+    def hub_end(self, remote: _Remote, hubs: _Hubs) -> End:
+        """Return the end of a remote's links at its hubs."""
+        broker, leaf, _, hub, user = remote
+        end = End("", user.account, tuple(leaf.addresses), any_of=())
+        end = end._replace(returns=FORWARDING["nats"].returns, can_return=False)
+        if hub is None:
+            return end
+        clusters = {}
+        for server in hubs.order:
+            key = self.mesh.clusters.of[server.id], user.account
+            if key not in self._hub_clusters:
+                self._hub_clusters[key] = hub_cluster(self.mesh, server, user.account)
+            clusters[key] = self._hub_clusters[key]
+        dialling = Dialling(
+            origin=f"{id_prefix(user.account)}{self.group(remote)}",
+            clusters=tuple(clusters.values()),
+            learnt=tuple(self.linker.peers.name(server.id, user.account) for server in hubs.learnt),
+            # Each list of addresses that it gets makes it start again at the top of its own.
+            keeps_cluster=leaf.learns_addresses and not any(server_of(server).unadvertised for server in hubs.order),
+        )
+        return end._replace(
+            broker=hub.id,
+            standby=tuple(NodeId(server.id, user.account) for server in hubs.order[1:]),
+            any_of=tuple(hub_choices(self.mesh, broker, leaf, NodeId(hub.id, user.account))),
+            dialling=dialling,
+        )
+
+    def other_logins(self, remote: _Remote, hubs: _Hubs) -> list[_Remote]:
+        """Return a remote as it is at each hub that gives it other permissions. Report any other difference."""
+        broker, leaf = remote.broker, remote.leaf
+        if remote.hub is None or user_at(leaf, remote.hub) is None:
+            return []
+        at_start = leaf.addresses if leaf.is_shuffled else leaf.addresses[:1]
+        picked = [hub for address in at_start for hub in self.mesh.servers_at(broker, address)]
+        listed = [hub for address in leaf.addresses for hub in self.mesh.servers_at(broker, address)]
+        used = [*listed, *hubs.learnt] if self.linker.manifest.declares_failures else picked
+        others, unmodelled = [], []
+        for hub in {hub.id: hub for hub in (*listed, *hubs.learnt)}.values():
+            user = user_at(leaf, hub)
+            if user is None or _rights(user) == _rights(remote.user):
+                continue
+            if user.account == remote.user.account and user.permissions.is_known and remote.user.permissions.is_known:
+                others.append(remote._replace(hub=hub, user=user))
+            elif any(hub is other for other in used):
+                unmodelled.append(hub)
+        if unmodelled:
+            self.report_other_login(remote, unmodelled[0])
+        return others
+
+    def report_other_logins(self, *, has_stream_sources: bool) -> None:
+        """Report each remote whose permissions vary, if a later step has read only those of its first hub."""
+        routes = (route for broker in self.linker.brokers for route in broker.routes) if self._varying else ()
+        needed = {need.wire for route in routes for need in route.wiring.needs}
+        reported = set()
+        for remote, hub, handle, filters in self._varying:
+            is_read = has_stream_sources or handle.route.filters != filters or handle.route.wiring.wire in needed
+            may_move = self.linker.manifest.declares_failures or handle.route.remote.any_of
+            if is_read and may_move and (remote.broker.id, remote.number) not in reported:
+                reported.add((remote.broker.id, remote.number))
+                self.report_other_login(remote, hub)
+
+    def report_other_login(self, remote: _Remote, other: BrokerBuilder) -> None:
+        assert remote.hub is not None
+        name_of = self.linker.peers.name_of
+        message = phrase("hub-logins-differ", first=name_of(remote.hub), other=name_of(other))
+        remote.broker.incomplete(
+            remote.leaf.at, message, "give the user the same account and permissions on each server"
+        )
+
+    def variant(self, remote: _Remote, *, outward: bool) -> Variant:
+        """Return one link of a remote as it is at `remote.hub`."""
+        assert remote.hub is not None
+        filters = tuple((entry.pattern, entry.denied) for entry in self.filters(remote, outward=outward))
+        name = self.linker.peers.name(remote.hub.id, remote.user.account)
+        return Variant(name, filters, self.refused(remote, outward=outward))
+
+    def filters(self, remote: _Remote, *, outward: bool) -> tuple[Filter, ...]:
+        """Return the filters of a link. A wildcard subscription can make the outward one block the denied imports."""
+        if not outward:
+            return tuple(remote.incoming.filters(remote.leaf.at))
+        filters, denied = remote.outgoing.filters(remote.leaf.at), remote.incoming.deny
+        subscribed = self.subscriptions(remote, set()) if denied else ()
+        wildcards = (subject for subject in subscribed if is_wild(subject) and remote.forwards(subject))
+        if any(covers(wildcard, denial.text) for wildcard in wildcards for denial in denied):
+            blocking = (Filter(subject.text, "", "", subject.at, denied=True) for subject in denied)
+            filters = reachable([*blocking, *filters])
+        return tuple(filters)
+
+    def subscriptions(self, remote: _Remote, seen: set[tuple[str, str]]) -> list[str]:
+        """Return the subscriptions at a remote's server and at the leaf nodes below it, except at the `seen` ones."""
+        node = remote.broker.id, remote.leaf.account
+        if node in seen:
+            return []
+        seen.add(node)
+        subjects = list(self.linker.peers.subscribed(remote.broker, remote.leaf.account))
+        for below in self.downlinks.get(node, ()):
+            subjects += [subject for subject in self.subscriptions(below, seen) if below.forwards(subject)]
+        return subjects
+
+    def refused(self, remote: _Remote, *, outward: bool) -> frozenset[str]:
+        """Return the declared wildcard subscriptions that the receiver of a link does not pass on to its sender."""
+        rule = remote.user.permissions.publish if outward else remote.incoming
+        if rule == SubjectRule():
+            return frozenset()
+        version = server_of(remote.hub if outward and remote.hub else remote.broker).version
+        # Without a `*` on either side, one of two overlapping subjects covers the other.
+        has_star = any("*" in subject.text for subject in (*(rule.allow or ()), *rule.deny))
+        candidates = ((written, subject) for written, subject in self._wildcards if has_star or "*" in subject)
+        return frozenset(written for written, subject in candidates if rule.refuses(subject, version))
 
     def group(self, remote: _Remote) -> str:
         """Return the split-horizon group of a remote, which is that of the side that is the leaf node."""
@@ -246,17 +358,11 @@ class _Leaves:
         """Return whether the mesh at either end of a remote has a cluster of several servers."""
         return any(server and self.mesh.has_many(server) for server in (remote.broker, remote.hub))
 
-    def report_unmodelled(self, remote: _Remote) -> None:
-        broker, leaf = remote.broker, remote.leaf
-        if remote.hub is not None:
-            check_same_login(self.mesh, broker, leaf, remote.hub)
-        if leaf.is_hub and self.joins_clusters(remote):
-            broker.incomplete(leaf.at, phrase("hub-in-cluster"), NOT_MODELLED)
 
-    def others(self, broker: BrokerBuilder, leaf: LeafRemote, other: BrokerBuilder | None, far: str) -> list[NodeId]:
-        """Return the failover servers at a remote's other URLs."""
-        servers = (server for address in leaf.addresses for server in self.mesh.servers_at(broker, address))
-        return [NodeId(hub.id, far) for hub in servers if hub is not other and far in {node.key for node in hub.nodes}]
+def _rights(user: NatsUser) -> object:
+    """Return a value that is equal for two users if a leaf node is treated alike under both."""
+    rules = user.permissions.publish, user.permissions.subscribe
+    return user.account, user.permissions.is_known, [{*rule.grants("")} for rule in rules]
 
 
 def _check_shared_accounts(remotes: Sequence[_Remote]) -> None:

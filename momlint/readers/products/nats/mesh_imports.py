@@ -19,7 +19,7 @@ from momlint.model.facts.durability import worst
 from momlint.model.network.model import End, NodeId, Route
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.nats.leaf_transit import needs_subscriber
-from momlint.readers.products.nats.mesh_links import LinkKind, MeshLink, MeshLinks, passing_both
+from momlint.readers.products.nats.mesh_links import LinkKind, MeshLink, MeshLinks, passing_both, wiring_through
 from momlint.readers.products.nats.meshes import Meshes
 from momlint.readers.products.nats.server import server_of
 from momlint.readers.products.settings import NOT_MODELLED
@@ -157,4 +157,5 @@ class _Importer:
             guarantees=first.guarantees | second.guarantees,
             bridge=import_.bridge or import_.id,
             choice=first.choice,
+            wiring=wiring_through(first, second) if first.wiring.wire else wiring_through(second, first),
         )

@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Literal, NamedTuple, TypeAlias
 
+from momlint.model.facts.wiring import WireNeed, Wiring
 from momlint.model.network.locations import At
 from momlint.model.network.model import End, Filter, NodeId, Route
 from momlint.readers.products.builder import BrokerBuilder
@@ -75,6 +76,25 @@ class MeshLinks:
 def node_at(owner: BrokerBuilder, end: End) -> NodeId | None:
     """Return the account at one end of a server's route, or None if the end is external."""
     return None if end.addresses and not end.broker else NodeId(end.broker or owner.id, end.key)
+
+
+def name_sole_wires(brokers: Sequence[BrokerBuilder]) -> None:
+    """Give the only wire of a split-horizon group the name of that group, under which it appears in reports."""
+    wires: dict[str | None, set[str | None]] = defaultdict(set)
+    for route in (route for broker in brokers for route in broker.routes if route.global_connection):
+        wires[route.connection].add(route.wiring.wire)
+    needed = {need.wire for broker in brokers for route in broker.routes for need in route.wiring.needs}
+    for broker in brokers:
+        for position, route in enumerate(broker.routes):
+            if route.wiring.wire and route.wiring.wire not in needed and len(wires[route.connection]) == 1:
+                broker.routes[position] = route._replace(wiring=route.wiring._replace(wire=None))
+
+
+def wiring_through(own: Route, *others: Route) -> Wiring:
+    """Return the facts of a link that stands for a path. It belongs to the wire of `own`, and needs all others."""
+    wires = (route.wiring.wire for route in (own, *others) if route.wiring.wire)
+    needs = (*map(WireNeed, wires), *(need for route in (own, *others) for need in route.wiring.needs))
+    return Wiring(own.wiring.noun, own.wiring.wire, tuple(dict.fromkeys(needs)))
 
 
 def passing_both(first: Sequence[Filter], second: Sequence[Filter], at: At) -> tuple[Filter, ...]:

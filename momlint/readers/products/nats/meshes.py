@@ -3,6 +3,8 @@
 A server delivers a message from a route or gateway to its clients and leaf nodes, but to no other server of the mesh.
 Every pair of servers in a mesh therefore has a link in each direction, all in one split-horizon group.
 
+Each route fails alone. The gateway connections between two clusters fail together.
+
 A server without a ``gateway`` block sends nothing to other clusters. It still gets their messages, because a server
 passes a message from a gateway on to its routes.
 """
@@ -16,6 +18,7 @@ from typing import Final, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.model.facts.choices import Choice, ChoiceCause
 from momlint.model.facts.selectors import LinkSelector
+from momlint.model.facts.wiring import Wiring
 from momlint.model.network.addresses import Address
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Cut, End, Filter, Route
@@ -93,6 +96,8 @@ class Meshes:
         self.routes: list[RouteHandle] = []
         #: The links between clusters.
         self.gateways: list[RouteHandle] = []
+        #: The servers of the clusters that may split.
+        self.may_split: set[str] = set()
 
     def join(self) -> None:
         """Group the servers into clusters and superclusters."""
@@ -128,7 +133,7 @@ class Meshes:
             return
         receivers = {handle.route.remote.broker for handle in self.gateways}
         for broker in self.brokers:
-            if broker.id in receivers and not _may_have_gateway(broker):
+            if broker.id in receivers and not may_have_gateway(broker):
                 broker.incomplete(block_at(broker), phrase("gateway-through-neighbour"), _ADD_GATEWAY)
 
     def servers_at(self, broker: BrokerBuilder, address: Address) -> list[BrokerBuilder]:
@@ -223,6 +228,8 @@ class Meshes:
         for node in broker.nodes:
             bridge, remote = f"{id_prefix(node.key)}{name}", End(key=node.key, addresses=tuple(addresses))
             route = self._mesh_link(broker, f"{bridge}.out", addresses[0].at, remote)._replace(bridge=bridge)
+            wire = f"{self.linker.peers.name_of(broker)}--{addresses[0].text}"
+            route = route._replace(wiring=Wiring(name.partition(".")[0], wire))
             for direction in (route, route._replace(id=f"{bridge}.in", outward=False)):
                 self._add(broker, direction, is_route=name.startswith("route"))
 
@@ -230,6 +237,8 @@ class Meshes:
         """Add a link from each server to each other server of its mesh, for every account that both have."""
         route_cuts, gateway_cuts = self._cuts()
         separable_pairs = self._separable()
+        self.may_split.update(*separable_pairs)
+        listed_wires = {self._wire(*ends) for ends in self.named}
         pairs = ((server, other) for server in self.brokers for other in self.meshes.around(server))
         for broker, other in pairs:
             is_route = self.clusters.of[broker.id] == self.clusters.of[other.id]
@@ -243,13 +252,35 @@ class Meshes:
                 name = self.linker.peers.name_of(other)
             cuts = route_cuts if is_route else gateway_cuts
             shared_accounts = [node.key for node in broker.nodes if node.key in other_accounts]
+            wire = self._wire(broker.id, other.id)
+            wiring = Wiring("route" if is_route else "gateway", wire, is_discovered=wire not in listed_wires)
             for key in shared_accounts:
                 route = self._mesh_link(broker, f"{id_prefix(key)}to.{name}", at, End(other.id, key))
+                route = route._replace(
+                    wiring=wiring if is_route else wiring._replace(entries=self._entries(other, key))
+                )
                 if cause := separable_pairs.get(frozenset((broker.id, other.id))):
                     route = route._replace(choice=Choice(route.id, optional=True, causes=(cause,)))
-                if not is_route and not _may_have_gateway(broker):
+                if not is_route and not may_have_gateway(broker):
                     route = _without_gateway(broker, route)
                 self._add(broker, route._replace(cuts=(cuts[broker.id], cuts[other.id])), is_route=is_route)
+
+    def _wire(self, server_id: str, other: str) -> str:
+        """Name the route between two servers, or the gateway between their clusters."""
+        cluster_of, names = self.clusters.of, self.linker.peers.names
+        ends = server_id, other
+        if cluster_of[server_id] != cluster_of[other]:
+            ends = cluster_of[server_id], cluster_of[other]
+        return "--".join(sorted(names[end] for end in ends))
+
+    def _entries(self, broker: BrokerBuilder, account: str) -> tuple[str, ...]:
+        """Return the other servers at which a message for a server may enter its cluster.
+
+        A server has one outbound connection to each other cluster. It leads to any server with a gateway.
+        """
+        others = (server for server in self.clusters.around(broker) if server is not broker)
+        with_account = (server for server in others if any(node.key == account for node in server.nodes))
+        return tuple(self.linker.peers.name(server.id, account) for server in with_account if may_have_gateway(server))
 
     def _separable(self) -> dict[frozenset[str], ChoiceCause]:
         """Return the pairs of servers in one cluster that may never join."""
@@ -333,7 +364,7 @@ def _without_gateway(broker: BrokerBuilder, route: Route) -> Route:
     return route._replace(filters=(), selector=selector)
 
 
-def _may_have_gateway(broker: BrokerBuilder) -> bool:
+def may_have_gateway(broker: BrokerBuilder) -> bool:
     """Return whether a server may open gateway connections. It ignores a block with neither a name nor a port."""
     server = server_of(broker)
     if "gateway" in server.portless:

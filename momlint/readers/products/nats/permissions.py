@@ -6,11 +6,19 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.base.versions import Version
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Filter
 from momlint.model.network.rights import Grant, Login, RequiredRight
 from momlint.readers.products.config_tree import ConfigEntry, Map
-from momlint.readers.products.nats.subjects import covers, intersection, is_valid
+from momlint.readers.products.nats.subjects import (
+    collide,
+    covers,
+    intersection,
+    is_valid,
+    matches_literally,
+    reaches_into,
+)
 from momlint.readers.products.nats.values import is_on, tokens_of
 from momlint.source.template_variables import unknown_names
 
@@ -40,6 +48,19 @@ class SubjectRule(NamedTuple):
         """Return the rule with another location, for a link in another server's file."""
         allow = None if self.allow is None else tuple(Token(subject.text, at) for subject in self.allow)
         return SubjectRule(allow, tuple(Token(subject.text, at) for subject in self.deny))
+
+    def refuses(self, subscription: str, version: Version) -> bool:
+        """Return whether a leaf node connection keeps back a wildcard subscription, but not all of its subjects."""
+        allowed = [">"] if self.allow is None else [subject.text for subject in self.allow]
+        if not any(collide(subject, subscription) for subject in allowed):
+            return False
+        if any(matches_literally(subject.text, subscription) for subject in self.deny):
+            return not any(covers(subject.text, subscription) for subject in self.deny)
+        accepts_wider = version.at_least(2, 9, 16)
+        return not any(
+            matches_literally(subject, subscription) or reaches_into(subscription, subject, accepts_wider=accepts_wider)
+            for subject in allowed
+        )
 
     def grants(self, action: str) -> tuple[Grant, ...]:
         """Return the rule as grants for an action."""

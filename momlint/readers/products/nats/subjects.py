@@ -15,6 +15,25 @@ def matches_literally(permission: str, subscription: str) -> bool:
     return covers(permission, ".".join("*" if token == ">" else token for token in subscription.split(".")))
 
 
+def reaches_into(subscription: str, allowed: str, *, accepts_wider: bool) -> bool:
+    """Return whether a leaf node connection passes on a subscription that `allowed` does not match literally.
+
+    A ``*`` of the subscription stands for a literal token, and a ``>`` for tokens with no wildcard before the last.
+    With `accepts_wider`, as since 2.9.16, other tokens also match the wildcards of `allowed`, except for a ``*`` at its
+    end. See ``reverseMatchLevel`` in the server's ``sublist.go``.
+    """
+    tokens, allowed_tokens = subscription.split("."), allowed.split(".")
+    for position, (token, allowed_token) in enumerate(zip(tokens, allowed_tokens, strict=False)):
+        if token == ">":
+            return "*" not in allowed_tokens[position:-1]
+        if accepts_wider and allowed_token == ">":
+            return True
+        is_match = accepts_wider if allowed_token == "*" else allowed_token != ">" and token in ("*", allowed_token)
+        if not is_match:
+            return False
+    return len(tokens) == len(allowed_tokens) and allowed_tokens[-1] != "*"
+
+
 def renaming(source: str, target: str) -> tuple[str, str] | None:
     """Return the prefixes to strip and to add that map `source` to `target`, or None if prefixes cannot do it.
 

@@ -250,7 +250,8 @@ class Wiring:
                 peer, vhost = self.broker_at(broker, address), address.path or default_vhost
                 if peer is not None and vhost in rabbit(peer).keys:
                     standby.append(NodeId(peer.id, rabbit(peer).keys[vhost]))
-        end = self.end(spot, addresses)._replace(standby=tuple(standby), returns=FORWARDING["rabbitmq"].returns)
+        returns = FORWARDING["rabbitmq"].returns
+        end = self.end(spot, addresses)._replace(standby=tuple(standby), returns=returns, can_return=False)
         nodes = tuple(dict.fromkeys((NodeId(end.broker, end.key), *standby)))
         if not end.broker or len(nodes) < 2:
             return end
