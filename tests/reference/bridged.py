@@ -12,7 +12,14 @@ from typing import NamedTuple
 from tests.reference.bridged_flow import MAX_GROWTH, connection_of, ends_of, exact, first_up, networks_of
 from tests.reference.bridged_rules import is_measured, outside_brokers, selected_keys
 from tests.reference.bridged_specs import Specification
-from tests.reference.bridged_topics import OTHER, Filter, Renaming, example_topics, link_filters
+from tests.reference.bridged_topics import (
+    OTHER,
+    Filter,
+    Renaming,
+    example_topics,
+    link_filters,
+    topics_with_empty_levels,
+)
 
 ROLES = "publishers", "subscribers"
 #: The kinds of fault that are warnings. All kinds withhold the proof.
@@ -128,6 +135,8 @@ class Reference:
         topics = example_topics(filters, renamings, self.syntax)
         # These show a loop that strips a prefix in every round.
         topics += sorted({renaming.strip * MAX_GROWTH + OTHER for renaming in self.renamings if renaming.strip})
+        if self.syntax in ("mqtt", "amqp"):
+            topics += topics_with_empty_levels(filters, self.renamings, self.syntax)
         # Brokers reserve the topics that start with a dollar, so those count only if the file names one.
         if any(topic.startswith("$") for topic in topics):
             topics += [f"${topic}" for topic in topics if topic.startswith(OTHER)]

@@ -151,6 +151,15 @@ def example_topics(filters, renamings, syntax):
     return [separator.join(topic) for topic in _extensions(shapes, ())]
 
 
+def topics_with_empty_levels(filters, renamings, syntax):
+    """Return each prefix that `strip` leaves alone, and each name in which Kafka's ``?`` matches a separator."""
+    topics = {renaming.strip for renaming in renamings if renaming.strip.endswith(SEPARATORS[syntax])}
+    for pattern in filters:
+        if pattern.syntax == "kafka" and "?" in pattern.text:
+            topics.add(pattern.text.replace("?", SEPARATORS[syntax]).replace("*", OTHER))
+    return sorted(topics)
+
+
 def _agrees(shape, topic):
     return all(wanted in (None, level) for wanted, level in zip(shape, topic, strict=False))
 

@@ -133,6 +133,13 @@ def test_a_local_subscription_that_misses_a_part_of_a_publication_withholds_the_
     assert not [*disagreements(document, report)]
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [12552, 12663])
+def test_the_reference_tries_topics_with_empty_levels(seed):
+    document = generate(seed)
+    assert disagreements(document, check(document, reduced=is_reduced(seed))) == []
+
+
 @pytest.mark.parametrize("published", ["#", "+"])
 def test_no_client_publishes_the_empty_topic_behind_a_prefix(published):
     document = {
