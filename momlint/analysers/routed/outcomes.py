@@ -172,7 +172,8 @@ class TopicNeeds:
         known = [-1 if limit is None else limit for limit in limits]
         # Python integers keep the comparison with a huge limit exact.
         by_topic: NDArray[Any] = np.array(known, np.int64 if max(known, default=0) < 1 << 62 else np.object_)
-        return by_topic[self.topic]
+        by_need: NDArray[Any] = by_topic[self.topic]
+        return by_need
 
     def lengths(self, colour: int) -> NeedLengths:
         """Compare the needs with their budgets in a colour."""

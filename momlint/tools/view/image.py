@@ -130,7 +130,7 @@ def _arrows(picture: Picture, sheet: Sheet, case: FindingCase) -> list[set[str]]
     for way in case.ways:
         for link, stop in zip(way.cables, way.stops[1:], strict=False):
             arrivals[link].add(box_of[stop])
-    arrows = []
+    arrows: list[set[str]] = []
     for connector in sheet.connectors:
         first = picture.links[connector.members[0]]
         reached = {box for member in connector.members for box in arrivals.get(member, ())}

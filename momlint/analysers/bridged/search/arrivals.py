@@ -123,7 +123,7 @@ class Arrivals:
             entering[junction] += sharing
             for move in junction.moves:
                 entering[move.target].append(junction)
-        ends = (state for state, copy in enumerate(self.search.copies) if copy.spot in spots)
+        ends: list[int | Junction] = [state for state, copy in enumerate(self.search.copies) if copy.spot in spots]
         useful = set(reachable(ends, entering.__getitem__))
         return {junction: [move for move in junction.moves if move.target in useful] for junction in states}
 
