@@ -140,6 +140,12 @@ def test_the_reference_tries_topics_with_empty_levels(seed):
     assert disagreements(document, check(document, reduced=is_reduced(seed))) == []
 
 
+@pytest.mark.slow
+def test_the_reductions_keep_the_note_about_a_parent_topic():
+    document = generate(12798)
+    assert LAWS["size"](document, 12798, check(document, reduced=is_reduced(12798))) == []
+
+
 @pytest.mark.parametrize("published", ["#", "+"])
 def test_no_client_publishes_the_empty_topic_behind_a_prefix(published):
     document = {

@@ -9,7 +9,15 @@ from collections import defaultdict
 from collections.abc import Collection, Sequence
 from functools import cached_property
 
-from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, beginning, whole
+from momlint.analysers.bridged.matching.patterns import (
+    Constrained,
+    Constraint,
+    Pattern,
+    Tokens,
+    beginning,
+    exactly,
+    whole,
+)
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, Need
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -88,15 +96,18 @@ class FilterUsage:
         unused = [
             position for position in range(len(self._relay.arcs[arc].entries)) if (arc, position) not in self._used
         ]
-        coverage = self._outcomes.coverage
-        if coverage is None or not unused:
-            return unused
-        if arc in coverage.scope.shortened or self._relay.arcs[arc].tail in self._shortened_into:
-            # The search did not follow the topics that end at the receiver.
+        if unused and self._is_unfollowed(arc):
             return [
                 position for position in unused if position in self.shadows(arc) or not self._may_take(arc, position)
             ]
         return unused
+
+    def _is_unfollowed(self, arc: int) -> bool:
+        """Return whether the search may have skipped an arc. It does not follow the topics that end at a receiver."""
+        coverage = self._outcomes.coverage
+        if coverage is None:
+            return False
+        return arc in coverage.scope.shortened or self._relay.arcs[arc].tail in self._shortened_into
 
     def _may_take(self, arc: int, position: int) -> bool:
         """Return whether a filter may be the first to match a topic of a shared class."""
@@ -219,7 +230,9 @@ class FilterUsage:
             return [] if self._outcomes.classes.scope.first_match(arc, topic, self._sets) == position else None
         passing = self._stripped.get((arc, position, topic))
         if passing is None:
-            return None
+            tail, earlier = self._relay.arcs[arc].tail, _earlier(self._relay.arcs[arc].entries, position)
+            may_pass = self._is_unfollowed(arc) and self._matches_published(tail, exactly(topic), earlier)
+            return [] if may_pass else None
         needs = ((topic_class, need) for topic_class in passing for need in self._declared.get(topic_class.example, ()))
         return [
             need
