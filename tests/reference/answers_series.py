@@ -182,7 +182,9 @@ def wrong_messages(answers, asked, reference, scenario, seen):
     for (home, goal), (publisher, subscriber, topic, _, _) in examples.items():
         if not publisher.has_prefix or subscriber.is_local:
             continue
-        answer = answers.message(MessageQuery(numbers[home], numbers[goal], topic), asked).route
+        # Without its prefix, the topic may be the complete name of another publication.
+        name = answers.topology.brokers[numbers[home]].prefix + topic
+        answer = answers.message(MessageQuery(numbers[home], numbers[goal], name), asked).route
         expected = "down"
         if scenario.server(publisher, "publishers") and (dest := scenario.server(subscriber, "subscribers")):
             runs = scenario.runs(publisher, topic)

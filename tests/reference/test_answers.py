@@ -17,7 +17,9 @@ pytestmark = pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_answers_agree_with_the_reference(kind):
     seen = Counter()
-    assert [(seed, line) for seed in range(2000 if ALL else 60) for line in disagreements(kind, seed, seen)] == []
+    # In the bridged files 419 and 587, a broker needs its own messages back under a new name.
+    seeds = range(2000) if ALL else [*range(60), 419, 587]
+    assert [(seed, line) for seed in seeds for line in disagreements(kind, seed, seen)] == []
     assert {"holds", "lost", "exempt", "down", "in doubt" if kind == "routed" else "leaks"} <= seen.keys()
 
 

@@ -18,7 +18,7 @@ from momlint.analysers.bridged.deliveries.client_findings import stopped_client
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.fault_tolerance.exemptions import RequiredRoutes, ScenarioExemptions
 from momlint.analysers.bridged.lowering.listing import RequirementList
-from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.matching.patterns import TooLarge, TopicSets
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.moves import Moves
 from momlint.analysers.bridged.model.required_stores import RequiredStores
@@ -108,9 +108,9 @@ class RouteResults(StalledRouteSearch):
         if requirements is not None:
             outcomes.listed = RequirementList([*requirements])
         super().__init__(outcomes)
-        split = split_nodes(outcomes.relay)
+        split, names = split_nodes(outcomes.relay), TopicSets(outcomes.relay.language)
         self.sets = [
-            routes for requirement in self.requirements for routes in _sets_of(requirement, split, most_blocked)
+            routes for requirement in self.requirements for routes in _sets_of(requirement, split, names, most_blocked)
         ]
         self.unlisted: Counter[str] = Counter()
         #: The requirements that have unlisted routes, each with the brokers of ``never`` that are listed.
@@ -331,20 +331,32 @@ def _by_receiver(routes: Mapping[tuple[str, Subscriber], int]) -> dict[tuple[str
     return {(key, receiver_of(subscriber)): publishers for (key, subscriber), publishers in routes.items()}
 
 
-def _sets_of(requirement: Requirement, split: set[int], most_blocked: int | None) -> Iterator[RouteSet]:
+def _needs_new_name(requirement: Requirement, names: TopicSets) -> bool:
+    """Return whether the subscribers may want a message only under a name that a link gives it."""
+    publication, subscription = requirement.publication, requirement.subscription
+    if requirement.topic.arrives_as is not None:
+        return True
+    if publication is None or subscription is None or publication.pattern is None or subscription.pattern is None:
+        return False
+    return not names.overlap(publication.pattern, subscription.pattern)
+
+
+def _sets_of(
+    requirement: Requirement, split: set[int], names: TopicSets, most_blocked: int | None
+) -> Iterator[RouteSet]:
     """Yield the required and forbidden routes of a requirement, in sets that share a subscriber.
 
     The brokers that are named as publishers share a set. Each publishing client has its own sets. A broker in
-    `split` has a route to itself, because a split failover separates its ends. So has one with ``arrives_as``, because
-    its own message may lack that name.
+    `split` has a route to itself, because a split failover separates its ends. So has one that needs its own
+    messages back under a new name.
     """
     topic = requirement.topic
     readers = {client.name: client for client in topic.clients_in("never")}
     for publishers, client in _senders_of(requirement):
         counted = RequiredRoutes(topic.name, publishers, requirement.subscribers, from_client=client is not None)
         for subscriber in requirement.subscribers:
-            may_fail_locally = subscriber.broker in split or topic.arrives_as is not None
-            local = 1 << subscriber.broker if counted.omits_local(subscriber) and not may_fail_locally else 0
+            is_omitted = counted.omits_local(subscriber) and subscriber.broker not in split
+            local = 1 << subscriber.broker if is_omitted and not _needs_new_name(requirement, names) else 0
             if publishers & ~local:
                 yield RouteSet(requirement, publishers & ~local, client, subscriber)
         yield from _forbidden_sets(requirement, publishers, client, islice(topic.never, most_blocked))
