@@ -175,8 +175,9 @@ def wrong_statuses(statuses, expected, seen):
             yield f"{ends} is {sorted(actual)}, and not {sorted(wanted)}"
 
 
-def wrong_messages(answers, asked, reference, scenario, seen):
+def wrong_messages(answers, asked, reference, states, seen):
     """Follow one required message between each two brokers, as ``trace`` and ``why`` do."""
+    scenario = states[0]
     numbers = {broker.id: number for number, broker in enumerate(answers.topology.brokers)}
     examples = {(entry.publisher.home, entry.subscriber.home): entry for entry in reference.requirements}
     for (home, goal), (publisher, subscriber, topic, _, _) in examples.items():
@@ -187,7 +188,7 @@ def wrong_messages(answers, asked, reference, scenario, seen):
         answer = answers.message(MessageQuery(numbers[home], numbers[goal], name), asked).route
         expected = "down"
         if scenario.server(publisher, "publishers") and (dest := scenario.server(subscriber, "subscribers")):
-            runs = scenario.runs(publisher, topic)
+            runs = [run for state in states for run in state.runs(publisher, topic)]
             arrivals = [any(copy.header.broker == dest for copy in run.copies) for run in runs]
             is_certain = all(arrives or run.deprives for arrives, run in zip(arrivals, runs, strict=True))
             expected = "lost"
@@ -214,15 +215,20 @@ def compare_bridged(document, seen):
     ]
     for failed in dict.fromkeys([frozenset(), *tolerated]):
         scenarios.append((failed, answers.scenario([link_of.get(name, name) for name in sorted(failed)])))
+    places = reference._places_after_repairs(frozenset().union(*(failed for failed, _ in scenarios)))
     for failed, asked in scenarios:
-        scenario = bridged.Scenario(reference, failed, is_tolerated=failed in tolerated)
-        expected, statuses = bridged_statuses(reference, scenario), defaultdict(set)
+        # A route must hold wherever an earlier failure has left the links.
+        states = [bridged.Scenario(reference, failed, is_tolerated=failed in tolerated, placed=at) for at in places]
+        expected, statuses = defaultdict(set), defaultdict(set)
+        for state in states:
+            for key, in_state in bridged_statuses(reference, state).items():
+                expected[key] |= in_state
         for route, answer in zip(routes, answers.of_each(routes, asked), strict=True):
             key = entries.get(route.topic), names[route.publisher], names[route.subscriber], route.is_forbidden
             statuses[key].add(answer.status)
             yield from (f"{key} in {sorted(failed)} {line}" for line in wrong_walks(topology, answer, asked))
         yield from (f"in {sorted(failed)}, {line}" for line in wrong_statuses(statuses, expected, seen))
-        yield from wrong_messages(answers, asked, reference, scenario, seen)
+        yield from wrong_messages(answers, asked, reference, states, seen)
 
 
 KINDS = {"routed": (routed_document, compare_routed), "bridged": (bridged_generator.generate, compare_bridged)}
