@@ -5,6 +5,7 @@ It takes a `ClusteredEstate`, and follows one message under each pick of the lea
 
 from __future__ import annotations
 
+from itertools import product
 from typing import NamedTuple
 
 
@@ -154,3 +155,19 @@ class _Run:
         hub = self._pick(server, servers.hubs_of(server))
         if hub is not None and servers.permits(server, hub, *self._message):
             yield from self.copies(hub, "leaf", server[0], servers.after(copy, "leaf", server, hub))
+
+
+def faults_of(estate, latency=lambda *_: 0):
+    """Return the subjects that fail, and whether a subscriber can get two copies."""
+    situations = [Servers(estate, latency, down) for down in (None, *estate.failing)]
+    if "scenarios" in estate.requirements["failures"]:
+        situations.append(Servers(estate, latency, is_cut=True))
+    failing, has_duplicates = set(), False
+    for servers, (subject, (*homes, subscription)) in product(situations, estate.subjects.items()):
+        topic, ends = estate.requirements["topics"][subject], [*map(servers.server_of, homes)]
+        for copies in servers.runs(subject, *ends, subscription) if all(ends) else ():
+            has_duplicates |= len(copies) > 1
+            is_near = any(copy.hops <= topic.get("max_hops", 99) for copy in copies)
+            if not (is_near and any(copy.milliseconds <= topic.get("max_latency_ms", 999) for copy in copies)):
+                failing.add(subject)
+    return failing, has_duplicates

@@ -8,7 +8,7 @@ import pytest
 
 import momlint
 from tests.deployments.designs.kind_estates import ClusteredEstate, design_of, topology_text
-from tests.reference.nats import Servers
+from tests.reference.nats import faults_of
 from tests.support.budget import ALL
 from tests.support.reductions import forced_reductions
 from tests.support.repositories import write
@@ -29,22 +29,6 @@ def timed_links(estate, latency):
             leaf, hubs = link["between"]
             links += (link | {"between": [leaf, hub]} for hub in ([hubs] if isinstance(hubs, str) else hubs))
     return [link | {"latency_ms": latency(link["kind"], *link["between"])} for link in links]
-
-
-def expected(estate, latency):
-    """Return the subjects that fail, and whether a subscriber can get two copies."""
-    situations = [Servers(estate, latency, down) for down in (None, *estate.failing)]
-    if "scenarios" in estate.requirements["failures"]:
-        situations.append(Servers(estate, latency, is_cut=True))
-    failing, has_duplicates = set(), False
-    for servers, (subject, (*homes, subscription)) in product(situations, estate.subjects.items()):
-        topic, ends = estate.requirements["topics"][subject], [*map(servers.server_of, homes)]
-        for copies in servers.runs(subject, *ends, subscription) if all(ends) else ():
-            has_duplicates |= len(copies) > 1
-            is_near = any(copy.hops <= topic.get("max_hops", 99) for copy in copies)
-            if not (is_near and any(copy.milliseconds <= topic.get("max_latency_ms", 999) for copy in copies)):
-                failing.add(subject)
-    return failing, has_duplicates
 
 
 @pytest.mark.parametrize("seed", range(100 if ALL else 6))
@@ -71,6 +55,6 @@ def test_check_agrees_with_the_reference(seed):
     with forced_reductions() if seed % 5 in (0, 2) else nullcontext():
         report = momlint.check("topology.yaml", engine="auto" if seed % 5 < 2 else "graph", render=False)
     states = {entry.topic: entry.state for entry in report.verdict.requirements}
-    failing, has_duplicates = expected(estate, latency)
+    failing, has_duplicates = faults_of(estate, latency)
     assert states == {subject: "fails" if subject in failing else "holds" for subject in estate.subjects}
     assert any(finding.code == "MOM804" for finding in report.findings) == has_duplicates

@@ -133,7 +133,8 @@ class Dependence:
         """Group the inner choices of a bit set of links.
 
         A message crosses only one of the links on which the servers of a leaf cluster send to their hubs, and only one
-        of those on which they receive. Their choices may pick alike, unless the message needs both kinds.
+        of those on which they receive. Their choices may pick alike, unless the message may cross both kinds. It can
+        do so only through a second hub cluster.
         """
         numbers = [self._inner_links[bit] for bit in members_of(links)]
         wirings = [self._links[number].wiring for number in numbers]
@@ -144,9 +145,18 @@ class Dependence:
             dialling = wiring.head or wiring.tail
             origin = dialling.origin if dialling and joins_uplinks else None
             for position, name in enumerate(self._inner_choices(number)):
-                is_alone = origin is None or (origin in sending and origin in receiving)
+                is_alone = origin is None or origin in sending & receiving & self._with_several_hubs
                 groups[name if is_alone else (origin, position)].add(name)
         return tuple(sorted(tuple(sorted(names)) for names in groups.values()))
+
+    @cached_property
+    def _with_several_hubs(self) -> set[str]:
+        """Return the origins whose links may lead to more than one hub cluster."""
+        clusters: dict[str, set[object]] = defaultdict(set)
+        for link in self._links:
+            if dialling := link.wiring.head or link.wiring.tail:
+                clusters[dialling.origin].update(dialling.clusters)
+        return {origin for origin, own in clusters.items() if len(own) > 1}
 
     @cached_property
     def _has_only_wires(self) -> bool:
