@@ -123,7 +123,8 @@ class _Refusals:
         topology, demands = self._topology, []
         published = [(topic.filter, topic.publishers) for topic in topology.topics if topic.publishers]
         published += [(interest.filter, (interest.broker,)) for interest in topology.publications or ()]
-        subscriptions = [(interest.filter, (interest.broker,)) for interest in topology.subscriptions or ()]
+        subscriptions: list[tuple[str, Collection[int]]] = []
+        subscriptions += [(interest.filter, (interest.broker,)) for interest in topology.subscriptions or ()]
         for topic in topology.topics:
             sharing = topology.sharing.get(topic.name)
             if not topic.publishers:
