@@ -174,3 +174,18 @@ def test_a_return_that_the_product_lacks_is_assumed_and_not_advised(product, kin
     (finding,) = (finding for finding in checked(text % "").findings if finding.severity == "error")
     assert "return" not in finding.help
     assert "someone moves each link back" in verdict(checked(text % ", returns: true"))
+
+
+@pytest.mark.parametrize(
+    ("permissions", "status"), [("", "proved"), (', permissions: {export: {deny: ["t.x"]}}', "incomplete")]
+)
+def test_the_permissions_of_a_route_behind_a_gateway_withhold_the_proof(permissions, status):
+    gateways = '[{name: east, url: "nats://a1:7222"}, {name: west, urls: ["nats://b1:7222", "nats://b2:7222"]}]'
+    files = {}
+    for name, cluster, others in (("a1", "east", []), ("b1", "west", ["b2"]), ("b2", "west", ["b1"])):
+        gateway = f"gateway {{ name: {cluster}, port: 7222, gateways: {gateways} }}"
+        files[f"{name}.conf"] = server(name, *others, cluster=cluster, more=gateway)
+    files["b1.conf"] = files["b1.conf"].replace("port: 6222", f"port: 6222{permissions}")
+    write(files)
+    brokers = "".join(f"  {file.removesuffix('.conf')}: {{config: {file}}}\n" for file in files)
+    assert checked(f"momlint: 1\nbrokers:\n{brokers}topics:\n  {route('a1', 'b2')}\n").verdict.status == status

@@ -38,7 +38,15 @@ def restrict_routes(meshes: Meshes) -> None:
         if not _is_exact(servers_by_id[id_], filters)
         or (may_have_other_subscribers and server_of(servers_by_id[id_]).route_permissions.publish.deny)
     ]
-    for id_ in inexact:
+    # A message from a gateway may need one more route. Its link leads straight to the subscriber's server.
+    behind_gateways = []
+    for handle in meshes.gateways:
+        receiver = servers_by_id.get(handle.route.remote.broker)
+        cluster = meshes.clusters.around(receiver) if receiver and handle.route.wiring.entries else ()
+        if on_the_way := [server.id for server in cluster if server.id in restricted]:
+            handle.owner.routes[handle.position] = handle.route.may_block()
+            behind_gateways += on_the_way
+    for id_ in dict.fromkeys((*inexact, *behind_gateways)):
         message = phrase("route-permissions")
         servers_by_id[id_].incomplete(restricted[id_], message, NOT_MODELLED, effect=Effect.FILTER)
     # A message passes if its sender exports it (`subscribe`) and its receiver imports it (`publish`).
