@@ -160,3 +160,17 @@ def test_no_client_publishes_the_empty_topic_behind_a_prefix(published):
         "publications": [{"at": "plant", "filter": published}],
     }
     assert disagreements(document, check(document)) == []
+
+
+def test_a_takeover_with_a_prefix_separates_the_clients_of_one_broker():
+    document = {
+        "momlint": 1,
+        "brokers": {"plant": {}, "spare": {"prefix": "spare/"}},
+        "routing": {"protocol": "relay"},
+        "links": [{"id": "up", "from": "plant", "to": "spare"}],
+        "publications": [{"at": "plant", "filter": "line.speed", "syntax": "nats"}],
+        "subscriptions": [{"at": "plant", "filter": "line/speed"}],
+        "failures": {"colours": {"red": ["plant"]}, "takeover": {"plant": ["spare"]}},
+    }
+    assert {fault.kind for fault in faults_of(document)} == {"loss"}
+    assert disagreements(document, check(document)) == []

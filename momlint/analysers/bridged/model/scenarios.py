@@ -285,9 +285,16 @@ def failover_targets_of(relay: Relay, broker: int, role: Role) -> Iterator[int]:
 
 
 def split_nodes(relay: Relay) -> set[int]:
-    """Return the brokers with a split failover, and their virtual hosts and accounts."""
-    split = split_brokers(relay.topology.takeover)
-    return set(relay.topology.with_hosted(split)) if split else set()
+    """Return the brokers whose failover may separate their own clients, and their virtual hosts and accounts.
+
+    A split failover does that. So does a target with another prefix, which a filter with its own syntax does not get.
+    """
+    topology = relay.topology
+    split = set(split_brokers(topology.takeover))
+    if topology.takeover and relay.has_several_prefixes:
+        interests = (*(topology.publications or ()), *(topology.subscriptions or ()))
+        split |= topology.takeover.keys() & {interest.broker for interest in interests if interest.syntax is not None}
+    return set(topology.with_hosted(split)) if split else set()
 
 
 def movable_brokers(relay: Relay) -> set[int]:
