@@ -58,7 +58,8 @@ class Outages:
         relay = self._relay
         arcs, outs = [*relay.arcs], [[*leaving] for leaving in relay.outs]
         for number, arc in enumerate(relay.arcs):
-            for unit in (arc.wire, *(wire for wire, _ in arc.needs), arc.tail, arc.head):
+            units: list[Unit] = [arc.wire, *(wire for wire, _ in arc.needs), arc.tail, arc.head]
+            for unit in units:
                 self._switched[unit].append(number)
             for end, others in relay.topology.links[arc.link].alternatives:
                 standby = next((other for other in others if other != end), end)

@@ -163,7 +163,9 @@ class CrossCheck:
         self.engines = engines
         # The cached answers of the solver, with one dictionary for each kind of query.
         self._answers: dict[tuple[HopGraph, bool], list[int] | None] = {}
-        self._required: dict[tuple[HopGraph, Claims, Claims, frozenset[int], int, TimeBudget | None], bool] = {}
+        self._required: dict[
+            tuple[HopGraph, Claims, Claims, frozenset[tuple[int, int]], int, TimeBudget | None], bool
+        ] = {}
         self._outages: dict[tuple[OutageQuery, tuple[bool, ...]], bool] = {}
         self._holding: dict[tuple[SpecQuery, bool], bool] = {}
         self._orders: dict[tuple[OrderQuery, tuple[OrderClaim, ...]], bool | None] = {}

@@ -41,8 +41,8 @@ def restrict_routes(meshes: Meshes) -> None:
     # A message from a gateway may need one more route. Its link leads straight to the subscriber's server.
     behind_gateways = []
     for handle in meshes.gateways:
-        receiver = servers_by_id.get(handle.route.remote.broker)
-        cluster = meshes.clusters.around(receiver) if receiver and handle.route.wiring.entries else ()
+        target = servers_by_id.get(handle.route.remote.broker)
+        cluster = meshes.clusters.around(target) if target and handle.route.wiring.entries else ()
         if on_the_way := [server.id for server in cluster if server.id in restricted]:
             handle.owner.routes[handle.position] = handle.route.may_block()
             behind_gateways += on_the_way
