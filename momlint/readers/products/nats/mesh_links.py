@@ -81,8 +81,10 @@ def node_at(owner: BrokerBuilder, end: End) -> NodeId | None:
 def name_sole_wires(brokers: Sequence[BrokerBuilder]) -> None:
     """Give the only wire of a split-horizon group the name of that group, under which it appears in reports."""
     wires: dict[str | None, set[str | None]] = defaultdict(set)
-    for route in (route for broker in brokers for route in broker.routes if route.global_connection):
-        wires[route.connection].add(route.wiring.wire)
+    for broker in brokers:
+        for route in broker.routes:
+            if route.global_connection:
+                wires[route.connection].add(route.wiring.wire)
     needed = {need.wire for broker in brokers for route in broker.routes for need in route.wiring.needs}
     for broker in brokers:
         for position, route in enumerate(broker.routes):
