@@ -59,6 +59,6 @@ def test_a_design_of_nats_clusters_agrees_with_its_files(seed, record_property):
     # Few designs prove sixteen random routes.
     estate.requirements["topics"] = dict([*estate.requirements["topics"].items()][: 1 + seed % 4])
     record_property("servers", len(estate.brokers))
-    record_property("status", compare_verdicts(estate))
+    record_property("status", compare_verdicts(estate).value)
     if seed % 10 == 0:
         compare_links(estate)
