@@ -6,16 +6,94 @@ With --check, write nothing and fail if a page is out of date.
 from __future__ import annotations
 
 import json
-import re
 import sys
+from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Any
 
 from momlint.cli.information.schema import schema_of
+from momlint.model.topology.sections.core_keys import CORE_KEYS
+from momlint.model.topology.validation.examples import EXAMPLES
 from momlint.report.assumptions import known_conditions
 from momlint.run import config as settings
 
 FOLDER = Path(__file__).parents[1] / "docs" / "reference"
+
+#: Section of `CORE_KEYS` → its model in the JSON Schema, and the heading of its table. The empty name is the top level.
+_CORE_MODELS = {
+    "": ("", "At the top level"),
+    "routing": ("RoutingEntry", "Under `routing`"),
+    "brokers": ("BrokerEntry", "In a broker"),
+    "links": ("LinkEntry", "In a link"),
+    "topics": ("TopicEntry", "In a topic"),
+    "failures": ("FailuresEntry", "Under `failures`"),
+}
+#: The values of the core keys that `EXAMPLES` lacks, or for which it has a longer one.
+_MORE_EXAMPLES = {
+    ("", "momlint"): "1",
+    ("", "topics"): "{prices: …}",
+    ("", "routing"): "{product: …}",
+    ("", "failures"): "{tolerate: …}",
+    ("routing", "product"): "nats",
+    ("links", "kind"): "leaf",
+}
+#: Model → the heading of its section in topology-keys.md.
+_TOPOLOGY_HEADINGS = {
+    "": "Top level",
+    "BrokerEntry": "Broker",
+    "LinkEntry": "Link",
+    "FilterEntry": "Filter",
+    "ChoiceEntry": "Choice",
+    "TopicEntry": "Topic",
+    "LatencyBudgetEntry": "Latency budget",
+    "InterestEntry": "Publication or subscription",
+    "RoutingEntry": "Routing",
+    "GuardEntry": "Guard",
+    "FailuresEntry": "Failures",
+    "TolerateEntry": "Tolerate",
+    "LinksBetweenEntry": "Link selector",
+    "SplitTakeoverEntry": "Split takeover",
+    "RecoveryRowEntry": "Recovery row",
+    "RecoveryFileEntry": "Recovery file",
+    "PlannedEntry": "Plan record",
+    "SpecEntry": "Specification",
+    "DeploymentEntry": "Deployment",
+    "ClientPublisherEntry": "Client publisher",
+    "ClientSubscriberEntry": "Client subscriber",
+    "ClientEndEntry": "Forbidden client",
+    "QueueSubscriberEntry": "Queue subscriber",
+    "QueueEntry": "Queue",
+    "DomainsEntry": "Domains",
+    "ChangesEntry": "Changes",
+    "IgnoreEntry": "Suppression",
+    "FindingEntry": "Imported finding",
+}
+#: Model → the heading of its section in model-keys.md.
+_MODEL_HEADINGS = {
+    "PubsubEntry": "Client model",
+    "MessageEntry": "Message",
+    "PubsubBrokerEntry": "Broker behaviour",
+    "ClientsEntry": "Role",
+    "StepEntry": "Step",
+    "PropertyEntry": "Property",
+    "SiteEntry": "Site",
+    "DeliveryEntry": "Delivery",
+    "ClientEntry": "Site client",
+    "SimulationEntry": "Simulation",
+    "CablesEntry": "Link capacity",
+    "TrafficEntry": "Traffic",
+    "PcrtEntry": "PCRT timers",
+    "OspfEntry": "OSPF timers",
+    "RrlEntry": "RRL layers",
+}
+#: The start of the description of a key that only bridged topologies have.
+_BRIDGED = "Bridged topologies: "
+_BOOLEANS = "A boolean is false by default, unless its row says otherwise."
+#: The alternatives that the tables leave out. The introduction explains the variable.
+_IMPLIED = ({"type": "null"}, {"$ref": "#/$defs/Variable"})
+_ANY_ROWS = "map to text or list of text or list of map to text or list of text or text"
+_SELECTOR = "[selector](topology-files.md#selectors)"
+_SELECTORS = "[selectors](topology-files.md#selectors)"
 
 
 def _cell(text: str) -> str:
@@ -23,34 +101,58 @@ def _cell(text: str) -> str:
 
 
 def topology_keys() -> str:
-    """Return the reference page for topology files."""
+    """Return the reference page for topology files, which starts with the core keys."""
     schema = schema_of("estate")
+    models = {"": schema, **schema["$defs"]}
     lines = [
         "# Topology keys\n",
-        "See [Topology files](topology-files.md) for examples. `momlint schema` prints the JSON Schema.\n",
-        'In an entry with [rows](rows.md), a variable such as `"{ms}"` can stand for a number, boolean or keyword.\n',
-        f"The value {_SELECTORS} is one selector or a list of them.\n",
-        "## Topology\n",
-        *_table(schema),
+        "Most files need only the core keys. [Topology files](topology-files.md) has complete examples, and "
+        "`momlint schema` prints the JSON Schema. Client models, sites and simulation have "
+        "[their own page](model-keys.md).\n",
+        "## Core keys\n",
     ]
-    for name, model in schema["$defs"].items():
-        if "properties" in model:
-            lines += [
-                f"## {_heading(name)}\n",
-                f"{model.get('description', '')}\n",
-                *_table(model),
-            ]
+    for section, (name, place) in _CORE_MODELS.items():
+        lines += [f"| {place} | Meaning |", "|---|---|"]
+        for key in CORE_KEYS[section]:
+            example = _MORE_EXAMPLES.get((section, key)) or EXAMPLES[section][key]
+            meaning = _meaning(models[name], key)
+            if key == "product":
+                meaning += f" One of {kind(models[name]['properties'][key])}."
+            lines.append(f"| `{key}: {example}` | {_cell(meaning)} |")
+        lines.append("")
+    lines += [
+        f"The rest of this page has the other keys. {_BOOLEANS} In an entry with [rows](rows.md), a variable such as "
+        '`"{ms}"` can stand for a number, boolean or keyword.\n',
+    ]
+    core_keys = {name: CORE_KEYS[section] for section, (name, _) in _CORE_MODELS.items()}
+    for name, heading in _TOPOLOGY_HEADINGS.items():
+        lines += _section(heading, models[name], core_keys.get(name, ()))
+    return "\n".join(lines)
+
+
+def model_keys() -> str:
+    """Return the reference page for the sections `pubsub`, `sites`, `delivery`, `clients` and `simulation`."""
+    models = schema_of("estate")["$defs"]
+    lines = [
+        "# Keys of client models, sites and simulation\n",
+        "These sections of a [topology file](topology-keys.md) serve [client models](../routed/check-clients.md), "
+        "[event ordering](../routed/check-event-ordering.md) and [simulation](../routed/simulate-traffic.md). "
+        f"{_BOOLEANS}\n",
+    ]
+    for name, heading in _MODEL_HEADINGS.items():
+        lines += _section(heading, models[name])
     return "\n".join(lines)
 
 
 def configuration() -> str:
     """Return the reference page for settings."""
+    schema = schema_of("config")
     lines = [
         "# Settings\n",
         f"Put these settings (version {settings.VERSION}) in `momlint.toml` or `[tool.momlint]` of `pyproject.toml`. "
         "[Configuration](commands.md#configuration) has an example. `momlint schema --of config` prints the "
         "JSON Schema.\n",
-        *_table(schema_of("config")),
+        *_table(schema, schema["properties"]),
     ]
     return "\n".join(lines)
 
@@ -71,36 +173,60 @@ def assumptions() -> str:
     return "\n".join(lines)
 
 
-def _heading(name: str) -> str:
-    return " ".join(re.findall("[A-Z][a-z]*", name.removesuffix("Entry")))
+def _section(heading: str, model: dict[str, Any], core_keys: Collection[str] = ()) -> list[str]:
+    """Return the section of a model. It omits the `core_keys`, which the page has already explained."""
+    lines = [f"## {heading}\n"]
+    if core_keys:
+        lines.append("These add to the [core keys](#core-keys).\n")
+    else:
+        lines.append(f"{model['description']}\n")
+    keys = [key for key in model["properties"] if key not in core_keys]
+    bridged_keys = [key for key in keys if model["properties"][key].get("description", "").startswith(_BRIDGED)]
+    if len(bridged_keys) < 3:
+        return lines + _table(model, keys)
+    lines += _table(model, [key for key in keys if key not in bridged_keys])
+    return lines + _table(model, bridged_keys, are_bridged=True)
 
 
-def _table(schema: dict[str, Any]) -> list[str]:
-    required = set(schema.get("required", ()))
-    rows = ["| Key | Value | Meaning |", "|---|---|---|"]
-    for key, value in schema["properties"].items():
-        about = value.get("description", "")
-        if key in required:
-            about += " Required."
-        default = value.get("default")
-        if default is not None:
-            about += f" Default: `{json.dumps(default, ensure_ascii=False)}`."
-        rows.append(f"| `{key}` | {_cell(kind(value))} | {_cell(about)} |")
+def _table(model: dict[str, Any], keys: Iterable[str], *, are_bridged: bool = False) -> list[str]:
+    rows = [f"| Key | Value | {'Meaning in a bridged topology' if are_bridged else 'Meaning'} |", "|---|---|---|"]
+    for key in keys:
+        meaning = _meaning(model, key)
+        if are_bridged:
+            meaning = meaning.removeprefix(_BRIDGED)
+            meaning = meaning[0].upper() + meaning[1:]
+        is_alias = meaning.startswith("Another name for")
+        value = "" if is_alias else kind(model["properties"][key])
+        rows.append(f"| `{key}` | {_cell(value)} | {_cell(meaning)} |")
     return [*rows, ""]
 
 
-_ANY_SELECTOR = "text or [selector](#selector)"
-#: The alternatives that the tables leave out. The introduction explains the variable.
-_IMPLIED = ({"type": "null"}, {"$ref": "#/$defs/Variable"})
-_SELECTOR = "[selector](topology-files.md#selectors)"
-_SELECTORS = "[selectors](topology-files.md#selectors)"
+def _meaning(model: dict[str, Any], key: str) -> str:
+    """Return the description of a key, with its default unless the description or the page states it."""
+    value = model["properties"][key]
+    meaning: str = value.get("description", "")
+    if key in model.get("required", ()):
+        meaning += " Required."
+    default = value.get("default")
+    if default is not None and default is not False and "default" not in meaning.lower():
+        meaning += f" Default: `{json.dumps(default, ensure_ascii=False)}`."
+    return meaning
+
+
+def _link_to(name: str) -> str:
+    """Return a link to the section of a model. A model without a heading raises a KeyError."""
+    if name == "SelectorEntry":
+        return _SELECTOR
+    heading = _TOPOLOGY_HEADINGS.get(name) or _MODEL_HEADINGS[name]
+    page = "model-keys.md" if name in _MODEL_HEADINGS else ""
+    text = heading if heading.split()[0].isupper() else heading.lower()
+    return f"[{text}]({page}#{heading.lower().replace(' ', '-')})"
 
 
 def kind(schema: dict[str, Any]) -> str:
     """Describe the values that a JSON Schema allows."""
     if "$ref" in schema:
-        name = schema["$ref"].rpartition("/")[2]
-        return f"[{_heading(name).lower()}](#{_heading(name).lower().replace(' ', '-')})"
+        return _link_to(schema["$ref"].rpartition("/")[2])
     if "const" in schema:
         return f"`{json.dumps(schema['const'])}`"
     if "enum" in schema:
@@ -108,7 +234,8 @@ def kind(schema: dict[str, Any]) -> str:
     for word in ("anyOf", "oneOf"):
         if word in schema:
             kinds = [kind(choice) for choice in schema[word] if choice not in _IMPLIED]
-            described = " or ".join(dict.fromkeys(kinds)).replace(_ANY_SELECTOR, _SELECTOR)
+            described = " or ".join(dict.fromkeys(kinds)).replace(f"text or {_SELECTOR}", _SELECTOR)
+            described = described.replace(_ANY_ROWS, "[rows](rows.md)")
             return described.replace(f"{_SELECTOR} or list of {_SELECTOR}", _SELECTORS)
     type_ = schema.get("type")
     if isinstance(type_, list) or type_ == "string":
@@ -117,9 +244,9 @@ def kind(schema: dict[str, Any]) -> str:
         return f"list of {kind(schema.get('items', {}))}"
     if type_ == "object":
         values = schema.get("additionalProperties")
-        return f"map of name to {kind(values)}" if isinstance(values, dict) and values else "map"
+        return f"map to {kind(values)}" if isinstance(values, dict) and values else "map"
     if type_ in ("number", "integer"):
-        return ("whole number" if type_ == "integer" else "number") + _bounds(schema)
+        return f"{type_}{_bounds(schema)}"
     return "boolean" if type_ == "boolean" else "any value"
 
 
@@ -135,7 +262,12 @@ def _bounds(schema: dict[str, Any]) -> str:
 
 
 def main(arguments: list[str]) -> int:
-    pages = {"settings.md": configuration(), "topology-keys.md": topology_keys(), "assumptions.md": assumptions()}
+    pages = {
+        "settings.md": configuration(),
+        "topology-keys.md": topology_keys(),
+        "model-keys.md": model_keys(),
+        "assumptions.md": assumptions(),
+    }
     for name, body in pages.items():
         path = FOLDER / name
         text = f"{body}\n<!-- Generated by scripts/write_references.py. -->\n"

@@ -151,7 +151,10 @@ def json_schema() -> dict[str, Any]:
             "description": "The rules to disable for each file pattern. Patterns are relative to this file.",
             "additionalProperties": {"type": "array", "items": code},
         },
-        "strict": {"type": "boolean", "description": "Exit with 3 if the input is incomplete."},
+        "strict": {
+            "type": "boolean",
+            "description": "Exit with 3 if a requirement is not proved, or the input is incomplete.",
+        },
         "allow-empty": {"type": "boolean", "description": "Exit with 0 if a folder has no broker or topology."},
         "vars": {
             "type": "object",

@@ -194,7 +194,9 @@ def check(
     ] = None,
     base: Annotated[
         str | None,
-        typer.Option(metavar="GIT_REF", help="Also check what the files do to a system that runs this Git revision."),
+        typer.Option(
+            metavar="GIT_REF", help="Compare with a Git revision. Fail if the change loses a proof or messages."
+        ),
     ] = None,
     baseline: Annotated[
         str | None,
@@ -219,7 +221,10 @@ def check(
         list[str] | None,
         typer.Option(metavar="FORMAT=FILE", help="Also write the report in FORMAT to FILE. Repeatable."),
     ] = None,
-    strict: Annotated[bool, typer.Option("--strict", help="Exit with 3 if some input could not be evaluated.")] = False,
+    strict: Annotated[
+        bool,
+        typer.Option("--strict", help="Exit with 3 if a requirement is not proved, or some input cannot be evaluated."),
+    ] = False,
     allow_empty: Annotated[
         bool, typer.Option("--allow-empty", help="Exit with 0, not 2, if a folder has no broker or topology.")
     ] = False,
@@ -245,7 +250,7 @@ def check(
     Reports each problem at its source line, then states what was proved.
 
     Exit codes: 0 no findings at or above --fail-on; 1 findings; 2 invalid usage, unreadable input or an internal error;
-    3 undecided, or incomplete with --strict.
+    3 undecided, or with --strict not proved or incomplete.
     """
     from momlint.cli.checking.check import check as run_check
 

@@ -172,8 +172,7 @@ class TopicEntry(Model):
     )
     for_each: Fleet | None = Field(
         None,
-        description='Repeats the entry for each match of a pattern, such as "shop-{r}-{n}", or for each row of a '
-        "list or a CSV file. The key and the other values may use the variables.",
+        description='Repeats the entry for each match of a pattern, such as "shop-{n}", or for each row of a table.',
     )
     excepted: BrokerSelectors | None = Field(None, alias="except", description="The brokers that `for_each` skips.")
     min_matches: Count | None = Field(
@@ -181,8 +180,8 @@ class TopicEntry(Model):
     )
     max_latency_ms: LatencyBudget | None = Field(
         None,
-        description="The maximum latency from any publisher to any subscriber in any scenario, in milliseconds. "
-        "{normal: 45, failure: 200} gives normal operation a tighter budget.",
+        description="The maximum latency of each route in milliseconds, in every scenario. "
+        "{normal: 45, failure: 200} is tighter in normal operation.",
     )
     max_hops: Count | None = Field(
         None, description="The maximum number of links from any publisher to any subscriber."
@@ -205,9 +204,8 @@ class RoutingEntry(Model):
     )
     protocol: Annotated[Literal["shortest-path", "tables", "relay"], Takes("shortest-path, tables or relay")] = Field(
         "shortest-path",
-        description="shortest-path: next hops follow the lowest cost, with ties broken by the order of `brokers`; "
-        "tables: next hops are listed in `tables`; relay: brokers forward over every link whose filter "
-        "matches.",
+        description="shortest-path computes the next hops, tables takes them from `tables`, and relay forwards over "
+        "every link whose filter matches.",
     )
     syntax: Annotated[Syntax, Takes("mqtt, amqp, nats, jms or kafka")] = Field(
         "mqtt", description="The wildcard syntax of topic filters, and of the keys of `topics`."
@@ -224,8 +222,7 @@ class RoutingEntry(Model):
         | None
     ) = Field(
         None,
-        description="Routing tables, as broker → next hop → destinations. With shortest-path, these are static "
-        'overrides. A pattern such as "eu-*" stands for several brokers, and the destination "*" is a default route.',
+        description="Broker → next hop → destinations. With shortest-path, these rows override the computed paths.",
     )
     metric: Annotated[Literal["cost", "latency"], Takes("cost or latency")] = Field(
         "cost", description="What a shortest path minimises: the `cost` of its links, or their `latency_ms`."
@@ -336,7 +333,9 @@ class TopologyFile(Model):
         ]
         | None
     ) = Field(
-        None, description="A list of ids, or id → attributes. Ids are compared as text: 1 and '1' are one broker."
+        None,
+        description="The brokers: a list of names, or a mapping from each name to its attributes. 1 and '1' are one "
+        "name.",
     )
     links: (
         Annotated[
@@ -353,8 +352,7 @@ class TopologyFile(Model):
         | None
     ) = Field(
         None,
-        description="Maps each shared-risk group, such as a rack or power supply, to the links and brokers that fail "
-        "together. Name a link by its id or as a--b. A group counts as one failure.",
+        description="Maps each shared risk, such as a rack, to the links and brokers that fail together.",
     )
     include: Annotated[list[Path], Takes("a list of paths")] | None = Field(
         None,
@@ -366,7 +364,9 @@ class TopologyFile(Model):
             Takes("a mapping from names to topics"),
         ]
         | None
-    ) = Field(None, description="Topic name → publishers, subscribers and budgets.")
+    ) = Field(
+        None, description="The messages that must arrive: each topic with its publishers, subscribers and budgets."
+    )
     queues: (
         Annotated[
             dict[Id, Annotated[QueueEntry, Takes("a mapping of producers and consumers")]],
@@ -381,7 +381,7 @@ class TopologyFile(Model):
         None, description="Bridged topologies: the topics that clients may publish at each broker."
     )
     routing: Annotated[RoutingEntry | None, Takes("a mapping with protocol and tables")] = Field(
-        None, description="How brokers route messages. Defaults to shortest-path."
+        None, description="How brokers forward messages. By default, they take shortest paths."
     )
     failures: Annotated[FailuresEntry | None, Takes("a mapping with tolerate, colours, recovery, takeover")] = Field(
         None, description="Failure scenarios, fault-tolerance requirements and recovery settings."
@@ -404,8 +404,7 @@ class TopologyFile(Model):
     )
     findings: Annotated[list[FindingEntry], Takes("a list such as {code: MOM808, at: …, message: …}")] | None = Field(
         None,
-        description="Findings that `momlint import` recorded from broker config files. Each is reported until you "
-        "remove its entry. With `deployment`, the entries have no effect.",
+        description="Findings that `momlint import` recorded. Each is reported until you remove it.",
     )
     specs: (
         Annotated[

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from momlint.findings import Position, Span
@@ -234,20 +236,25 @@ UNKNOWN_IN_LINK = "brokers: {1: , 2: }\nlinks: [{between: [1, 2], ⟦zzz⟧: 1}]
 @pytest.mark.parametrize(
     ("text", "listed", "unlisted"),
     [
-        (UNKNOWN_IN_BROKER, {"site", "config"}, {"guard", "prefix"}),
+        (UNKNOWN_IN_BROKER, {"site", "transit"}, {"guard", "prefix"}),
         (UNKNOWN_IN_BROKER + SHORTEST_PATH, {"site"}, {"guard", "prefix", "config"}),
-        (UNKNOWN_IN_BROKER + RELAY, {"site", "guard", "prefix", "config"}, set()),
         (UNKNOWN_IN_TOPIC, {"max_hops", "max_latency_ms"}, {"arrives_as", "never", "never_others", "durable"}),
-        (UNKNOWN_IN_TOPIC + RELAY, {"max_hops", "never", "durable", "max_latency_ms"}, set()),
+        (UNKNOWN_IN_TOPIC + RELAY, {"arrives_as", "never", "max_latency_ms"}, set()),
         (UNKNOWN_IN_LINK, {"cost", "latency_ms"}, {"topics", "echo"}),
-        (UNKNOWN_IN_LINK + RELAY, {"topics", "echo", "latency_ms"}, {"cost"}),
+        (UNKNOWN_IN_LINK + RELAY, {"topics", "kind", "latency_ms"}, {"cost"}),
     ],
 )
 def test_the_help_lists_only_fields_that_apply(text: str, listed: set[str], unlisted: set[str]) -> None:
     (problem,) = expect(f"momlint: 1\n{text}\n", "MOM102")
-    fields = set(problem.help.removeprefix("valid fields: ").split(", "))
+    fields = set(re.split("[:;] ", problem.help)[1].split(", "))
     assert listed <= fields
     assert not unlisted & fields
+
+
+def test_the_help_lists_only_the_core_of_many_fields() -> None:
+    (problem,) = expect(f"momlint: 1\n{UNKNOWN_IN_LINK}{RELAY}\n", "MOM102")
+    core = "between, from, to, kind, topics, alternatives, max_hops, latency_ms"
+    assert re.fullmatch(rf"common fields: {core}; `momlint schema` lists \d\d more", problem.help)
 
 
 def test_a_missing_version_does_not_hide_the_rest() -> None:

@@ -155,22 +155,18 @@ class FailuresEntry(Model):
         Annotated[_ToleratedCase | _ToleratedCases, Discriminator(tolerate_form), Takes(_TOLERATE_FORMS)] | None
     ) = Field(
         None,
-        description="The failures that the topology must survive at once: counts of links, brokers, groups, sites, "
-        "restarts, machines, zones and drains, or none, single-link ({links: 1}) or single-broker ({brokers: 1}). "
-        "With a list of these, each item must hold by itself.",
+        description="The failures that messages must survive at once. With a list, each item must hold by itself.",
     )
     unprotected: Annotated[list[Selector], Takes("a list of broker ids")] | None = Field(
         None,
-        description="Selects the brokers that a tolerated failure may cut off, such as sites with one uplink. "
-        "Their routes and budgets still count whenever a path is left.",
+        description="The brokers that a tolerated failure may cut off, such as sites with one uplink.",
     )
     domains: Annotated[DomainsEntry | None, Takes("a mapping with machines, zones")] = Field(
         None, description="The numbers of machines and zones over which Kubernetes can spread the members of a cluster."
     )
     scenarios: Scenarios | None = Field(
         None,
-        description="Maps each failure scenario to its failed links, brokers, cluster members and groups. "
-        "Name a link by its id, or as a--b or a->b. An empty list means normal operation.",
+        description="Maps each failure scenario to its failed links, brokers, cluster members and groups.",
     )
     colours: Scenarios | None = Field(None, description="Another name for `scenarios`.")
     colors: Scenarios | None = Field(None, description="Another name for `scenarios`.")
@@ -189,8 +185,7 @@ class FailuresEntry(Model):
     )
     takeover: Annotated[dict[Id, TakeoverEntry], Takes("a mapping from brokers to brokers")] | None = Field(
         None,
-        description="Maps a broker or a pattern to the failover target for its clients. With several, the first live "
-        "broker is used. With {publishers: …, subscribers: …}, they move to different brokers.",
+        description="Moves the clients of a failed broker to the first listed broker that is up.",
     )
 
     def tolerated_cases(self) -> list[tuple[tuple[str | int, ...], TolerateEntry]]:

@@ -68,21 +68,20 @@ class GuardEntry(Model):
 
     split_horizon: Annotated[Literal["none", "connection", "link"], Takes("none, connection or link")] | None = Field(
         None,
-        description="Stops a broker from sending a message back over the connection or the link on which it arrived: "
-        "connection, link or none.",
+        description="A message never goes back over the connection, or the link, that brought it.",
     )
     hops: Count | None = Field(
         None, description="The default `max_hops` for links. On a broker, it applies to that broker's outgoing links."
     )
     visited: Text | None = Field(
         None,
-        description="How loop detection identifies the brokers that a message has visited: broker (by id), site, "
-        "address, or none to disable it.",
+        description="A message never revisits a broker. Brokers count as the same by broker, site or address. none "
+        "turns this off.",
     )
     once: Flag | None = Field(
         None,
-        description="If true, and several links would forward a message to the same broker under the same topic, "
-        "only the first link in the file is used.",
+        description="If true, only the first of several links forwards a message to the same broker under the same "
+        "topic.",
     )
 
 
@@ -129,8 +128,8 @@ class ChoiceEntry(Model):
     optional: Flag = Field(False, description="If true, the broker may also pick no link of the group.")
     fallback: Flag = Field(
         False,
-        description="If true, the link may take a message, but is assumed not to deprive a working link of the group "
-        "that is no fallback.",
+        description="If true, the proof of delivery assumes that the broker picks this link only while the group's "
+        "ordinary links are down. It can always cause a loop or a duplicate.",
     )
 
 
@@ -139,8 +138,8 @@ class BrokerEntry(Model):
 
     for_each: Rows | None = Field(
         None,
-        description="Declares a broker for each row of a list or a CSV file, or for each combination of the lists and "
-        "ranges in a mapping. The name and the attributes use the variables as {n}.",
+        description="Declares a broker for each row of a table, or each combination of lists and ranges. Use a "
+        "variable as {n}.",
     )
     excepted: BrokerSelectors | None = Field(
         None, alias="except", description="The brokers of `for_each` that do not exist."
@@ -149,14 +148,12 @@ class BrokerEntry(Model):
     publishes: TopicNames | None = Field(None, description="All topics that have a publisher at this broker.")
     subscribes: TopicNames | None = Field(None, description="All topics that have a subscriber at this broker.")
     address: Text | None = Field(None, description="Network address, shown in messages; not resolved.")
-    site: Text | None = Field(None, description="The site where the broker runs.")
+    site: Text | None = Field(None, description="The site where the broker runs, for selectors and `tolerate.sites`.")
     tags: Texts | None = Field(None, description="Labels to group brokers by.")
     processing_ms: Milliseconds | None = Field(
         None, description="Time the broker spends on a message, in milliseconds; 0 by default."
     )
-    availability: Probability | None = Field(
-        None, description="Probability from 0 to 1 that the broker is up. Unknown if omitted."
-    )
+    availability: Probability | None = Field(None, description="The probability that the broker is up, by default 1.")
     transit: Flag = Field(
         True,
         description="If false, the broker serves only its own clients and does not forward messages for other brokers.",
@@ -170,8 +167,8 @@ class BrokerEntry(Model):
     )
     version: Text | None = Field(
         None,
-        description="The release of the product, such as 3.13. By default the one in the image tag or the current one. "
-        "Without configuration files, it applies only with `product: mosquitto`.",
+        description="The release of the product, by default that of the image tag or the current one. Without broker "
+        "files, only Mosquitto's counts.",
     )
     hosts: Texts | None = Field(
         None, description="The addresses (host or host:port) that other brokers' config files use for this broker."
@@ -212,31 +209,27 @@ class LinkEntry(Model):
     source: Selectors = Field(
         "",
         alias="from",
-        description="The broker where a one-way link begins, or a selector.",
+        description="The broker that sends over a one-way link, or a selector.",
     )
     target: Selectors = Field(
         "",
         alias="to",
-        description="The broker where a one-way link ends, or a selector.",
+        description="The broker that receives over a one-way link, or a selector.",
     )
     for_each: Rows | None = Field(
         None,
-        description="Repeats the link for each row of a list or a CSV file. The other values use the columns as {hub}. "
-        "An empty cell in an end skips the link.",
+        description="Repeats the link for each row of a table. Use a column as {hub}.",
     )
     cost: Costs = Field(
         1.0,
-        description="The link's cost for shortest-path routing, greater than 0, in any unit. Give one number, or one "
+        description="Routed topologies: messages take the path with the lowest cost. Give one number above 0, or one "
         "per direction: {a->b: 1, b->a: 4}.",
     )
     latency_ms: Latencies = Field(
         0.0,
         description="The link's latency in milliseconds. Give one number, or one per direction.",
     )
-    availability: Probability | None = Field(
-        None,
-        description="Probability from 0 to 1 that the link is up. Unknown if omitted.",
-    )
+    availability: Probability | None = Field(None, description="The probability that the link is up, by default 1.")
     assumed: Flag = Field(False, description="If true, the link is made at run time, so no config file needs it.")
 
     kind: Annotated[KindName, Takes("route, gateway, leaf or identity")] | None = Field(
@@ -262,8 +255,8 @@ class LinkEntry(Model):
     )
     demand_hops: Count | None = Field(
         None,
-        description="Bridged topologies: forward a message only if a matching subscription is within this many "
-        "demand-driven links, including this one.",
+        description="Bridged topologies: the link forwards a topic only if a subscriber is at most this many links "
+        "away.",
     )
     per_subscription: Flag = Field(
         False,
@@ -282,7 +275,7 @@ class LinkEntry(Model):
     alternatives: Annotated[dict[Id, BrokerSelectors], Takes("a mapping from an end to a list of brokers")] | None = (
         Field(
             None,
-            description="Bridged topologies: maps an endpoint of the link to its failover brokers, in order.",
+            description="Bridged topologies: maps an end of the link to its standby addresses, in order.",
         )
     )
     returns: Flag | None = Field(
@@ -292,8 +285,7 @@ class LinkEntry(Model):
     )
     choice: ChoiceEntry | None = Field(
         None,
-        description="Bridged topologies: the link competes for messages, or forwards them only under a condition. "
-        "Delivery must hold for every choice.",
+        description="Bridged topologies: the broker picks one link of a group for each message.",
     )
     unguarded: Flag = Field(
         False,
@@ -302,8 +294,8 @@ class LinkEntry(Model):
     )
     forgets: Flag = Field(
         False,
-        description="Bridged topologies: if true, the link is unguarded and also resets a message's hop counts and "
-        "visited brokers, like a protocol gateway. Split horizon still applies.",
+        description="Bridged topologies: if true, the link republishes each message as a new one, like a protocol "
+        "gateway. It resets the hop counts and visited brokers. Only split horizon still applies.",
     )
     durable: Flag | None = Field(
         None,

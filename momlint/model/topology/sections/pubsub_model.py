@@ -86,7 +86,7 @@ class ClientsEntry(Model):
     offline: Flag = Field(False, description="If true, the clients start disconnected.")
     crash: Flag = Field(
         False,
-        description="true: a client may go offline at any time, unnoticed by the broker; false by default.",
+        description="If true, a client may go offline at any time, unnoticed by the broker.",
     )
     steps: Annotated[list[Annotated[StepEntry, Takes("a step {from, to, do}")]], Takes("a list of steps")] | None = (
         Field(None, description="The transitions of the clients' state machine.")
