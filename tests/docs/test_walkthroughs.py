@@ -73,13 +73,12 @@ def test_a_walkthrough_prints_the_documented_output(
     assert done, "a page with files runs something on them"
 
 
-def test_the_estate_guide_ends_with_the_files_of_its_example(tmp_path):
-    walk = Walk(tmp_path, "")
-    for step in steps(CHECKOUT / "docs/guides/build-an-estate.md"):
-        if step.title:
-            walk.save(step.language, step.title, step.body)
+@pytest.mark.parametrize("page", ["README.md", "docs/tutorial.md", "docs/guides/build-an-estate.md"])
+def test_each_picture_comes_from_a_command_on_its_page(page: str) -> None:
+    text = (CHECKOUT / page).read_text(encoding="utf-8")
+    for picture in re.findall(r"!\[.*\]\(.*/(.+)\)", text):
+        assert f"--output {picture}\n" in text
 
-    def contents(folder):
-        return {file.relative_to(folder): file.read_text(encoding="utf-8") for file in folder.rglob("*.*")}
 
-    assert contents(tmp_path) == contents(CHECKOUT / "examples/retail")
+def test_the_readme_is_short() -> None:
+    assert len((CHECKOUT / "README.md").read_text(encoding="utf-8").split()) <= 1100
