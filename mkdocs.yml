@@ -35,19 +35,20 @@ nav:
   - Topology files:
       - Build an estate: guides/build-an-estate.md
       - The language: reference/topology-files.md
+      - Bridged topologies: reference/bridged-topologies.md
       - Failures: reference/failures.md
+      - Topology keys: reference/topology-keys.md
       - Products and uplinks: reference/products-in-designs.md
       - NATS and Kafka designs: reference/nats-and-kafka-designs.md
       - Rows and CSV files: reference/rows.md
       - Plan recovery tables: routed/plan-recovery-tables.md
-      - Bridged topologies: reference/bridged-topologies.md
       - Compare with a deployment: guides/compare-with-a-design.md
       - Write specifications: guides/write-specifications.md
       - Edit in the studio: guides/edit-in-the-studio.md
       - Simulate traffic: routed/simulate-traffic.md
       - Check event ordering: routed/check-event-ordering.md
       - Check clients: routed/check-clients.md
-      - Topology keys: reference/topology-keys.md
+      - Keys of models and simulation: reference/model-keys.md
   - Deployments:
       - Check a repository: guides/check-a-repository.md
       - Check delivery: guides/check-delivery.md
@@ -119,6 +120,7 @@ nav:
       - Settings: reference/settings.md
       - Run momlint in CI: guides/run-in-ci.md
       - Fix findings: guides/fix-findings.md
+      - Suppress a finding: guides/suppress-a-finding.md
       - Draw diagrams: guides/draw-diagrams.md
       - Set up an editor: guides/set-up-an-editor.md
       - Check large inputs: guides/check-large-inputs.md

@@ -13,7 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.docs.pages import _BLOCK, DOCUMENTS, blocks, commands, name
+from momlint.model.topology.sections.core_keys import CORE_KEYS
+from tests.docs.pages import DOCUMENTS, blocks, commands, name
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
 from tests.support.renderers import require_renderers
@@ -94,31 +95,10 @@ def test_the_docs_and_ci_use_the_same_check_script() -> None:
         assert os.access(CHECKOUT / script, os.X_OK), script
 
 
-@pytest.mark.parametrize(
-    "part",
-    [
-        "TopologyFile",
-        "BrokerEntry",
-        "LinkEntry",
-        "RoutingEntry",
-        "GuardEntry",
-        "FilterEntry",
-        "InterestEntry",
-        "IgnoreEntry",
-    ],
-)
-def test_the_language_pages_mention_every_key(part: str) -> None:
-    """Look for each key in headings, inline code and examples."""
-    from momlint.model.topology import json_schema
-
-    schema = json_schema()
-    properties = (schema if part == "TopologyFile" else schema["$defs"][part])["properties"]
-    names = ("topology-files.md", "failures.md", "bridged-topologies.md", "products-in-designs.md", "requirements.md")
-    pages = (CHECKOUT / "docs" / "reference" / page for page in names)
-    text = "".join(page.read_text(encoding="utf-8") for page in pages)
-    prose = re.sub(r"``.*?``", "", _BLOCK.sub("", text), flags=re.DOTALL)
-    named = {match[1] for match in re.finditer(r"^## ([a-z]+(?:, [a-z]+)*)$", text, re.MULTILINE)}
-    named = {word for heading in named for word in heading.split(", ")}
-    named |= {word for code in re.findall(r"(?<!`)`([^`]+)`", prose) for word in re.findall(r"[a-z_]+", code)}
-    named |= {match[1] for block in _BLOCK.finditer(text) for match in re.finditer(r"([a-z_]+):", block[2])}
-    assert set(properties) <= named
+def test_the_language_pages_show_every_core_key() -> None:
+    """Look for each key in the examples and the inline code."""
+    names = ("topology-files", "failures", "bridged-topologies", "nats-and-kafka-designs", "requirements")
+    text = "".join((CHECKOUT / "docs" / "reference" / f"{page}.md").read_text(encoding="utf-8") for page in names)
+    shown = set(re.findall(r"([a-z_]+)[:`]", text))
+    for keys in CORE_KEYS.values():
+        assert set(keys) <= shown

@@ -20,5 +20,15 @@ their names may be in several files:
    that a selector misses.
 4. `neighbours` and `topics` convert the lists of the brokers.
 
+The manual leaves out these rare cases:
+
+- A variable takes the value that ``for_each`` gave its broker, then any other declared value, then the shortest text.
+  One that occurs twice in a pattern needs the same text, and one that occurs once in its entry acts like ``*``. A
+  broker with several matching tags binds each. A variable is replaced in every string of its entry but ``message``.
+- Overlapping meshes share a link if they give it the same attributes. An override with ``between`` makes a one-way
+  link two-way, unless a selector also makes the opposite link.
+- Brokers with equal values share one entry of a fleet. Entries with equal keys get a label, as in ``cmd for site-1``.
+- The links of ``neighbours`` follow the document's ``links``, and `plan` numbers its scenarios in that order.
+
 Start with `origins`. The parsed files never change, and `Origins` maps each place in the long form back to them.
 """
