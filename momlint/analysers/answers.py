@@ -7,6 +7,8 @@ routes and scenarios, and format the answers. For example::
     answer = answers.of(Route(publisher, subscriber, "orders"), answers.scenario(failed=["hub-a"]))
 
 Brokers, links and colours are indices into the lists of the `Topology`.
+
+Counts and worst examples come from the analysers' arrays and bit sets. A walk is computed only if a command shows it.
 """
 
 from __future__ import annotations

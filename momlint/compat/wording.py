@@ -6,6 +6,10 @@ Baselines, fingerprints and ``ignore: about:`` entries store that wording. The t
 - ``0.1.0.json`` maps rule codes to the reasons that 0.1.0 reported, and those to templates. ``parts`` holds the phrases
   that occur inside messages. A template may be an object that maps conditions to templates. A condition joins terms
   with ``&``, and a term is ``field=value`` or the reason of a nested phrase. The first true condition applies.
+
+Imported and masked findings have no fields, so the frozen templates recover them. Field names and values are part of
+the identity, including the text of a library's error. The ``about`` of an ``ignore`` entry searches the current message
+and both frozen wordings, so a quotation of any other wording stops matching when that wording changes.
 """
 
 from __future__ import annotations

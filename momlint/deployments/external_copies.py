@@ -3,6 +3,15 @@ configure.
 
 The main check counts duplicates only between configured brokers. If an external broker has several paths, this module
 repeats the check with a subscriber there.
+
+The ports 1883, 8883 and 443 of a remote host count as one MQTT broker. So do the ATS and legacy endpoints of an AWS IoT
+account. momlint warns if MQTT bridges send such a broker two copies of a message. That needs a complete deployment
+without loops, variables in topics or declared subscriptions. It counts no copies at other external brokers.
+
+If one product sends to an external broker and another consumes from it, momlint may not know which messages pass
+between them. That is a gap if other links also connect the two. Otherwise momlint checks them as separate topologies. A
+link is then a gap if the external brokers could close a loop or a second path through it, whatever its topics. momlint
+does not compare separate deployments.
 """
 
 from __future__ import annotations

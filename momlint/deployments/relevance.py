@@ -5,6 +5,19 @@ covers every value of a filter. It cannot cover every topic name or address, so 
 no possible cycle or second path. Declared delivery depends on every route that leads to a subscriber.
 
 A gap that hides no link is idle unless a requirement depends on it.
+
+Most gaps always decide the verdict. These do only under a condition:
+
+- A filter or an access rule, if its route lies on a possible cycle or second path, and a fault appears when every
+  unknown filter passes everything.
+- The names of topics, or whether a similar address is a checked broker, if its route lies on such a cycle or path.
+- A Compose service's host name, alias or published port, if an address in the run may lead through it.
+- Its networks, or a number of replicas, if its deployment connects to anything, or an address elsewhere is unresolved.
+- The nodes of a RabbitMQ cluster, if a broker has a link or a known peer, or an application uses the cluster.
+
+A gap also decides the verdict if its route can lead to a declared subscriber. Every gap in a route counts in a network
+of routers, and with ``never``, specifications, declared failures, custom rules or a certificate. An unknown name, port,
+network or number of replicas always counts if a topology file describes the deployment.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 A finding's key is its file, its code and its ``data``. A finding without data uses the reason and fields of its
 message, which `momlint.compat.wording` renders. A key therefore survives moved lines and reworded messages. A finding
 that gets worse, such as a wrong route that gains a destination, has a new key and is reported.
+
+Undecided checks and internal errors cannot enter a baseline, because they may conceal any fault. Hiding a finding can
+reveal one that it superseded, so ``baseline write`` repeats the check until nothing new appears.
 """
 
 from __future__ import annotations

@@ -2,6 +2,14 @@
 
 A property holds only if an analyser checked it, and no finding refutes or doubts it. The rules declare what their
 findings mean (`momlint.findings.meaning.Meaning`), so this module names none. All its functions are pure.
+
+- An ignored rule still runs if its findings would change the verdict. A rule that ``--select`` omits may not run, and
+  the verdict then claims nothing that needs it.
+- If a finding about a link identifies none, every requirement of the deployment is in doubt.
+- Some links stand for a chain of connections, as in a NATS cluster. Such a link is broken only if every connection at
+  one of its ends is. Otherwise a faulty connection puts it in doubt.
+- The verdict claims the routing inside brokers only if a run has no links. Otherwise an unused policy would stop a
+  proof about other brokers.
 """
 
 from __future__ import annotations

@@ -20,4 +20,11 @@ counterexamples from 1,000 random topologies and inject random failures. No verd
   can stay marked as failed.
 - Adaptive timeouts allow for loss as well as jitter, because a lost heartbeat would otherwise look like a dead link.
 - For a fair comparison, OSPF acknowledges updates and breaks ties as PCRT does.
+
+Sites are 1 ms apart by default, and each hop adds a random delay whose mean is the link's latency. A client is 0.5 ms
+from its broker. A broker takes 1 ms per message, 0.1 ms per outgoing copy and 0.5 ms to replicate.
+
+A broker sends keep-alives until it acknowledges an event. If it is silent for ``suspect_after_ms``, the sender alerts
+its standby, which takes over. The silent broker becomes a standby if it answers a probe within ``dead_after_ms``, and
+is otherwise declared dead. Slow connections within a site and partial failovers are not simulated.
 """

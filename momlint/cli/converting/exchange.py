@@ -2,6 +2,10 @@
 
 Nodes are brokers and edges are links. An import produces an ordinary topology file, which the user can review and
 check. Only this module imports networkx.
+
+Nodes keep ``address``, ``site``, ``processing_ms`` and ``availability``. Nodes with equal labels get their id as a
+suffix, as in ``Marlow #2``. The edge attribute ``link`` becomes the ``id``, and two opposite edges with the same
+``link`` become one two-way link. The result requires delivery between all brokers.
 """
 
 from __future__ import annotations

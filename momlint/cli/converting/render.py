@@ -1,4 +1,29 @@
-"""Implements ``momlint render``: exports a topology for a solver, a model checker or a graph tool."""
+"""Implements ``momlint render``: exports a topology for a solver, a model checker or a graph tool.
+
+The models ``smv`` and ``smt2`` cover different parts of a topology. Both include ``max_hops``. With ``after_failure:
+heal``, a hop budget also adds the failures that ``tolerate`` covers as scenarios. ``render`` names the requirements
+that it omits, in a comment at the top of the file and on standard error.
+
+For a routed topology, both cover ``takeover``, ``unprotected``, each uplink and each tie in the declared scenarios. A
+route that a scenario cuts fails in the model, even if you have accepted the cut.
+
+``--to smt2`` also includes ``max_latency_ms``. The solver checks the budgets under every tolerated failure. If there is
+a budget, it checks delivery under up to 2,000 tolerated failures too. The file holds several scripts, which ``(reset)``
+separates.
+
+For bridged topologies:
+
+Both encodings state loops, duplicates, delivery, ``max_hops`` and ``never``, in normal operation and each scenario.
+Only ``smv`` has specifications. They take momlint's own results for filters, rewrites and demand as given.
+
+- The encodings omit ``tolerate``, ``durable``, publications without a subscriber, product-specific checks, and standby
+  moves that no scenario causes.
+- They omit ``subscriptions`` without publications, and a topic's ``max_hops`` if a broker has internal steps such as
+  diverts.
+- They omit a part of a publication that never arrives, for which MOM803 is a warning.
+- A topic that grows without limit becomes ``too_long`` and stops. NuSMV's answer about such a topic means nothing.
+- ``render`` refuses more than 1,000,000 forwarding steps.
+"""
 
 from __future__ import annotations
 

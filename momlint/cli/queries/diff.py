@@ -1,4 +1,24 @@
-"""Implements ``momlint diff``: compares message flow in two versions of a topology or repository."""
+"""Implements ``momlint diff``: compares message flow in two versions of a topology or repository.
+
+In a routed topology, a route *holds* in a scenario if its message arrives within its budgets, after any ``takeover``.
+It is breaking if a route stops holding, or if a newly required route does not hold. ``diff`` also shows how the latency
+or the hops of a route with a budget change.
+
+``diff`` runs ``check`` on the new version, and also on the old one if the new one has a fault. For a topology file,
+this decides the exit code at any size:
+
+- 0 if the requirements hold, or fail as they did before.
+- 1 if one starts to fail, or a new error stops its proof. Also if it fails another rule, on a further route, or under a
+  further failure.
+- 3 if ``check`` is undecided.
+
+An old fault can hide a new one. If a requirement fails in both versions and has too many paths to list, ``diff`` is
+therefore undecided. It still passes if the requirement is no stricter and the network is unchanged, or has only gained
+missing links.
+
+A removed ``takeover`` exempts routes, so ``check`` passes. ``diff`` always names it as a weaker promise. It is also
+breaking if ``diff`` lists the paths under that failure.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,10 @@
-"""Implements ``momlint trace``: prints a message's path and the routing entry for each hop."""
+"""Implements ``momlint trace``: prints a message's path and the routing entry for each hop.
+
+If the file declares the topic at ``--from``, it gets that broker's ``prefix``, which the user may also write. From a
+client, the trace follows only the topics that its user may write. If ``--to`` is a broker, the message arrives under
+any name, even if it misses a required queue. A cluster that may fail whole under ``machines``, ``zones`` or ``drains``
+is not exempt.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,18 @@
-"""Implements ``momlint why``: lists the lines that a delivery depends on, or the fewest lines that would fix it."""
+"""Implements ``momlint why``: lists the lines that a delivery depends on, or the fewest lines that would fix it.
+
+For a routed topology, ``why`` lists the lines of the path, and each next hop, link and scenario whose change alone
+could stop the delivery. It does not consider changes of costs, brokers, topics or groups. With computed paths, it lists
+only the links that every path uses.
+
+If a topic has a budget for the route, ``why`` shows the latency or the hops, and the links without which the route
+would exceed it. A message that is ``over budget`` still arrives, so the exit code is 0. JSON then has ``"holds":
+false``.
+
+A route that meets its budgets in the selected scenario may exceed them in another. ``why`` then names the first such
+scenario or tolerated failure (``over_budget_in`` in JSON). If there is none, it names the first in which an equally
+short path puts the route in doubt (``in_doubt_in``). It skips the tolerated failures if more than 1,000 can change the
+path.
+"""
 
 from __future__ import annotations
 

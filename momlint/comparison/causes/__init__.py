@@ -8,4 +8,12 @@ The search knows no format. Each trial reads and checks the topology file or dep
 4. `wording` gives the findings that a trial removes one root cause. `quoting` keeps secrets out of it.
 
 No finding changes its identity or its location.
+
+If undoing one line removes the findings, their block is there and advises undoing it. If a missed rename removes them,
+it is at the missed line. A line that adds required routes or a service is only shown, and the block keeps its own
+advice. If only a pair of lines works, or nothing does, the block stays at the finding and shows any such pair.
+
+A deployment or topology file gets up to 24 trials, or 8 if Helm or Kustomize renders it. A run searches five of them,
+and its trials read about 1 MB in all. Each search gets at least 3 trials. No trial restores a deleted file, the
+settings file or a ``--var-file``.
 """

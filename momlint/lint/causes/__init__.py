@@ -14,4 +14,11 @@ With ``tolerate``, each shop has a finding for its link, and all have one for ``
    only an odd line the cause. `patches` writes the edit as text, if the layout allows that.
 
 `suspects` groups and annotates the findings that no edit removes. The search changes no finding's identity or location.
+
+A line is *odd* if it is one slip from a name in use, as ``privte/#`` is. So is one without effect, such as a filter
+that no required topic passes, and one unlike its siblings, such as the only link of a ring with another ``max_hops``.
+
+Merge keys, aliases, comments and quotes do not change the cause. If a wrong value has an anchor, the block is there. If
+edits to several lines work, the block accuses none. If none works, it shows the links across the cut, or the slowest
+link of the path.
 """

@@ -3,6 +3,16 @@
 All fields are optional. `merged` combines the records of all products, so a format needs no product's name. In the
 sections of `Packaging`, a field of type `str` is a regular expression. Functions and objects that have the type
 `Reference` are named as ``module:name``, and load only when a file needs them.
+
+A product declares a record for each kind of input:
+
+- An `Adapter` receives Terraform, CloudFormation or Kubernetes resources, as `Resource` records.
+- An `Operator` receives the `KubernetesCluster`, for custom resources that start pods.
+- A `Provider` receives the modules that use a Terraform provider for running brokers.
+- A `ValuesChart` receives Helm's values files, and a `DerivedChart` the `ChartValues` of each release.
+- `Scripts.tools` receives the words of each command, and `Scripts.apis` the URL of each call.
+- `Modules` receives each Ansible task.
+- A `LinkSignature` marks the links that have no reader, which get MOM816.
 """
 
 from __future__ import annotations

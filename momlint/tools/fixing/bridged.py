@@ -8,6 +8,13 @@ Each pass takes three steps, and the passes repeat until nothing changes:
 3. `momlint.tools.fixing.smallest` searches for the smallest set of the other candidate edits.
 
 A *state* is a `Snapshot`: one version of the files, with its findings. Nothing is written to disk here.
+
+A fix keeps each link's TLS. It also keeps QoS and persistent sessions in MQTT, the retain flag and automatic start in
+Mosquitto and VerneMQ, RabbitMQ's ``ack-mode`` and policy pattern, and ActiveMQ's queue forwarding. It never removes:
+
+- an MQTT bridge whose overlapping filters differ in QoS, or in EMQX and NanoMQ a direction with several QoS levels;
+- a shovel that consumes a queue, an ActiveMQ connector that lists queues, or an Artemis core bridge;
+- a NATS route or gateway, or a MirrorMaker flow that synchronises group offsets.
 """
 
 from __future__ import annotations

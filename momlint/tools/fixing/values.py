@@ -1,6 +1,13 @@
 """Corrects a host, a port or a setting's name in Compose and Kubernetes deployments, if exactly one value fits.
 
 This module proposes the edits, and `momlint.tools.fixing.value_trials` verifies them.
+
+A value stays as it is if:
+
+- the fault is in doubt, or TLS or the broker's own setting may be wrong;
+- a variable, an environment file or the application's own configuration supplies the address;
+- the name belongs to a credential, a grant or a placement rule;
+- the setting can move or expire stored messages, or ``--base`` compares it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,16 @@
-"""Check files and collect the report and topology diagrams for a page."""
+"""Check files and collect the report and topology diagrams for a page.
+
+A page has these limits:
+
+- Topologies: 30.
+- Pairs of brokers: 4,000, and 200 routes of one requirement.
+- Tolerated failures of a bridged topology: 5 to 100, starting with those that findings name.
+- Paths in a bridged topology: Those of 10 to 1,500 requirements, depending on the scenarios and links.
+- **Follow topic** in a bridged topology: About 3,000 brokers.
+- Tolerated failures of a routed topology: Six, if it has too many to trace.
+- Routes of a routed topology: Those of about 200 brokers, if brokers times subscribing brokers exceed 5,000,000.
+- Rows of the table of a routed topology: 5,000.
+"""
 
 from __future__ import annotations
 

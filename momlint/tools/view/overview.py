@@ -4,6 +4,20 @@ A broker is drawn in its outermost set that is not *opened* (see `momlint.tools.
 own if there is no such set, or if it is in the *focus*.
 
 ``templates/view.overview.js`` applies the same rules to the sets that the reader opens.
+
+The labels of an overview:
+
+- ``2 links per edge``: Each broker of the box ``edge`` has two links to the other box.
+- ``1–2 links per edge``: The number differs between the brokers.
+- ``2 links per edge (30 of 33)``: The other three brokers have no link to that box.
+- ``2 standbys per edge``: Each broker of the box ``edge`` has two standby addresses in the other box.
+- ``(7 links each inside)``: Each broker has seven links within its own box.
+- ``(linked)``: The two or three listed brokers are all linked to each other.
+- No count: Each broker of one box is linked to each broker of the other.
+
+A stack is an entry of ``brokers``, or a part of one. Without ``for_each``, it is a cluster, or brokers with similar
+names and links. Its name is a pattern such as ``shop-amer-*``. Brokers that serve only as standby addresses do not
+share a stack with those that they stand in for.
 """
 
 from __future__ import annotations

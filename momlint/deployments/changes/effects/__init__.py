@@ -2,4 +2,11 @@
 
 Readers describe each revision as `records.ManagedObjects`. `matching.compare` pairs the objects of the two revisions,
 and looks up each edit in `table`. `findings` words the resulting changes.
+
+The resulting state omits renamed streams and brokers that may lose their data. It restores a refused edit only in a
+custom resource.
+
+In Terraform, momlint assumes that ``replace_triggered_by`` restores a dependant, and does not follow it otherwise. It
+ignores the provider's version, although early releases of the Kafka provider also recreate a topic for a new
+``replication_factor``.
 """

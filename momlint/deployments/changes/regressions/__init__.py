@@ -6,6 +6,10 @@
 - `lost_connections` reports a client or a link whose broker is gone, and each client that is no longer checked.
   `reached` finds the candidates, and `vacant_names` rules out that something else has taken the name.
 - `old_doubts` makes an error of a warning whose doubts are older than the change.
+
+MOM848 applies to any client that still runs and is no longer checked. A lost broker is only a warning if it depends on
+a guess, or if another Compose file in the folder has the broker without the client. A new Compose profile does not
+switch a broker off, unless ``COMPOSE_PROFILES`` omits it.
 """
 
 from __future__ import annotations

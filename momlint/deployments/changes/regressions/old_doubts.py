@@ -3,6 +3,23 @@
 A custom image may open any port, so a wrong port is only a warning. If the old port matched the files and the image is
 the same, the edit is the cause. The same holds for a variable that nothing sets, a file that the application may
 ignore, and input that was not read.
+
+The change must leave the cause of each doubt as it is:
+
+- For a custom image or start script, that is the broker's image, commands, mounts and variables, apart from the
+  product's own settings.
+- For a variable that nothing sets, it is the variable's name, which must appear nowhere new.
+- For a file that the application may ignore, it is the client's container, apart from its connection settings.
+- For unread input, it is that input. The change must add no more.
+
+The warning stays in these cases:
+
+- The client or the link had a fault in the base.
+- The fault depends on guessed chart values or on a sample file.
+- The client has another address for the broker, or the host may be a proxy.
+- A new host may be a broker outside the files, such as a Service in another namespace. A misspelling of the old host is
+  an error.
+- A settings file gets ``localhost``, which is a usual default for development.
 """
 
 from __future__ import annotations

@@ -2,6 +2,12 @@
 
 A variable without a column would act like ``*`` in a selector. So a renamed column must be an error, or
 ``"hub-{hub}"`` would link each shop to every hub.
+
+A selector may use a variable that is not a column in two cases. In these examples, only ``p`` is a column:
+
+- Both ends use the variable, as in ``between: ["line-{p}-{n}", "gateway-{p}-{n}"]``.
+- The selector also uses a column, as ``"line-{p}-{n}"`` does, and another text of the entry uses ``{n}``, such as a
+  filter.
 """
 
 from __future__ import annotations

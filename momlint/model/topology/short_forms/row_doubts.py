@@ -1,4 +1,8 @@
-"""MOM113: warns of the rows of a CSV file that are not data, and of the error values of a spreadsheet."""
+"""MOM113: warns of the rows of a CSV file that are not data, and of the error values of a spreadsheet.
+
+Ticket numbers such as ``#4101``, topic filters, a shop called ``Total`` and an address of several lines are not
+doubtful.
+"""
 
 from __future__ import annotations
 

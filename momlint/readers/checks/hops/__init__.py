@@ -3,6 +3,13 @@
 The readers supply the facts in `momlint.model.network.hop_facts`. Each module here checks one condition and returns a
 `ConditionOutcome`: met, broken, or assumed because the input does not show it. Start with `judge`, which groups the
 outcomes by the broker, link or address that they concern.
+
+- ``permission`` and ``accept`` are met if no setting restricts them, because brokers allow both by default.
+- An outcome belongs to a broker, an address or a link, and not to a line. Brokers that share a file can differ in their
+  mounts and networks.
+- A fault that only one product can have stays in that product. Its rule names a ``condition``, so ``why`` lists it with
+  the others.
+- Products choose the wording of a refusal, because the advice needs their own setting names.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 The shell evaluator runs only these. `copies` are the files that the image has so far. A *generator* is a command that
 creates a broker's config, such as ``artemis create``.
+
+A ``RUN`` instruction that writes config files is evaluated, unless it uses ``ln``, ``find``, ``xargs``, ``--mount`` or
+a management API. An ActiveMQ base image is assumed to set variables such as ``ACTIVEMQ_HOME``.
 """
 
 from __future__ import annotations

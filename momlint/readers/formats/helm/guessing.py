@@ -1,4 +1,9 @@
-"""Lists the guesses behind a rendered release, each with the alternatives that could remove a fault."""
+"""Lists the guesses behind a rendered release, each with the alternatives that could remove a fault.
+
+If the values are guessed, every finding depends on that guess. For the other guesses, momlint renders the chart again
+with plausible alternatives, such as the namespaces that the chart names. A fault stays an error if it is present in all
+of them. The alternatives for ``lookup`` and APIs do not reach a packed dependency.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Renders the releases of a chart, and guesses values if none of them can be read and rendered."""
+"""Renders the releases of a chart, and guesses values if none of them can be read and rendered.
+
+If Helm fails, it runs again with a Kubernetes version that the chart accepts. A missing ``required`` value, or a
+default of an absent dependency, becomes unknown, and a finding that depends on it is a gap. A ``fail`` always counts.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,9 @@
 A helper of such a dependency has an unknown output. If it prints a word, its stand-in prints a placeholder. If it
 prints a block of YAML, its stand-in prints a comment, which `momlint.readers.formats.helm.unknown_blocks` finds in the
 output.
+
+Bitnami's ``common`` chart gets its usual helpers. An object that needs another absent helper is unread, unless that
+helper gives only labels, annotations, resources, probes or a client's placement.
 """
 
 from __future__ import annotations

@@ -2,6 +2,14 @@
 
 Each one raises `NotKnown` if it needs an unknown value, or if momlint cannot reproduce Terraform's result exactly. The
 evaluator turns Python's own errors, such as `IndexError`, into Terraform errors.
+
+These values are unknown, and are gaps only if routing depends on them:
+
+- the results of hash, time and network functions, of ``yamlencode`` and of provider functions;
+- arithmetic with fractions, the case and length of non-ASCII text, and regular expressions that could be slow;
+- results that depend on an exact type, such as the comparison of a list with a tuple.
+
+momlint assumes that an operation on an unknown input is not an error. If it is one, ``try`` can give another result.
 """
 
 from __future__ import annotations

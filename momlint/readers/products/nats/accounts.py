@@ -1,6 +1,11 @@
 """Reads the accounts of a nats-server. Each account becomes a broker, and each import becomes a link.
 
 The system account carries only the servers' own messages, so it is not a broker.
+
+momlint differs from the server if a stream import and a service import match the same message:
+
+- It passes an imported request to the stream imports of the requester's own server. The server does not.
+- It applies a stream import's new subject to a following service import. 2.9.10 keeps the original subject.
 """
 
 from __future__ import annotations

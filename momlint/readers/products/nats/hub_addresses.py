@@ -2,6 +2,16 @@
 
 The leaf node tries its URLs in a random order, unless ``no_randomize`` is set. Once it is connected, it also learns the
 address that each server of the hub's cluster advertises.
+
+momlint checks a leaf node at each server that it may use. It checks one server for the whole cluster, which is faster,
+unless one of these holds:
+
+- A topic has a budget, or the file has ``specs``.
+- A route of the cluster may fail, has permissions, or may never connect.
+- The servers differ in the leaf node's permissions, or in their imports, gateways or own hubs.
+- A server may fail, and the servers of a leaf cluster do not all know the same hubs.
+
+``trace`` and ``view`` then show a whole leaf cluster at the first hub of its first server.
 """
 
 from __future__ import annotations

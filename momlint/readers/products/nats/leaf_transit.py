@@ -7,6 +7,11 @@ gateways of the hub's subscriptions either. It does forward a message that it ge
 
 A message from ``centre`` reaches ``hills`` only while a client of ``coast`` subscribes to it too. Each such path
 therefore becomes an optional link. It proves no delivery, but it counts for ``never``, duplicates and loops.
+
+The failure analysis simplifies leaf clusters:
+
+- For ``never`` and duplicates, traffic through a leaf node to a gateway or another hub survives that node's failure.
+- An imported message that crosses a remote does not move to that remote's standby addresses.
 """
 
 from __future__ import annotations

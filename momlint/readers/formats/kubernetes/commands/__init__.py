@@ -2,4 +2,7 @@
 
 Start with `evaluation`, which finds the scripts. `kubectl` interprets their calls, and `instances` applies the result
 to manifests.
+
+- A loop over an unknown list counts as one instance.
+- A Make variable is unknown if it has several assignments, or if an included file may override it.
 """

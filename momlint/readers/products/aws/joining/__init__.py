@@ -6,4 +6,10 @@ members.
 
 Start with `planning`, which finds the groups from the `summaries` of all members. `merging` then reads each group again
 as one stack.
+
+Exactly one provider must match. Names may have unknown parts, so ``${Core}-orders`` matches
+``${AWS::StackName}-orders``. If several match, the closest match wins, and then the one in the same environment. A path
+or name with ``dev`` is not joined to one with ``prod``, unless a key names that environment.
+
+In a folder with 20 or more deployments, common words such as ``topic`` or ``events`` make no match between subfolders.
 """
