@@ -53,6 +53,7 @@ nav:
       - Check a repository: guides/check-a-repository.md
       - Check delivery: guides/check-delivery.md
       - Requirements: reference/requirements.md
+      - Service levels: reference/service-levels.md
       - List broker files: guides/list-broker-files.md
       - Survive the loss of a hub: guides/survive-the-loss-of-a-hub.md
       - RabbitMQ across Kubernetes clusters: guides/rabbitmq-across-clusters.md

@@ -13,8 +13,8 @@ from momlint.findings.masking import mask_lines
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import RecoveryRow, Topology
-    from momlint.model.topology.resolved_tables import TableRow
+    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
 
 #: The kind of an existing line, or of a line to add.
 LineKind: TypeAlias = Literal["row", "link", "colour", "new-row", "new-link"]

@@ -75,6 +75,11 @@ class Ledger:
         self._undecided = other._undecided | self._undecided
         self._unchecked = other._unchecked | self._unchecked
 
+    @property
+    def has_undecided(self) -> bool:
+        """Return whether a check of any entry did not finish."""
+        return bool(self._undecided)
+
     def violates(self, key: str, code: str) -> bool:
         """Return whether an entry is known to violate a rule."""
         return code in self.violated.get(key, ())

@@ -10,16 +10,21 @@ from momlint.base.phrasing import LISTED
 from momlint.model.topology.tolerated import describe_cases
 
 if TYPE_CHECKING:
-    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.resolved import Tolerate, Topology
 
 
 def tolerated_loss(topology: Topology) -> str:
     """Return a phrase such as ``the loss of any one link``, or an empty string if no element may fail."""
-    if topology.tolerate is None or not topology.tolerate.has_failures:
+    return described_loss(topology, topology.tolerate)
+
+
+def described_loss(topology: Topology, tolerate: Tolerate | None) -> str:
+    """Like `tolerated_loss`, for the ``tolerate`` of one service level."""
+    if tolerate is None or not tolerate.has_failures:
         return ""
     brokers = [broker.id for broker in topology.brokers]
     limits = []
-    for case in topology.tolerate.cases:
+    for case in tolerate.cases:
         of_brokers = case.brokers._replace(names=_as_patterns(case.brokers.names, brokers))
         limits.append((of_brokers, case.links, case.groups, case.sites))
     return f"the loss of {describe_cases(limits, single='one ')}"

@@ -14,6 +14,8 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from momlint.base.causes import SharedCause
 from momlint.base.nouns import Noun
 from momlint.base.phrasing import Phrase, reason_of
+from momlint.findings.locations import Part as Part
+from momlint.findings.locations import Place as Place
 from momlint.findings.locations import Position as Position
 from momlint.findings.locations import Related as Related
 from momlint.findings.locations import Span as Span
@@ -21,7 +23,16 @@ from momlint.findings.locations import span_object as span_object
 from momlint.findings.meaning import Meaning
 from momlint.findings.root_causes import LostProof, RootCause
 from momlint.findings.summary import Summary as Summary
-from momlint.findings.verdict import Coverage, Credit, ExemptRoute, Property, ReachingClient, RequiredClient, Verdict
+from momlint.findings.verdict import (
+    Coverage,
+    Credit,
+    ExemptRoute,
+    LevelScope,
+    Property,
+    ReachingClient,
+    RequiredClient,
+    Verdict,
+)
 
 
 class Severity(enum.StrEnum):
@@ -41,55 +52,6 @@ _RANKS = {Severity.ERROR: 0, Severity.WARNING: 1, Severity.NOTE: 2}
 
 #: The code of an internal error. It cannot be suppressed and always gives exit code 2.
 OWN_FAULT = "MOM902"
-
-
-#: The part of a mapping entry that a `Place` refers to. For a sequence item, all three are the same.
-Part = Literal["key", "value", "entry"]
-
-
-class Place(NamedTuple):
-    """A symbolic location: a path of keys and indices in one document of a topology.
-
-    Only `momlint.source` and `momlint.model.topology` create and resolve places, because the path depends on the file
-    format. Other code takes places from entities and narrows them with `key` and `entry`.
-
-    `document` is 0 for the main document; included files follow in reading order. `within` selects characters of a
-    value by start and exclusive end offset. `setting` is the file and span of a broker setting that has no entry of its
-    own, and belongs to the one at `path`.
-    """
-
-    document: int
-    path: tuple[str | int, ...]
-    part: Part = "entry"
-    within: tuple[int, int] | None = None
-    setting: tuple[str, Span] | None = None
-
-    @property
-    def key(self) -> Place:
-        """Return the location of this entry's key."""
-        return Place(self.document, self.path, "key")
-
-    @property
-    def entry(self) -> Place:
-        """Return the location of the whole entry, key and value."""
-        return Place(self.document, self.path)
-
-    @property
-    def section(self) -> str:
-        """Return the top-level key that contains this location, or an empty string."""
-        return str(self.path[0]) if self.path else ""
-
-    def below(self, key: str) -> Place:
-        """Return the location of the entry with a key in this mapping."""
-        return Place(self.document, (*self.path, key))
-
-    def first_of(self, key: str) -> Place:
-        """Return the location of the first item in one of this entry's lists."""
-        return Place(self.document, (*self.path, key, 0))
-
-    def at_setting(self, setting: tuple[str, Span] | None) -> Place:
-        """Return the location of a broker setting that belongs to this entry."""
-        return self._replace(setting=setting)
 
 
 @dataclass(frozen=True, slots=True)
@@ -551,6 +513,10 @@ class Proof:
     written_only: tuple[str, ...] = ()
     #: Describes the failures that each ``tolerate`` of a routed topology covers.
     tolerated: frozenset[str] = frozenset()
+    #: If entries of ``topics`` have their own ``tolerate``, these replace `tolerated` and the tolerated `scenarios`.
+    service_levels: tuple[LevelScope, ...] = ()
+    #: The number of topologies with a planned colour that does not bind every topic.
+    with_planned_levels: int = 0
 
 
 @dataclass(frozen=True, slots=True)

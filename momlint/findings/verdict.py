@@ -301,6 +301,15 @@ class DeploymentState(NamedTuple):
     guesses: tuple[tuple[str, str], ...] = ()
 
 
+class LevelScope(NamedTuple):
+    """Some entries of ``topics``, and the tolerated failures that they must survive. `survives` is empty for none."""
+
+    topics: tuple[str, ...]
+    survives: str
+    #: Whether ``subscriptions`` must survive these failures too.
+    has_subscriptions: bool = False
+
+
 class Verdict(NamedTuple):
     """What a run proved. A property that is absent was neither checked nor refuted."""
 
@@ -315,3 +324,5 @@ class Verdict(NamedTuple):
     exemptions: tuple[ExemptRoute, ...] = ()
     #: The brokers whose routes are exempt while a tolerated failure leaves them no path.
     unprotected: tuple[str, ...] = ()
+    #: The groups of topics of each topology in which an entry has its own ``tolerate``.
+    service_levels: tuple[LevelScope, ...] = ()

@@ -223,6 +223,7 @@ def add_proof(total: Proof, part: Proof) -> None:
     total.gaps += part.gaps
     total.requirements += part.requirements
     total.exemptions += part.exemptions
+    total.service_levels += part.service_levels
     total.unprotected += part.unprotected
     total.unconfirmed += part.unconfirmed
     total.bounds = tuple(dict.fromkeys((*total.bounds, *part.bounds)))

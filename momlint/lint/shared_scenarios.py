@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import fields_of
 from momlint.findings import Affected, Finding
+from momlint.model.topology.service_levels import has_service_levels, with_tolerate
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -26,6 +27,8 @@ def repeated_scenarios(parts: Sequence[LoadedTopology]) -> int:
     cover those combinations.
     """
     topologies = (part.topology for part in parts if part.topology is not None)
+    # The scenarios of a part with service levels are its colours.
+    topologies = (with_tolerate(part, None) if has_service_levels(part) else part for part in topologies)
     failing = [topology for topology in topologies if topology.colours_declared or topology.tolerate is not None]
     if len(failing) < 2:
         return 0
@@ -36,7 +39,8 @@ def repeated_scenarios(parts: Sequence[LoadedTopology]) -> int:
     counters = [*map(tolerance_of, relays)]
     declared = (scenario for relay in relays for scenario in colours_of(relay) if not is_tolerated(scenario))
     names = [scenario.colour.name for scenario in declared if scenario.colour]
-    if any(topology.tolerate and {"among", "sites"} & topology.tolerate.key_places.keys() for topology in failing):
+    tolerances = [topology.tolerate for topology in failing]
+    if any(tolerate is None or {"among", "sites"} & tolerate.key_places.keys() for tolerate in tolerances):
         return len(names) - len(set(names))  # Each part has tolerated failures of its own.
     in_parts = sum(counter.failures for counter in counters) + len(names)
     return in_parts - counters[0].failures_with(counters[1:]) - len(set(names))

@@ -72,6 +72,7 @@ def decide(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Verdi
         proof.coverage,
         exemptions=proof.exemptions,
         unprotected=tuple(sorted(set(proof.unprotected))),
+        service_levels=proof.service_levels,
     )
 
 
@@ -272,6 +273,7 @@ def combine(verdicts: Sequence[Verdict]) -> Verdict:
         coverage,
         exemptions=tuple(exemptions),
         unprotected=tuple(sorted(unprotected)),
+        service_levels=tuple(sorted(level for verdict in verdicts for level in verdict.service_levels)),
     )
 
 

@@ -40,6 +40,8 @@ _TRUSTED: Final = {
 _MAX_UNCONFIRMED: Final = 5
 #: Further claims share a line up to this many characters.
 _LINE_LENGTH: Final = 110
+#: The short verdict gives the scope of this many groups of topics.
+_MAX_LEVELS: Final = 5
 #: The remarks on the scope share its line up to this many characters.
 _MAX_SCOPE_LENGTH: Final = 118
 
@@ -172,14 +174,33 @@ def _scope(report: Report, *, is_brief: bool = False) -> Iterator[str]:
             remarks.append("There are no links between brokers.")
     if len(set(scopes.values())) > 1:
         yield from (f"Scope of {kind} topologies: {scope}." for kind, scope in scopes.items())
+        yield from _service_levels(report.verdict, is_brief=is_brief)
         yield from remarks
     elif scopes:
         sentences = [f"Scope: {next(iter(scopes.values()))}.", *remarks]
         line = " ".join(sentences)
-        yield from [line] if len(line) <= _MAX_SCOPE_LENGTH else sentences
+        if levels := [*_service_levels(report.verdict, is_brief=is_brief)]:
+            yield from (sentences[0], *levels, *remarks)
+        else:
+            yield from [line] if len(line) <= _MAX_SCOPE_LENGTH else sentences
     if brokers := report.verdict.unprotected:
         names = listed(brokers) if is_brief else listed(brokers, len(brokers))
         yield f"Unprotected: {names}. A route with an end there is exempt if a tolerated failure cuts that end off."
+
+
+def _service_levels(verdict: Verdict, *, is_brief: bool) -> Iterator[str]:
+    """Yield the further failures that each group of topics survives, ending with those that need survive none."""
+    levels = sorted(verdict.service_levels, key=lambda level: not level.survives)
+    shown = levels[:_MAX_LEVELS] if is_brief and len(levels) > _MAX_LEVELS + 1 else levels
+    for level in shown:
+        names = [listed(level.topics)] if level.topics else []
+        subject = ", and ".join([*names, "`subscriptions`"] if level.has_subscriptions else names)
+        if level.survives:
+            yield f"Scope of {subject}: also {level.survives}."
+        else:
+            yield f"Scope of {subject}: no further failure."
+    if len(shown) < len(levels):
+        yield f"{len(levels) - len(shown):,} more groups of topics have their own scope, which `--verbose` lists."
 
 
 def _delivery_scopes(report: Report) -> dict[str, str]:
@@ -208,7 +229,9 @@ def _scenarios(proof: Proof) -> str:
 
 def _routed_scope(scenarios: int, proof: Proof) -> str:
     parts = ["normal operation"]
-    if proof.with_colours == proof.estates:
+    if proof.with_planned_levels:
+        parts.append("every scenario that `plan` has not added")
+    elif proof.with_colours == proof.estates:
         parts = ["the one declared scenario" if scenarios == 1 else counted(scenarios, "declared scenario")]
     elif proof.with_colours:
         parts.append("every failure scenario")

@@ -14,7 +14,7 @@ from momlint.base.escaping import json_printable
 from momlint.base.old_files import is_old, plain_name
 from momlint.findings import span_object
 from momlint.findings.masking import mask
-from momlint.findings.verdict import SolverCheck
+from momlint.findings.verdict import LevelScope, SolverCheck
 from momlint.report.census import census_object
 from momlint.report.requirements import count_by_state
 
@@ -82,7 +82,12 @@ def verdict_object(verdict: Verdict) -> dict[str, Any]:
         "deployments": [*map(_deployment, verdict.deployments)],
         **({"exemptions": [route._asdict() for route in verdict.exemptions]} if verdict.exemptions else {}),
         **({"unprotected": list(verdict.unprotected)} if verdict.unprotected else {}),
+        **({"service_levels": [*map(_service_level, verdict.service_levels)]} if verdict.service_levels else {}),
     }
+
+
+def _service_level(level: LevelScope) -> dict[str, Any]:
+    return {"topics": list(level.topics), "subscriptions": level.has_subscriptions, "survives": level.survives}
 
 
 def coverage_object(coverage: Coverage) -> dict[str, Any]:

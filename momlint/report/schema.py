@@ -135,6 +135,9 @@ def _verdict() -> dict[str, Any]:
             "coverage": _link_coverage(),
             "exemptions": list_of(_exempt_route()),
             "unprotected": TEXTS,
+            "service_levels": list_of(
+                object_of({"topics": TEXTS, "subscriptions": {"type": "boolean"}, "survives": TEXT})
+            ),
             "census": object_of({"brokers": by_outcome, "clients": by_outcome, "unchecked": list_of(_workload())}),
             "deployments": list_of(
                 object_of(

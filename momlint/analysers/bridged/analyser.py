@@ -17,6 +17,7 @@ from momlint.analysers.bridged.credits import credits_of
 from momlint.analysers.checks import checks_of
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.scopes import specifications_without_failures
+from momlint.analysers.service_levels import level_scopes
 from momlint.analysers.stopping import stopped_analysis
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
@@ -126,10 +127,12 @@ class _BridgedAnalysis:
         confirmed += context.confirmed_specifications
         engines = {"graph": True, "smt": confirmed - by_nusmv, "ctl": context.specifications, "nusmv": by_nusmv}
         claims = forbidden_claims(topology)
+        has_restarts = 0 < len(context.restarting_keys) == len(context.durable_keys)
         survivors = survival_claims(
-            topology, context.durable_routes, context.writable_stores, has_restarts=context.has_restarts
+            topology, context.durable_routes, context.writable_stores, has_restarts=has_restarts
         )
-        has_failures = context.scenarios or context.domain_outages
+        scopes = level_scopes(topology) if context.followed is not None else ()
+        has_failures = context.scenarios or context.domain_outages or any(scope.survives for scope in scopes)
         has_budget = any(topic.has_latency_budget or topic.max_hops is not None for topic in topology.topics)
         checked = {
             Property.LOOP_FREEDOM: topology.links,
@@ -163,7 +166,8 @@ class _BridgedAnalysis:
                 slowest_ms=context.slowest_ms,
                 scenarios=context.scenarios,
                 scenario_descriptions=frozenset([context.scenario_description] if checked[Property.DELIVERY] else []),
-                domain_outages=dict.fromkeys(context.domain_outages, context.required_routes),
+                domain_outages=dict(context.domain_outages),
+                service_levels=scopes,
                 exempt_routes=context.ledger.exempt.total(),
                 exemptions=tuple(context.ledger.exemptions),
                 requirements=context.ledger.records(context.loaded),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import cached_property, partial
@@ -10,10 +11,13 @@ from typing import TYPE_CHECKING
 from momlint.analysers.bridged.asking import CheckRunner, Keys
 from momlint.analysers.interface import Request
 from momlint.analysers.ledger import Ledger
+from momlint.analysers.service_levels import merged_findings
 from momlint.findings import Draft, Place, Problem
+from momlint.model.topology.service_levels import service_levels
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
+    from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
     from momlint.analysers.bridged.loops.advice import Adviser
     from momlint.analysers.bridged.propagation.outcomes import Outcomes
     from momlint.model.topology.load import LoadedTopology
@@ -51,7 +55,8 @@ class BridgedContext:
         self.scenario_description = ""
         self.durable_routes = 0
         self.writable_stores = 0
-        self.domain_outages: list[str] = []
+        #: Describes each checked outage of machines or zones, with the number of the routes that must survive it.
+        self.domain_outages: Counter[str] = Counter()
         #: The conditions that the clusters of the required stores assume, and those that the clients' links replace.
         self.assumed: set[str] = set()
         self.settled: frozenset[str] = frozenset()
@@ -92,9 +97,13 @@ class BridgedContext:
         return self.topology.colours_declared or self.topology.tolerate is not None
 
     @property
-    def has_restarts(self) -> bool:
-        """Return whether a durable message must survive restarts."""
-        return bool(self.topology.tolerate and self.topology.tolerate.restarts and self.durable_keys)
+    def restarting_keys(self) -> list[str]:
+        """Return the keys of the entries with ``durable`` whose messages must survive restarts."""
+        keys: list[str] = []
+        for tolerate, topics, _ in service_levels(self.topology):
+            if tolerate is not None and tolerate.restarts:
+                keys += (topic.name for topic in topics if topic.durable)
+        return keys
 
     @property
     def durable_keys(self) -> list[str]:
@@ -110,6 +119,14 @@ class BridgedContext:
     ) -> Iterator[Draft]:
         """Yield the findings of a search under its time limit. Without an answer, `needed_by` stays undecided."""
         return self.selected(self.questions.findings(subject, partial(search, self), needed_by))
+
+    def in_levels(self, find: Callable[[LevelSearch], Iterable[Draft]]) -> list[Draft]:
+        """Return the findings of a search in each service level."""
+        from momlint.analysers.bridged.fault_tolerance.levels import level_searches
+
+        searches = level_searches(self.outcomes, is_listed=self.verdict is not None)
+        by_level = [(search.level, [*find(search)]) for search in searches]
+        return merged_findings(self.topology, by_level)
 
     def selected(self, drafts: list[Draft]) -> Iterator[Draft]:
         """Yield findings with their examples marked. Keep those of disabled rules, because they affect the verdict."""

@@ -23,12 +23,12 @@ from momlint.findings import CheckedRequirement, Draft
 def only_requirements(context: BridgedContext) -> tuple[CheckedRequirement, ...]:
     """Check the entries of ``topics`` in normal operation and after failures, without the search for other faults."""
     from momlint.analysers.bridged.fault_tolerance.failures import record_tolerated
+    from momlint.analysers.bridged.fault_tolerance.levels import level_searches
     from momlint.analysers.bridged.fault_tolerance.survival import Survival
     from momlint.analysers.bridged.model.scenarios import colours_of
 
     check_wildcards(context)
-    verdict = context.ask(phrase("requirement-check"), lambda: normal_verdict(context), None)
-    survival = Survival(context.outcomes, context.outcomes.pruner, verdict, (), context.ledger)
+    context.verdict = verdict = context.ask(phrase("requirement-check"), lambda: normal_verdict(context), None)
 
     def run(subject: str, check: Callable[[], object], needed_by: Iterable[str] | None = None) -> None:
         # `ask` takes None for a timeout, so wrap the result in a list.
@@ -36,18 +36,20 @@ def only_requirements(context: BridgedContext) -> tuple[CheckedRequirement, ...]
 
     if context.durable_keys:
         run(phrase("durability-check"), lambda: check_outages(context), context.durable_keys)
-    if context.has_restarts:
-        run(phrase("restart-check"), lambda: check_stores_in_restarts(context), context.durable_keys)
-    colours = colours_of(context.outcomes.relay) if survival.requirements else ()
-    for scenario in colours:
-        if scenario.colour is not None and scenario.failed:
-            # The copy caches the topology of the colour, which is then freed.
-            check = partial(survival.record_colour, replace(scenario))
-            run(phrase("colour-check", colour=scenario.colour.name), check)
-    if context.topology.tolerate is not None:
-        run(phrase("tolerance-check"), lambda: survival.count_tolerated(with_subscriptions=False))
-        run(phrase("tolerance-check"), lambda: record_tolerated(context.outcomes, survival))
-    context.ledger.leave_undecided(phrase("search-too-large"), survival.undecided)
+    if context.restarting_keys:
+        run(phrase("restart-check"), lambda: check_stores_in_restarts(context), context.restarting_keys)
+    for _, outcomes, _ in level_searches(context.outcomes, is_listed=verdict is not None):
+        survival = Survival(outcomes, outcomes.pruner, verdict, (), context.ledger)
+        colours = colours_of(outcomes.relay) if survival.requirements else ()
+        for scenario in colours:
+            if scenario.colour is not None and scenario.failed:
+                # The copy caches the topology of the colour, which is then freed.
+                check = partial(survival.record_colour, replace(scenario))
+                run(phrase("colour-check", colour=scenario.colour.name), check)
+        if outcomes.relay.topology.tolerate is not None:
+            run(phrase("tolerance-check"), partial(survival.count_tolerated, with_subscriptions=False))
+            run(phrase("tolerance-check"), partial(record_tolerated, outcomes, survival))
+        context.ledger.leave_undecided(phrase("search-too-large"), survival.undecided)
     check_stores(context)
     context.questions.record_overdue()
     return context.ledger.records(context.loaded)

@@ -161,9 +161,7 @@ def confirm_budgets(context: CheckContext, drafts: Iterable[Draft]) -> None:
     from momlint.analysers.routed.requests import BudgetsRequest
 
     # The solver reads the scenarios from the topology, so the rules must have checked all of them.
-    is_complete = (
-        context.is_whole("groups", "failures.tolerate") and len(context.all_colours) == context.overlay.colours
-    )
+    is_complete = context.is_whole("groups", "failures.tolerate") and context.has_known_colours
     if not is_complete or context.ask.undecided:
         return
     # The rules have finished, so this repeats no work outside their time limits.

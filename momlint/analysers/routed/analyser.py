@@ -20,6 +20,7 @@ from momlint.analysers.interface import Analysis, FleetServices, Outcome, Reques
 from momlint.analysers.ledger import Ledger
 from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, Disagreement, QueryRunner, UndecidedScope
 from momlint.analysers.scopes import specifications_without_failures, tolerated_loss
+from momlint.analysers.service_levels import level_scopes, merged_findings
 from momlint.analysers.stopping import stopped_analysis
 from momlint.base.clock import limited
 from momlint.base.errors import InputTooLarge, ReplayError
@@ -29,14 +30,11 @@ from momlint.findings import CheckedRequirement, Draft, Place, Proof, Summary
 from momlint.findings.verdict import Credit, Property
 from momlint.model.topology.files import is_address
 from momlint.model.topology.load import LoadedTopology
-from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.model import Measure
     from momlint.analysers.routed.diagnosis.context import CheckContext
-    from momlint.analysers.routed.recovery.colours import FailedElements
     from momlint.findings import ReportSection
-    from momlint.model.topology.resolved import Topology
 
 #: The rule categories that `momlint.analysers.routed.checks` implements.
 FAMILIES: Final = frozenset({"budget", "forwarding", "recovery", "resilience", "spec"})
@@ -112,12 +110,10 @@ class _UndecidedAnalysis:
 
 
 class RoutedAnalysis:
-    """The analysis of one routed topology. `context` is passed to each check."""
+    """The analysis of one routed topology. `context` is passed to each check, or else that of each service level."""
 
     def __init__(self, loaded: LoadedTopology, request: Request) -> None:
-        from momlint.analysers.routed.diagnosis.context import CheckContext
-        from momlint.analysers.routed.overlay.build import build
-        from momlint.analysers.routed.overlay.needs import Needs
+        from momlint.analysers.routed.levels import contexts_of
 
         topology = loaded.topology
         assert topology is not None
@@ -136,32 +132,9 @@ class RoutedAnalysis:
         self._unrelated: list[tuple[str, str]] = []
         #: The rules that ran and found nothing, not even a finding that another supersedes.
         self._silent: set[str] = set()
-        needs = Needs.of(len(topology.brokers), topology.topics)
-        implied: tuple[FailedElements, ...] = ()
-        unchecked_failures, has_failover_cuts = 0, False
-        if topology.colours_declared or topology.tolerate is not None:
-            from momlint.analysers.routed.recovery.implied import failover_failures, implied_failures, selects_failures
-
-            is_selective = selects_failures(topology)
-            listed = failover_failures(topology) if is_selective else implied_failures(topology)
-            if has_failover_cuts := is_selective and listed.beyond > 0:
-                from momlint.analysers.routed.failover_cuts import with_failover_cuts
-
-                listed = with_failover_cuts(topology, listed)
-            implied, unchecked_failures = listed
-        routed = None
-        if len(topology.brokers) >= MANY_BROKERS and request.engine in ("auto", "graph"):
-            from momlint.analysers.routed.recovery.implied import budget_destinations
-
-            routed = budget_destinations(topology)
-        overlay, entries = build(topology, needs, implied, routed=routed)
         ask = QueryRunner(request.engine, request.timeout, request.nusmv, request.solver, spread=request.spread)
-        if unchecked_failures:
-            subject = phrase("whether-survives-failures", count=unchecked_failures)
-            ask.leave_too_many(subject, _needing_each_failure(topology))
-        self.context = CheckContext(topology, overlay, ask, entries, needs)
-        self.context.has_failover_cuts = has_failover_cuts
-        self.context.selects = request.selects
+        is_large = len(topology.brokers) >= MANY_BROKERS and request.engine in ("auto", "graph")
+        self.context, self._levels = contexts_of(topology, ask, request, is_large=is_large)
         if (report := self.context.block_report) is not None:
             ask.undecided += [(phrase("whether-routes-deliver"), reason) for reason in report.lost]
         if request.protocol and request.selects(SETTLES):
@@ -173,9 +146,10 @@ class RoutedAnalysis:
         """Yield the findings of the selected built-in rules, custom rules and specification syntax checks."""
         from momlint.analysers.routed.accounting import confirm_budgets, record_findings
         from momlint.analysers.routed.diagnosis.default_routes import merge_by_route
+        from momlint.analysers.routed.levels import LEVEL_RULES
 
         topology, selects = self.context.topology, self.request.selects
-        about_budgets: list[Draft] = []
+        about_budgets: list[list[Draft]] = [[] for _ in self._levels]
         for code, check in checks_of(topology):
             if selects(code):
                 drafts = self._run(code, partial(_of_topology, check))
@@ -187,13 +161,19 @@ class RoutedAnalysis:
             needed = SECTIONS_OF_FAMILY.get(name.family)
             if needed is not None and topology.section_places.keys().isdisjoint(needed):
                 continue
-            run = self._run_unrelated if name.family == "spec" else self._run
-            drafts = run(name.code, name.check("momlint.analysers.routed.checks"))
+            find = name.check("momlint.analysers.routed.checks")
+            if name.code in LEVEL_RULES:
+                by_level = [(level, self._run(name.code, find, context)) for level, context in self._levels]
+                drafts = merged_findings(topology, by_level)
+                if name.family == "budget":
+                    for known, (_, found) in zip(about_budgets, by_level, strict=True):
+                        known.extend(found)
+            else:
+                drafts = self._run_unrelated(name.code, find) if name.family == "spec" else self._run(name.code, find)
             record_findings(self._ledger, drafts)
             self._has_failed = self._has_failed or any(map(self.request.fails_run, drafts))
             if not drafts:
                 self._silent.add(name.code)
-            about_budgets += drafts if name.family == "budget" else ()
             yield from merge_by_route(self.context, drafts)
         self._run_accounting()
         if topology.unprotected and selects("MOM205"):
@@ -201,7 +181,8 @@ class RoutedAnalysis:
 
             yield from self._run_unrelated("MOM205", idle_entries)
         if self._checks_budgets():
-            confirm_budgets(self.context, about_budgets)
+            for (_, context), found in zip(self._levels, about_budgets, strict=True):
+                confirm_budgets(context, found)
         for policy in self.request.policies:
             if selects(policy.code):
                 from momlint.analysers.routed import policies
@@ -222,17 +203,18 @@ class RoutedAnalysis:
         codes = [code for code, is_needed in needed.items() if is_needed]
         return bool(codes) and all(map(self.request.selects, (*codes, "MOM604")))
 
-    def _run(self, code: str, check: Callable[[CheckContext], Iterable[Draft]]) -> list[Draft]:
+    def _run(
+        self, code: str, check: Callable[[CheckContext], Iterable[Draft]], context: CheckContext | None = None
+    ) -> list[Draft]:
         """Return the findings of one rule. Its time limit excludes engine queries, which have their own."""
         announce_step(f"checking {code}")
+        context = context or self.context
         drafts: list[Draft] = []
         try:
-            if not limited(
-                self.request.timeout or QUESTION_SECONDS, partial(_collect_drafts, drafts, check, self.context)
-            ):
+            if not limited(self.request.timeout or QUESTION_SECONDS, partial(_collect_drafts, drafts, check, context)):
                 scope = UndecidedScope()
                 if code in _BUDGET_MEASURES:
-                    topics = self.context.budget_topics(*_BUDGET_MEASURES[code])
+                    topics = context.budget_topics(*_BUDGET_MEASURES[code])
                     scope = UndecidedScope(topics, MORE_TIME)
                 subject = phrase("whether-rule-applies", code=code)
                 self.context.ask.leave_undecided(subject, _time_limit_reason(self.request), scope)
@@ -265,22 +247,25 @@ class RoutedAnalysis:
                 if len(context.overlay.pair_source):
                     self._assumed |= dict.fromkeys(assumed_routing(context), 0)
                 record_lost_messages(self._ledger, context)
-                self._exempt_routes = record_exemptions(self._ledger, context)
+                self._exempt_routes += record_exemptions(self._ledger, context)
             return ()
 
         def measure(context: CheckContext) -> Iterable[Draft]:
             if context.latencies is not None:
-                self._slowest_ms = max(context.latencies.slowest_ms(), context.slowest_uplink_ms)
+                self._slowest_ms = max(self._slowest_ms, context.latencies.slowest_ms(), context.slowest_uplink_ms)
                 if self.request.selects("MOM604") and (paths := context.longest_paths) is not None:
                     self._slowest_ms = max(self._slowest_ms, float(paths.found.slowest * paths.model.unit))
                 if context.latencies.lacks_a_latency():
                     self._assumed["missing-latencies"] = 0
             return ()
 
-        self._run("MOM303", account)
-        has_timed_out = phrase("whether-rule-applies", code="MOM601") in self.context.ask.scopes
-        if self.request.selects("MOM601") and not has_timed_out:
-            self._run("MOM601", measure)
+        for _, context in self._levels:
+            if self.context.asked_arrival:
+                self._run("MOM303", _ask_arrival, context)
+            self._run("MOM303", account, context)
+            has_timed_out = phrase("whether-rule-applies", code="MOM601") in context.ask.scopes
+            if self.request.selects("MOM601") and not has_timed_out:
+                self._run("MOM601", measure, context)
 
     def _checked_requirements(self) -> tuple[CheckedRequirement, ...]:
         ask = self.context.ask
@@ -304,13 +289,18 @@ class RoutedAnalysis:
         seconds = request.timeout or QUESTION_SECONDS
         sections = self._report_sections(seconds)
         # Do this before reading the counters, because it may run more queries.
-        checked = context.asked_arrival
+        contexts = [level for _, level in self._levels]
+        checked = all(level.asked_arrival for level in contexts)
         silent = {name.code for name in rule_names() if request.selects(name.code)}.difference(found)
         # An undecided query or rule might hide a violation of `tolerate`.
-        meets_tolerance = checked and not ask.undecided and context.meets_tolerance(silent)
+        tolerant = [level for level in contexts if level.topology.tolerate and level.topology.tolerate.has_failures]
+        meets_tolerance = checked and not ask.undecided and bool(tolerant)
+        meets_tolerance = meets_tolerance and all(level.meets_tolerance(silent) for level in tolerant)
+        scopes = level_scopes(topology)
+        has_tolerance = bool(tolerant) if scopes else topology.tolerate is not None
         announce_step("confirming the results")
         ask.settle(has_failed=self._has_failed)
-        confirm_delivery(context, self._silent)
+        confirm_delivery(contexts, self._silent)
         requirements = self._checked_requirements()
         bounds = self._record_protocol_check()
         outcome = Outcome(
@@ -325,14 +315,16 @@ class RoutedAnalysis:
             Proof(
                 estates=int(checked),
                 with_colours=int(checked and topology.colours_declared),
-                with_promise=int(checked and topology.tolerate is not None),
+                with_planned_levels=int(any(not level.has_binding_colours for level in contexts)),
+                with_promise=int(checked and has_tolerance),
                 promise_kept=int(meets_tolerance),
-                tolerated=frozenset([tolerated_loss(topology)] if meets_tolerance else []),
+                tolerated=frozenset(["" if scopes else tolerated_loss(topology)] if meets_tolerance else []),
+                service_levels=scopes,
                 engines=tuple(sorted(ask.engines_used)),
                 questions=ask.questions,
                 decided_twice=ask.decided_twice,
                 unconfirmed=tuple(ask.unconfirmed),
-                refuted=context.refuted_pairs if context.is_whole("links") else 0,
+                refuted=sum(level.refuted_pairs for level in contexts) if context.is_whole("links") else 0,
                 specifications=ask.specifications,
                 false_specifications=ask.false_specifications,
                 specifications_without_failures=specifications_without_failures(topology),
@@ -445,21 +437,10 @@ class RoutedAnalysis:
             )
 
 
-def _needing_each_failure(topology: Topology) -> list[str]:
-    """Return the topics that stay undecided if the tolerated failures are too many to list.
-
-    The search for disconnecting failures decides a topic whose clients stay and whose messages take shortest paths.
-    Its budgets select their own failures, unless the topology is incomplete.
-    """
-    has_other_routes = not topology.heals or topology.protocol != "shortest-path"
-    static_dests = hub_routed(topology).union(dest for row in topology.table_rows for dest in row.destinations)
-    names = []
-    for topic in topology.topics:
-        may_move = not topology.takeover.keys().isdisjoint((*topic.publishers, *topic.subscribers))
-        has_budget = bool(topology.incomplete) and (topic.max_latency_ms is not None or topic.max_hops is not None)
-        if has_other_routes or may_move or has_budget or not static_dests.isdisjoint(topic.subscribers):
-            names.append(topic.name)
-    return names
+def _ask_arrival(context: CheckContext) -> Iterable[Draft]:
+    """Run the delivery query of a level, which may have had no selected rule of its own."""
+    _ = context.broken
+    return ()
 
 
 def _of_topology(check: Check, context: CheckContext) -> Iterable[Draft]:

@@ -6,7 +6,7 @@ reveal a bug in healing, failover or a reduction.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Set
+from collections.abc import Iterator, Sequence, Set
 from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.routed.accounting import needed_rules
@@ -22,15 +22,16 @@ if TYPE_CHECKING:
 _DELIVERY: Final = (Property.DELIVERY, Property.FAULT_TOLERANCE)
 
 
-def confirm_delivery(context: CheckContext, silent: Set[str]) -> None:
+def confirm_delivery(levels: Sequence[CheckContext], silent: Set[str]) -> None:
     """Complete the solver's credits, after `QueryRunner.settle`. The `silent` rules ran and found nothing."""
-    ask = context.ask
+    ask = levels[0].ask
     if ask.credits.get(Property.BUDGETS, Credit()).solver is SolverCheck.WITNESS:
-        ask.credits[Property.BUDGETS] = ask.credits[Property.BUDGETS].trusting(*_budget_reductions(context))
-    trusted = [*_work_in_overlay(context)]
+        for context in levels:
+            ask.credits[Property.BUDGETS] = ask.credits[Property.BUDGETS].trusting(*_budget_reductions(context))
+    trusted = [work for context in levels for work in _work_in_overlay(context)]
     if not trusted or all(credit.solver is SolverCheck.NONE for credit in ask.credits.values()):
         return
-    is_derived = _is_proved(context, silent) and _derives_delivery(context)
+    is_derived = all(_is_proved(context, silent) for context in levels) and all(map(_derives_delivery, levels))
     for name, credit in ask.credits.items():
         if name in _DELIVERY and not is_derived:
             ask.credits[name] = credit.trusting(*trusted)
@@ -67,7 +68,7 @@ def _is_proved(context: CheckContext, silent: Set[str]) -> bool:
     topology, ask = context.topology, context.ask
     if not context.asked_arrival or ask.undecided or ask.disagreements:
         return False
-    if topology.incomplete or len(context.all_colours) < context.overlay.colours:
+    if topology.incomplete or not context.has_known_colours:
         return False
     # MOM503 is about exemptions, and not about lost messages.
     if context.refuted_pairs or not silent >= set(needed_rules(context)) - {"MOM503"}:
@@ -83,7 +84,7 @@ def _derives_delivery(context: CheckContext) -> bool:
     for broker, entry in context.topology.takeover.items():
         for _, targets in entry.by_noun():
             # MOM409 reports the brokers that do fail with all their targets.
-            if not context.overlay.failed_broker[:, [broker, *targets]].all(axis=1).any():
+            if not context.overlay.failed_broker[context.all_colours][:, [broker, *targets]].all(axis=1).any():
                 standbys.append((broker, *targets))
     fault = context.ask.delivery_fault(context.topology, context.overlay, standbys)
     if isinstance(fault, str):

@@ -78,6 +78,10 @@ def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
         deployments=deployments,
         exemptions=exemptions,
         unprotected=tuple(map(mask_text, verdict.unprotected)),
+        service_levels=tuple(
+            level._replace(topics=tuple(map(mask_text, level.topics)), survives=mask_text(level.survives))
+            for level in verdict.service_levels
+        ),
     )
 
 

@@ -17,6 +17,7 @@ from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.outcome import Outcome
 from momlint.lint.trials.running import Trials, trial_options
 from momlint.model.topology.resolved import Group, Tolerate, Topology
+from momlint.model.topology.service_levels import has_service_levels
 
 if TYPE_CHECKING:
     from momlint.lint.causes.symptoms import Estate, Symptoms
@@ -202,7 +203,7 @@ class Replay:
         """Return the input with a ``tolerate`` that covers only the sampled failures, each as a group."""
         topology = topology_of(opened)
         tolerate = topology.tolerate
-        if tolerate is None or topology.needs_all_colours:
+        if tolerate is None or topology.needs_all_colours or has_service_levels(topology):
             return opened
         groups = []
         for number, sampled in enumerate(self._failures):

@@ -24,13 +24,12 @@ from momlint.model.topology.resolved import (
     Colour,
     Group,
     Link,
-    RecoveryRow,
     Spec,
     Tolerate,
     Topic,
     Topology,
 )
-from momlint.model.topology.resolved_tables import TableRow
+from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
 
 
 def json_schema(kinds: Iterable[str] = ()) -> dict[str, Any]:

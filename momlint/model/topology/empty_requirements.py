@@ -12,6 +12,7 @@ from dataclasses import replace
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place
 from momlint.model.topology.resolved import Topic, Topology
+from momlint.model.topology.service_levels import service_levels
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.tolerated import ToleratedCase
@@ -39,7 +40,11 @@ def find_empty_requirements(topology: Topology, origins: Origins, *, has_configu
             draft = _empty_delivery(topology, place, matches, has_other_claims=has_other_claims)
         if draft is not None:
             yield replace(draft, affected=Affected(tuple(topic.name for topic in matches)))
-    of_tolerate = [*_empty_tolerance(topology, has_configuration=has_configuration)]
+    of_tolerate: list[Draft] = []
+    for level in service_levels(topology):
+        subscriptions = topology.subscriptions if level.is_default else None
+        alone = replace(topology, topics=level.topics, tolerate=level.tolerate, subscriptions=subscriptions)
+        of_tolerate += _empty_tolerance(alone, has_configuration=has_configuration)
     yield from of_tolerate or _empty_takeover(topology)
 
 
@@ -87,10 +92,11 @@ def _empty_delivery(
     if not any(topic.subscribers or topic.queues or topic.forbids for topic in matches):
         is_heard = any(topic.wildcard_subscribers for topic in matches)
         # MOM201 reports a routed entry without subscribers, and MOM102 the keys of a bridged one.
-        if topology.protocol != "relay" and is_heard and budget:
-            help_ = f"move `{budget}` to the entry of the filter, or list the subscribers here"
-            return _at_key(place, budget, phrase("only-wildcard-subscribers"), help_)
-        if topology.protocol == "relay" and not (is_heard or budget or first.arrives_as or first.durable):
+        key = budget or ("tolerate" if first.tolerate else None)
+        if topology.protocol != "relay" and is_heard and key:
+            help_ = f"move `{key}` to the entry of the filter, or list the subscribers here"
+            return _at_key(place, key, phrase("only-wildcard-subscribers"), help_)
+        if topology.protocol == "relay" and not (is_heard or key or first.arrives_as or first.durable):
             help_ = "add `subscribers`, or declare the messages under `publications`"
             return empty_requirement(place.key, name, phrase("without-subscribers"), help_)
         return None
@@ -127,7 +133,7 @@ def _empty_tolerance(topology: Topology, *, has_configuration: bool) -> Iterator
     if 0 < len(exempting) < len(cases):
         why = phrase("stops-an-end", failure=exempting[0].brokers.describe())
         help_ = "name the broker that serves a failed broker's clients under `failures.takeover`, or remove the item"
-        yield empty_requirement(topology.section_places["failures.tolerate"], "brokers", why, help_)
+        yield empty_requirement(topology.tolerate.place or topology.place, "brokers", why, help_)
 
 
 def _exempts_every_route(topology: Topology, case: ToleratedCase) -> bool:

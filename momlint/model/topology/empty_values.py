@@ -48,13 +48,15 @@ def find_empty_values(loaded: LoadedTopology) -> Iterator[Draft]:
 def _keys_without_value(document: Document) -> Iterator[tuple[tuple[str, ...], ScalarNode, str]]:
     """Yield the path and the key of each requirement that has no value, with its help."""
     for key, value in _pairs(document.find(("failures",))):
-        if key.text == "tolerate" and (_is_empty(value) or any(map(_is_empty, _items(value)))):
+        if key.text == "tolerate" and _has_empty_case(value):
             yield ("failures", "tolerate"), key, _TOLERATE_HELP
     for name, entry in _pairs(document.find(("topics",))):
         for key, value in _pairs(entry):
             path = "topics", name.text, key.text
             if key.text in ("never", "never_others") and _is_empty(value):
                 yield path, key, _NEVER_HELP
+            elif key.text == "tolerate" and _has_empty_case(value):
+                yield path, key, _TOLERATE_HELP
             elif key.text in ("max_hops", "max_latency_ms") and _is_null(value):
                 yield path, key, _BUDGET_HELP
             elif key.text == "max_latency_ms":
@@ -62,6 +64,10 @@ def _keys_without_value(document: Document) -> Iterator[tuple[tuple[str, ...], S
                 # If neither has a value, that is an input error.
                 if len(empty_keys) == 1 < len(_pairs(value)):
                     yield (*path, empty_keys[0].text), empty_keys[0], _BUDGET_HELP
+
+
+def _has_empty_case(tolerate: Node) -> bool:
+    return _is_empty(tolerate) or any(map(_is_empty, _items(tolerate)))
 
 
 def _denying_key(link: Node) -> ScalarNode | None:

@@ -28,6 +28,7 @@ from momlint.model.topology.sections.failures_model import (
     RecoveryRowEntry,
     Scenarios,
     SpecEntry,
+    Tolerated,
     TolerateEntry,
 )
 from momlint.model.topology.sections.forms import budget_form, deployment_form, end_form, message_form, subscriber_form
@@ -185,6 +186,11 @@ class TopicEntry(Model):
     )
     max_hops: Count | None = Field(
         None, description="The maximum number of links from any publisher to any subscriber."
+    )
+    tolerate: Tolerated | None = Field(
+        None,
+        description="The failures that the delivery and the budgets of this entry must survive. It replaces "
+        "`failures.tolerate` for this entry, and has the same forms.",
     )
     tags: Texts | None = Field(None, description="Labels that custom rules use to select topics.")
 

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved_clients import ClientEnd
     from momlint.model.topology.resolved_messages import RequiredMessage
     from momlint.model.topology.resolved_plans import PlanRecord
-    from momlint.model.topology.resolved_tables import TableRow
+    from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
 
 
 #: Replaces the place of an entity, so that entities from different files can be compared.
@@ -229,6 +229,8 @@ class Topic:
     undeclared_queues: tuple[QueueSubscriber, ...] = ()
     #: The tighter budget of normal operation. `max_latency_ms` applies in every scenario.
     normal_latency_ms: float | None = None
+    #: The entry's own ``tolerate``, if it has one (see `momlint.model.topology.service_levels`).
+    tolerate: Tolerate | None = None
 
     @property
     def has_latency_budget(self) -> bool:
@@ -372,32 +374,18 @@ class Colour:
     incomplete: bool = False
     #: The names of the failed members of clusters, whether the colour lists them, their broker or their cluster.
     failed_members: tuple[str, ...] = ()
+    #: Whether the routes under check must survive it. A planned colour binds only the entries that tolerate it.
+    is_binding: bool = True
+
+    @property
+    def is_checked(self) -> bool:
+        """Return whether the routes are checked in the colour."""
+        return self.is_binding and not self.incomplete
 
     @property
     def has_failures(self) -> bool:
         """Return whether anything fails in the colour."""
         return bool(self.failed_links or self.failed_brokers or self.failed_members)
-
-
-@dataclass(frozen=True, slots=True)
-class RecoveryRow:
-    """A recovery route: in each of `colours`, broker `location` sends messages for `destination` to `via`.
-
-    With `inverted` (``except`` in YAML), it applies in all other colours instead. `is_shared` marks a pattern's row.
-    """
-
-    place: Place
-    location: int
-    destination: int
-    via: int
-    colours: tuple[int, ...]
-    inverted: bool = False
-    is_shared: bool = False
-
-    @property
-    def table_place(self) -> Place:
-        """Return the location of the table that contains this route: its broker key, or the start of its file."""
-        return Place(self.place.document, self.place.path[:-1], "key")
 
 
 @dataclass(frozen=True, slots=True)
@@ -489,7 +477,10 @@ class Topology:
     colours_declared: bool = False
     recovery_rows: Sequence[RecoveryRow] | None = None
     recovery_file: str | None = None
+    #: The failures that the file or any entry of `topics` tolerates.
     tolerate: Tolerate | None = None
+    #: The file's own ``tolerate``. It is set only if an entry of `topics` has one too.
+    file_tolerate: Tolerate | None = None
     #: Maps a broker index to its unique failover targets. The first live target takes over its clients.
     takeover: Takeovers = field(default_factory=dict)
     specs: Sequence[Spec] = ()
@@ -532,6 +523,10 @@ class Topology:
     assumed_returns: frozenset[str] = frozenset()
     #: The links with a pick for each server, if `links` treats some servers as interchangeable.
     links_without_pools: Sequence[Link] | None = None
+    #: The links, the takeovers and the number of written documents that `resolution.failover` got, and its result.
+    before_failover: tuple[Sequence[Link], Takeovers, int, Sequence[Link]] | None = field(
+        default=None, compare=False, repr=False
+    )
     #: How each router with a configuration distributes messages among subscribers, by broker name.
     distributions: Mapping[str, LocatedDistribution] = field(default_factory=dict, compare=False)
 

@@ -1,4 +1,4 @@
-"""Defines the resolved entries of ``routing.tables``."""
+"""Defines the resolved entries of ``routing.tables`` and ``failures.recovery``."""
 
 from __future__ import annotations
 
@@ -52,4 +52,25 @@ class TableRow:
     @property
     def table_place(self) -> Place:
         """Return the location of the key of the routing table that contains this entry."""
+        return Place(self.place.document, self.place.path[:-1], "key")
+
+
+@dataclass(frozen=True, slots=True)
+class RecoveryRow:
+    """A recovery route: in each of `colours`, broker `location` sends messages for `destination` to `via`.
+
+    With `inverted` (``except`` in YAML), it applies in all other colours instead. `is_shared` marks a pattern's row.
+    """
+
+    place: Place
+    location: int
+    destination: int
+    via: int
+    colours: tuple[int, ...]
+    inverted: bool = False
+    is_shared: bool = False
+
+    @property
+    def table_place(self) -> Place:
+        """Return the location of the table that contains this route: its broker key, or the start of its file."""
         return Place(self.place.document, self.place.path[:-1], "key")

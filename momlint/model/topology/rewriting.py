@@ -17,8 +17,8 @@ from momlint.source.patching import Patches, Unpatchable, item_at
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Link, RecoveryRow
-    from momlint.model.topology.resolved_tables import TableRow
+    from momlint.model.topology.resolved import Link
+    from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
 
 
 def route_of(place: Place) -> tuple[int, tuple[str | int, ...]]:

@@ -49,6 +49,11 @@ class FailureLimit(NamedTuple):
         """Return whether some elements may fail at once."""
         return len(indices) <= self.most and all(map(self.allows, indices))
 
+    def includes(self, other: FailureLimit) -> bool:
+        """Return whether this limit covers all that another covers."""
+        has_pool = self.among is None or (other.among is not None and other.among <= self.among)
+        return not other.most or (other.most <= self.most and has_pool)
+
     def shared_with(self, other: FailureLimit) -> FailureLimit:
         """Return the limit that covers what both limits cover."""
         most = min(self.most, other.most)
@@ -79,6 +84,10 @@ class ToleratedCase(NamedTuple):
     def members(self) -> int:
         """Return the most members of clusters that fail one by one, where they share stores."""
         return self.brokers.most if self.brokers.among is None or self.brokers.has_members else 0
+
+    def includes(self, other: ToleratedCase) -> bool:
+        """Return whether each limit of this case covers that of another."""
+        return all(map(FailureLimit.includes, self, other))
 
     def covers_groups(self, groups: Collection[int]) -> bool:
         """Return whether some groups and sites may fail at once."""

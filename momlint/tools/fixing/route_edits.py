@@ -14,7 +14,8 @@ from momlint.tools.fixing.tables import RouteChange
 from momlint.tools.fixing.writers.rows import CsvRows
 
 if TYPE_CHECKING:
-    from momlint.model.topology.resolved import RecoveryRow, Topology
+    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.resolved_tables import RecoveryRow
 
 
 def write_routes(rewriting: Rewriting, fix: RouteFix) -> None:

@@ -109,8 +109,42 @@ def checked(text: str, rule: CustomRule) -> Report:
     return merge([lint_bytes(text.encode(), "estate.yaml", options)], options)
 
 
-def test_survives_is_undecided() -> None:
-    assert checked(CLINIC, policy("survives", links_fail=1)).summary.undecided == 1
+def survival_findings(text: str, **failing: int) -> list[tuple[int, str]]:
+    rule = policy("survives", **failing)
+    report = checked(text, rule)
+    assert report.summary.undecided == 0
+    return [(finding.span.start.line, finding.message) for finding in report.findings if finding.code == rule.code]
+
+
+def test_survives_reports_a_link_without_a_second_path_at_the_topic() -> None:
+    ((line, message),) = survival_findings(CLINIC, links_fail=1)
+    assert line == 8
+    assert message.endswith("fails, `hub` no longer gets `patients/#` from `clinic`")
+
+
+def test_survives_accepts_a_second_path_until_two_links_fail() -> None:
+    assert survival_findings(MILL, links_fail=1) == []
+    assert len(survival_findings(MILL, links_fail=2)) == 1
+
+
+def test_survives_ignores_the_exemptions_of_the_file() -> None:
+    lenient = CLINIC + "failures: {tolerate: single-link, unprotected: [clinic]}\n"
+    assert len(survival_findings(lenient, links_fail=1)) == 1
+
+
+def test_survives_checks_a_link_that_stays_at_its_standby() -> None:
+    text = """momlint: 1
+routing: {protocol: relay}
+brokers: [shop, hub, spare]
+links:
+  - {from: shop, to: hub, alternatives: {hub: [spare]}, returns: RETURNS}
+topics:
+  sales: {publishers: [shop], subscribers: [hub]}
+colours: {quiet: []}
+failures: {takeover: {hub: spare}}
+"""
+    assert survival_findings(text.replace("RETURNS", "true"), brokers_fail=1) == []
+    assert survival_findings(text.replace("RETURNS", "false"), brokers_fail=1) != []
 
 
 @pytest.mark.every_case

@@ -17,8 +17,12 @@ def find(context: BridgedContext) -> Iterator[Draft]:
 
 def _latencies(context: BridgedContext) -> list[Draft]:
     from momlint.analysers.bridged.deliveries.latency_summary import summarise_latencies
+    from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
 
-    summary = summarise_latencies(context.outcomes.relay, context.outcomes.listed.required)
-    context.slowest_ms = summary.slowest_ms
-    context.assumed |= summary.assumed
-    return summary.drafts
+    def in_level(search: LevelSearch) -> list[Draft]:
+        summary = summarise_latencies(search.outcomes.relay, search.outcomes.listed.required)
+        context.slowest_ms = max(context.slowest_ms, summary.slowest_ms)
+        context.assumed |= summary.assumed
+        return summary.drafts
+
+    return context.in_levels(in_level)

@@ -3,9 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
+from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.context import BridgedContext
+from momlint.base.phrasing import listed
 from momlint.findings import Draft
+from momlint.model.topology.service_levels import has_service_levels
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
@@ -18,20 +25,36 @@ def _failures(context: BridgedContext) -> list[Draft]:
     """Return the findings that exist only after a failure or a failover, or under other picks of addresses."""
     if not (context.has_scenarios or any(link.alternatives for link in context.topology.links)):
         return []
-    from momlint.analysers.bridged.fault_tolerance.failures import Failures
-
-    reported, index = context.delivery_drafts, context.loaded.index
-    looping, duplicating = context.looping, context.duplicating
-    failures = Failures(
-        context.outcomes, context.verdict, reported, looping, duplicating, topology=index, ledger=context.ledger
-    )
-    for subject, check in failures.first_checks():
-        context.ask(subject, check)
-    for subject, check in failures.checks(context.request.spread, context.request.fails_run):
-        context.ask(subject, check, lambda: failures.open_keys)
-    for subject, check in failures.last_checks(with_single_moves=not context.request.is_replay):
-        context.ask(subject, check)
+    drafts = context.in_levels(partial(_in_level, context))
     context.assumed.update(context.topology.assumed_returns)
     context.undecided[:] = dict.fromkeys(context.undecided)
-    context.scenarios, context.scenario_description = failures.scenarios, failures.description
+    if has_service_levels(context.topology):  # The verdict gives the tolerated failures of each level.
+        names = [colour.name for colour in context.topology.colours if colour.has_failures and not colour.incomplete]
+        context.scenarios, context.scenario_description = len(names), listed(names) if names else ""
+    return drafts
+
+
+def _in_level(context: BridgedContext, search: LevelSearch) -> list[Draft]:
+    from momlint.analysers.bridged.fault_tolerance.failures import Failures
+
+    failures = Failures(
+        search.outcomes,
+        context.verdict,
+        context.delivery_drafts,
+        context.looping,
+        context.duplicating,
+        topology=context.loaded.index,
+        ledger=context.ledger,
+        finds_faults=search.is_widest,
+    )
+    keys = None if search.is_widest else {topic.name for topic in search.level.topics}
+    if search.is_widest:
+        for subject, check in failures.first_checks():
+            context.ask(subject, check)
+    for subject, check in failures.checks(context.request.spread, context.request.fails_run):
+        context.ask(subject, check, lambda: keys if failures.open_keys is None else failures.open_keys)
+    if search.is_widest:
+        for subject, check in failures.last_checks(with_single_moves=not context.request.is_replay):
+            context.ask(subject, check)
+        context.scenarios, context.scenario_description = failures.scenarios, failures.description
     return failures.drafts

@@ -13,8 +13,8 @@ def find(context: BridgedContext) -> Iterator[Draft]:
     """Yield the findings about the entries with ``durable``."""
     if durable := context.durable_keys:
         yield from context.run(phrase("durability-check"), check_outages, durable)
-    if context.has_restarts:
-        yield from context.run(phrase("restart-check"), check_stores_in_restarts, durable)
+    if restarting := context.restarting_keys:
+        yield from context.run(phrase("restart-check"), check_stores_in_restarts, restarting)
 
 
 def check_outages(context: BridgedContext) -> list[Draft]:
@@ -38,8 +38,9 @@ def check_stores_in_restarts(context: BridgedContext) -> list[Draft]:
     from momlint.analysers.bridged.storage.restarts import check_restarts
 
     configured = context.loaded.link_durability()
-    relay, durable = context.outcomes.relay, context.outcomes.listed.durable
-    drafts, assumed = check_restarts(relay, durable, configured, context.outcomes.cross_check, context.ledger)
+    relay, keys = context.outcomes.relay, set(context.restarting_keys)
+    durable = [requirement for requirement in context.outcomes.listed.durable if requirement.entry in keys]
+    drafts, assumed = check_restarts(relay, durable, keys, configured, context.outcomes.cross_check, context.ledger)
     context.assumed |= assumed
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
     return drafts

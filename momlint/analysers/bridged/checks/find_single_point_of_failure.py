@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
+from momlint.model.topology.service_levels import has_service_levels
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
@@ -18,4 +19,8 @@ def find(context: BridgedContext) -> Iterator[Draft]:
 def _single_points(context: BridgedContext) -> Iterable[Draft]:
     from momlint.analysers.bridged.fault_tolerance.resilience import single_points
 
-    return () if context.verdict is None else single_points(context.outcomes, context.verdict)
+    if (verdict := context.verdict) is None:
+        return ()
+    if not has_service_levels(context.topology):
+        return single_points(context.outcomes, verdict)  # The findings before a time limit stay.
+    return context.in_levels(lambda search: single_points(search.outcomes, verdict))

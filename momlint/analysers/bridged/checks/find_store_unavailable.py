@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from functools import partial
 
 from momlint.analysers.bridged.context import BridgedContext
@@ -20,15 +20,29 @@ def check_stores(context: BridgedContext) -> list[Draft]:
     has_domains = context.topology.tolerate is not None and context.topology.tolerate.domain_counts
     if not ((context.topology.clusters or has_domains) and context.topology.topics):
         return []
+    from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
     from momlint.analysers.bridged.storage.store_check import StoreCheck
 
-    check = StoreCheck(context.outcomes, context.ledger)
-    context.ask(phrase("store-check"), check.at_ends, None)
-    context.ask(phrase("store-detour-check"), partial(check.on_the_way, context.request.spread), None)
-    if has_domains:
-        context.ask(phrase("domain-check"), check.in_domains, None)
-        context.domain_outages = check.domain_outages
-    context.writable_stores, drafts = check.writable, check.drafts()
-    context.assumed |= check.assumed
+    writable: dict[Hashable, bool] = {}
+
+    def in_level(search: LevelSearch) -> list[Draft]:
+        tolerate, topics, _ = search.level
+        if not topics:
+            return []
+        check = StoreCheck(search.outcomes, context.ledger)
+        keys = None if search.outcomes is context.outcomes else [topic.name for topic in topics]
+        context.ask(phrase("store-check"), check.at_ends, keys)
+        context.ask(phrase("store-detour-check"), partial(check.on_the_way, context.request.spread), keys)
+        if tolerate is not None and tolerate.domain_counts:
+            context.ask(phrase("domain-check"), check.in_domains, keys)
+            routes = sum(map(context.ledger.routes_of, topics)) if context.required_routes else 0
+            context.domain_outages.update(dict.fromkeys(check.domain_outages, routes))
+        for store, is_writable in check.writable.items():
+            writable[store] = is_writable and writable.get(store, True)
+        context.assumed |= check.assumed
+        return check.drafts()
+
+    drafts = context.in_levels(in_level)
+    context.writable_stores = sum(writable.values())
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
     return drafts

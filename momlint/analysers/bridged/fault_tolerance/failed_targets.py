@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 
 from momlint.analysers.empty_scenarios import failed_with_targets
 from momlint.base.phrasing import joined, phrase
@@ -11,15 +11,16 @@ from momlint.model.topology.resolved import Colour, Topology
 from momlint.model.topology.tolerated import ToleratedCase
 
 
-def failed_targets(topology: Topology) -> Iterator[Draft]:
+def failed_targets(topology: Topology, ends: Set[int] | None = None) -> Iterator[Draft]:
     """Yield a finding for each written list of targets that a scenario or a tolerated failure exhausts.
 
-    A broker without clients has nothing to move, so it may fail with its targets.
+    A broker without clients has nothing to move, so it may fail with its targets. For one service level, `ends` holds
+    the brokers of its routes.
     """
     if "failures.takeover" in topology.incomplete:
         return
     search = _FailureSearch(topology)
-    with_clients = _brokers_with_clients(topology)
+    with_clients = _brokers_with_clients(topology) if ends is None else _with_hosts(topology, ends)
     for failed in filter(with_clients.__contains__, topology.takeover_places):
         for clients, targets in topology.takeover[failed].by_noun():
             if not targets or failed in targets:  # Resolution rejects a broker that is its own target.
@@ -41,8 +42,12 @@ def _brokers_with_clients(topology: Topology) -> set[int]:
     ends = {entry.broker for entry in (*(topology.subscriptions or ()), *(topology.publications or ()))}
     for topic in topology.topics:
         ends.update(topic.publishers, topic.subscribers, (queue.broker for queue in topic.queues))
+    return _with_hosts(topology, ends)
+
+
+def _with_hosts(topology: Topology, ends: Set[int]) -> set[int]:
     hosts = {topology.brokers[end].host for end in ends}
-    return ends | {number for number, broker in enumerate(topology.brokers) if broker.id in hosts}
+    return {*ends} | {number for number, broker in enumerate(topology.brokers) if broker.id in hosts}
 
 
 def has_failed_targets(topology: Topology, colour: Colour, names: Sequence[str]) -> bool:

@@ -75,8 +75,14 @@ class Failures:
         duplicating: set[str],
         topology: int,
         ledger: Ledger,
+        *,
+        finds_faults: bool = True,
     ) -> None:
-        """Start from the results for normal operation, which `Survival` and `Failovers` describe."""
+        """Start from the results for normal operation, which `Survival` and `Failovers` describe.
+
+        Without `finds_faults`, another search covers the loops and duplicates of these failures.
+        """
+        self._finds_faults = finds_faults
         self.drafts: list[Draft] = []
         #: The colours in which something fails.
         self.colours = [scenario for scenario in colours_of(outcomes.relay) if scenario.failed]
@@ -159,7 +165,7 @@ class Failures:
     def _preview(self, scenario: Scenario) -> ScenarioPreview:
         survival, known = self._survival, Faults(*self._failovers.reported)
         with counting_apart(self._outcomes) as queries:
-            drafts = self._bases.faults(scenario)
+            drafts = self._bases.faults(scenario) if self._finds_faults else []
         faults = FaultPreview(drafts, known, Faults(*self._failovers.reported), queries)
         causes, drafts, violations = survival.causes, [], Violations()
         with counting_apart(self._outcomes) as queries:
@@ -173,6 +179,8 @@ class Failures:
 
     def _add_faults(self, scenario: Scenario, preview: ScenarioPreview | None) -> None:
         """Add the loops and duplicates of a scenario to `drafts`. Take them from its preview if that is still valid."""
+        if not self._finds_faults:
+            return
         known = Faults(*self._failovers.reported)
         drafts = None if preview is None else preview.faults.drafts_given(known)
         if preview is None or drafts is None:
@@ -217,9 +225,10 @@ class Failures:
             self._open_requirements = []
         has_parallels = any(guard.once for guard in relay.guards)
         # A failure matters only if it can break a requirement, or move messages to another link or broker.
-        if not (self._open_requirements or has_parallels or movable_brokers(relay) or relay.topology.takeover):
+        may_add_faults = self._finds_faults and (has_parallels or movable_brokers(relay) or relay.topology.takeover)
+        if not (self._open_requirements or may_add_faults):
             return True
-        known, refines = Faults(*self._failovers.reported), not are_cheaper_to_replay(self._outcomes)
+        known, refines = self._known_faults, not are_cheaper_to_replay(self._outcomes)
         question = SuspectCriteria(self._open_requirements, survival.normal, known=known, refines_faults=refines)
         suspects = Suspects(self._outcomes, question, spread)
         try:
@@ -232,6 +241,11 @@ class Failures:
         if not (suspects.is_complete or (are_few(self._outcomes) and self._solver_agrees())):
             self._outcomes.cross_check.relies_on(Trusted.SELECTED_FAILURES, [Property.FAULT_TOLERANCE])
         return True
+
+    @property
+    def _known_faults(self) -> Faults | None:
+        """Return the faults that the solver need not find again, or None if it need not find any."""
+        return Faults(*self._failovers.reported) if self._finds_faults else None
 
     def _shortcuts(self) -> Shortcuts | None:
         """Return the shortcuts if they spare a large topology the search of nearly all tolerated failures."""
@@ -276,7 +290,7 @@ class Failures:
             has_unknown_rights = any(reader.hop.readable is None for reader in requirement.readers)
             if not (requirement.topic.name in survival.ledger.violated or has_unknown_rights):
                 holding.append(requirement)
-        known = Faults(*self._failovers.reported)
+        known = self._known_faults
         with_cuts = not any(draft.code in LOSS_CODES for draft in self.drafts)
         question = SuspectCriteria(holding, survival.normal, known=known, spares_leaves=False, with_cuts=with_cuts)
         with self._outcomes.cross_check.confirming():
@@ -295,7 +309,7 @@ class Failures:
         def is_needed(scenario: Scenario) -> bool:
             # Skip a scenario that can give no new finding, is already decided, or is covered by a smaller scenario.
             may_add_faults = has_parallels or scenario.moved.has_takeover or not movable.isdisjoint(scenario.down)
-            if not (may_add_faults or can_lose(scenario)):
+            if not ((may_add_faults and self._finds_faults) or can_lose(scenario)):
                 return False
             return scenario.units not in self._decided and not _is_leaf(scenario, self._pruner)
 
@@ -391,7 +405,7 @@ class Failures:
     def _check_suspect(self, scenario: Scenario, preview: ScenarioPreview | None, suspects: Suspects) -> list[Draft]:
         """Check the latest of the `suspects`, narrow the remaining search, and return the findings about delivery."""
         survival = self._survival
-        if suspects.may_have_faults:
+        if self._finds_faults and suspects.may_have_faults:
             self._add_faults(scenario, preview)
             suspects.know(Faults(*self._failovers.reported))
         drafts, violations = self._replay(scenario) if preview is None else (self._adopt(preview), preview.violations)

@@ -6,6 +6,7 @@ from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.unprotected import core_cut, with_uplink_advice
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Witness
+from momlint.model.topology.service_levels import has_service_levels
 
 
 def cut_beyond_uplink(scenario: Scenario, source: int, broker: int) -> Draft:
@@ -23,9 +24,8 @@ def interruption(code: str, scenario: Scenario, source: int, broker: int, filter
         place = tolerance.place
     broker_name = relay.names[broker]
     if code == "MOM502":
-        help_ = with_uplink_advice(
-            "add a redundant path, or lower `failures.tolerate`", _isolated_ends(scenario, source, broker)
-        )
+        key = "tolerate" if has_service_levels(relay.topology) else "failures.tolerate"
+        help_ = with_uplink_advice(f"add a redundant path, or lower `{key}`", _isolated_ends(scenario, source, broker))
     else:
         help_ = "add a redundant path if this delivery must survive the failure"
     return Draft(

@@ -34,7 +34,7 @@ class OpenSubscriptions:
         numbers = {need: number for number, need in enumerate(scenario.relay.wanted)}
         for message in missing(after):
             need = message.need
-            if need.local or need.broker in scenario.down:
+            if need.local or need.broker in scenario.down or not self._outcomes.has_entry(need.entry):
                 continue
             original = self._outcomes.relay.wanted[numbers[need]]
             serving, subscriber = self._serving(original), Subscriber(original.broker, original.place)

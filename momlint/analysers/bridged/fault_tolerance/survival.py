@@ -476,6 +476,8 @@ class Survival:
         publisher_set = lru_cache(maxsize=1)(bit_set)  # consecutive entries often have the same publishers
         routes = []
         for topic, _, subscribers, *_ in requirements_of(self._relay):
+            if not self._outcomes.has_entry(topic.name):
+                continue
             routes.append(RequiredRoutes(topic.name, publisher_set(tuple(topic.named_publishers)), subscribers))
             for client in topic.clients_in("publishers"):
                 routes.append(RequiredRoutes(topic.name, 1 << client.broker, subscribers, from_client=True))
@@ -490,6 +492,8 @@ class Survival:
         relay, sources, split = self._relay, self._outcomes.listed.sources, split_nodes(self._relay)
         routes = []
         for number, need in enumerate(relay.wanted):
+            if not self._outcomes.has_entry(need.entry):
+                continue
             local = 1 << need.broker
             publishers = sources.get(number, 0) & (-1 if need.broker in split else ~local)
             if publishers or not (need.local or need.required):

@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
 from momlint.analysers.bridged.deliveries.requirement_findings import steps_of, witness_of
+from momlint.analysers.bridged.fault_tolerance.levels import only_delivering
 from momlint.analysers.bridged.lowering.ends import Ends
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Need, Relay, relay_of
@@ -15,8 +16,8 @@ from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.policies.publishing import (
     EVERY_TOPIC,
     UNNAMED,
-    Overlaps,
     listed_sources,
+    required_routes,
     selected_entries,
     selects_everything,
 )
@@ -25,7 +26,6 @@ from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.custom_rules.form import CustomRule
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft
-from momlint.model.topology.forbidden import NO_BROKERS
 from momlint.model.topology.resolved import Topic
 
 
@@ -62,14 +62,7 @@ def _at_each_server(outcomes: Outcomes) -> Outcomes:
 def _routes(policy: CustomRule, outcomes: Outcomes, entries: Mapping[str, Topic]) -> Iterator[Requirement]:
     """Yield the deliveries of the selected entries, and those of their topics to any other subscriber."""
     relay, has_all = outcomes.relay, selects_everything(policy)
-    overlaps = Overlaps(relay, [*entries.values()])
-    for requirement in outcomes.listed.required:
-        if not requirement.subscribers:
-            continue
-        if has_all or requirement.entry in entries:
-            yield requirement
-        else:
-            yield from (part._replace(declared_as=entry.name) for entry, part in overlaps.of(requirement))
+    yield from required_routes(policy, outcomes, entries)
     if relay.publishes_anything:
         for subscription, subscribers in _subscriptions(relay):
             if has_all or subscription.entry in entries:
@@ -90,8 +83,8 @@ def _subscriptions(relay: Relay) -> Iterator[tuple[Need, tuple[Subscriber, ...]]
 
 def _with_limit(route: Requirement, limit: int) -> Requirement:
     """Return a delivery that has a hop limit, and asks for nothing else."""
-    topic = replace(route.topic, max_hops=limit, max_latency_ms=None, normal_latency_ms=None, never=NO_BROKERS)
-    return route._replace(topic=topic, never=(), readers=())
+    topic = replace(route.topic, max_hops=limit, max_latency_ms=None, normal_latency_ms=None)
+    return only_delivering(route._replace(topic=topic))
 
 
 def _between_sites(relay: Relay, routes: Iterable[Requirement]) -> Iterator[Requirement]:

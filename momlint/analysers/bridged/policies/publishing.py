@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TopicSets, begins, whole
 from momlint.analysers.bridged.model.form import Need, Relay, overlapping_filter
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.custom_rules.form import CustomRule, RuleSelector
 from momlint.model.topology.resolved import Topic
 
@@ -30,6 +31,18 @@ def selected_entries(policy: CustomRule, relay: Relay) -> list[Topic]:
         if any(policy.topics.fits(name, topic.tags) for name in names):
             selected.append(topic)
     return selected
+
+
+def required_routes(policy: CustomRule, outcomes: Outcomes, entries: Mapping[str, Topic]) -> Iterator[Requirement]:
+    """Yield the required deliveries of the selected `entries`, and those of their topics to any other subscriber."""
+    overlaps, has_all = Overlaps(outcomes.relay, [*entries.values()]), selects_everything(policy)
+    for requirement in outcomes.listed.required:
+        if not requirement.subscribers:
+            continue
+        if has_all or requirement.entry in entries:
+            yield requirement
+        else:
+            yield from (part._replace(declared_as=entry.name) for entry, part in overlaps.of(requirement))
 
 
 def entry_sources(relay: Relay, topics: Iterable[Topic]) -> Iterator[Requirement]:

@@ -32,7 +32,8 @@ class RuleSearch:
         self.outcomes = outcomes.of(outcomes.relay)
         self.outcomes.listed = RequirementList(self.requirements)
         self.outcomes.pruner, self.outcomes.ways = outcomes.pruner, outcomes.ways
-        self._undecided: list[str] = []
+        #: The keys of the requirements that were too large.
+        self.undecided: list[str] = []
 
     @cached_property
     def normal(self) -> DeliveryVerdict:
@@ -58,14 +59,14 @@ class RuleSearch:
                 if number >= MAX_FAILURES:
                     raise TooLarge
                 verdict = survival.after_tolerated(scenario, self.requirements)
-                suspects.confirm(scenario, violations_of(verdict), self._undecided)
+                suspects.confirm(scenario, violations_of(verdict), self.undecided)
                 yield scenario, verdict
-        if self._undecided:
+        if self.undecided:
             raise TooLarge
 
     def _survival(self, normal: DeliveryVerdict) -> Survival:
         survival = Survival(self.outcomes, self.outcomes.pruner, normal, ())
-        survival.undecided = self._undecided
+        survival.undecided = self.undecided
         return survival
 
 

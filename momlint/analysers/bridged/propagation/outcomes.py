@@ -76,6 +76,8 @@ class Outcomes:
     limits: RequirementLimits = field(default_factory=RequirementLimits)
     #: The keys of the requirements whose messages the checks of delivery do not follow.
     skipped_keys: frozenset[str] = frozenset()
+    #: If the searches concern one service level, the keys of its entries. None among them stands for ``subscriptions``.
+    entries: frozenset[str | None] | None = None
     #: The resource units for each confirmation by the solver.
     rlimit: int = DEFAULT_RLIMIT
 
@@ -128,6 +130,10 @@ class Outcomes:
     def listed(self) -> RequirementList:
         """Return the requirements, which every check of delivery reads. The topology must have no failure."""
         return list_requirements(self.relay)
+
+    def has_entry(self, key: str | None) -> bool:
+        """Return whether the searches concern the routes of an entry, or with None those of ``subscriptions``."""
+        return self.entries is None or key in self.entries
 
     @cached_property
     def pruner(self) -> Pruner:

@@ -10,7 +10,7 @@ a store. A `judge` function decides whether a store keeps its messages.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from itertools import count
 from typing import NamedTuple, TypeAlias
 
@@ -61,20 +61,21 @@ class RestartResult(NamedTuple):
 def check_restarts(
     relay: Relay,
     durable: Sequence[Requirement],
+    keys: Collection[str],
     configured: Mapping[str, LinkDurability],
     cross_check: CrossCheck,
     ledger: Ledger,
 ) -> RestartResult:
-    """Check the durable requirements, and fill the `ledger`. Call `check_durability` first.
+    """Check the durable requirements of the entries with some `keys`, and fill the `ledger`.
 
-    Raises `TooLarge`, or `ReplayError` if the engines disagree.
+    Call `check_durability` first. Raises `TooLarge`, or `ReplayError` if the engines disagree.
     """
     # The backlog of a link that keeps nothing in an outage needs no second finding.
     keeping = [requirement for requirement in durable if not ledger.violates(requirement.topic.name, "MOM820")]
     search = _Search(relay, configured, cross_check, ledger)
     exposures = [
         *search.at_subscribers(durable, after_restart),
-        *search.at_undeclared_queues(),
+        *search.at_undeclared_queues(keys),
         *search.on_links(keeping),
     ]
     for exposure in exposures:
@@ -130,12 +131,12 @@ class _Search:
                     if (durability := judge(cluster, store)).state != "kept":
                         yield RestartExposure(requirement, Weakness(cluster.name, store, durability), subscriber.place)
 
-    def at_undeclared_queues(self) -> Iterator[RestartExposure]:
+    def at_undeclared_queues(self, keys: Collection[str]) -> Iterator[RestartExposure]:
         """Yield the required queues that a restart loses, however an application declares them."""
         for topic in self._relay.topology.topics:
             for queue in topic.undeclared_queues:
                 cluster = self._cluster_of.get(self._relay.names[queue.broker])
-                if not topic.durable or cluster is None or cluster.undeclared_store is None:
+                if topic.name not in keys or cluster is None or cluster.undeclared_store is None:
                     continue
                 store = cluster.undeclared_store._replace(name=queue.name)
                 if (durability := after_restart(cluster, store)).state == "lost":

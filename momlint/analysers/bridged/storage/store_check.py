@@ -47,8 +47,8 @@ class StoreCheck:
     """The check of one topology's stores. It fills the `ledger`."""
 
     def __init__(self, outcomes: Outcomes, ledger: Ledger) -> None:
-        #: The number of required stores in clusters of several members that survive all declared failures.
-        self.writable = 0
+        #: Whether each required store in a cluster of several members survives all declared failures, by its identity.
+        self.writable: dict[Hashable, bool] = {}
         #: The conditions that the clusters of the required stores assume.
         self.assumed: set[str] = set()
         #: Describes the failures of machines and zones, and the drains, that were checked.
@@ -56,7 +56,7 @@ class StoreCheck:
         self._domains: DomainCheck | None = None
         self._outcomes, self._ledger = outcomes, ledger
         self._relay = relay = outcomes.relay
-        self._requirements = requirements_of(relay)
+        self._requirements = [entry for entry in requirements_of(relay) if outcomes.has_entry(entry.topic.name)]
         self._required = RequiredStores(relay)
         engines = Engines(outcomes.engine, outcomes.solver, outcomes.timeout)
         self._judge = StoreAvailability(relay.topology, engines, outcomes.queries)
@@ -91,7 +91,7 @@ class StoreCheck:
                     self._findings.doubt(held, self._judge.unknown(held), use.topics.values())
                 if has_failures and len(clusters[held.cluster].members) > 1 and not held.store.holds_nothing:
                     writable[identity] = result is _Writability.PROVED and writable.get(identity, True)
-        self.writable = sum(writable.values())
+        self.writable = writable
         if self._may_share_machines():
             self.assumed.add("separate-machines")
         return True

@@ -202,7 +202,7 @@ class _DeclaredColours:
         self._of_link: dict[int, list[int]] = defaultdict(list)
         self._of_broker: dict[int, list[int]] = defaultdict(list)
         for index, colour in enumerate(model.topology.colours):
-            if model.topology.colours_declared and not colour.incomplete:
+            if model.topology.colours_declared and colour.is_checked:
                 self.failed[index] = Failure(frozenset(colour.failed_links), frozenset(colour.failed_brokers))
                 for link in colour.failed_links:
                     self._of_link[link].append(index)

@@ -95,11 +95,21 @@ class EngineResults(SourceMap):
 
     @cached_property
     def all_colours(self) -> NDArray[np.int32]:
-        """Return the colours whose failed links and brokers are fully known (int32)."""
+        """Return the colours that bind the routes, and whose failed links and brokers are fully known (int32)."""
         known = np.ones(self.overlay.colours, np.bool_)
         if self.topology.colours_declared:
-            known[: self.named_colours] = [not colour.incomplete for colour in self.topology.colours]
+            known[: self.named_colours] = [colour.is_checked for colour in self.topology.colours]
         return np.flatnonzero(known).astype(np.int32)
+
+    @property
+    def has_known_colours(self) -> bool:
+        """Return whether the failures of each colour are fully known."""
+        return not any(colour.incomplete for colour in self.topology.colours)
+
+    @property
+    def has_binding_colours(self) -> bool:
+        """Return whether each colour binds the routes."""
+        return all(colour.is_binding for colour in self.topology.colours)
 
     @cached_property
     def without_failure(self) -> NDArray[np.bool_]:
@@ -246,9 +256,11 @@ class EngineResults(SourceMap):
     @cached_property
     def not_arriving(self) -> NDArray[np.int64]:
         """Return the required deliveries that fail, encoded as in `refuted`. See `without_uplink_losses`."""
-        return self.without_uplink_losses(self._not_arriving_in_overlay())
+        return self.without_uplink_losses(self.not_arriving_in_overlay)
 
-    def _not_arriving_in_overlay(self) -> NDArray[np.int64]:
+    @cached_property
+    def not_arriving_in_overlay(self) -> NDArray[np.int64]:
+        """Return `not_arriving`, with the deliveries that depend on a choice of hubs."""
         known = None if self.block_report is None else self.block_report.required
         overlay, query, subject = self.overlay, self._required("arrive"), phrase("whether-routes-deliver")
         if overlay.routed is None or not overlay.heals:

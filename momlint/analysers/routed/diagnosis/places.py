@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.excerpt import BlockReport
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.super_tables import FileRows, RecoveryTable
-    from momlint.model.topology.resolved import RecoveryRow, Topology
-    from momlint.model.topology.resolved_tables import TableRow
+    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
 
 
 class SourceMap:

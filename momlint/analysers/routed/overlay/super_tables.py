@@ -20,7 +20,7 @@ from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.findings import Place
 from momlint.model.topology.resolution.recovery_arrays import RouteArrays
 from momlint.model.topology.resolution.recovery_patterns import PatternRows
-from momlint.model.topology.resolved import RecoveryRow
+from momlint.model.topology.resolved_tables import RecoveryRow
 from momlint.source.rows import row_place, table_place
 
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.levels import level_topology
 from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.recovery.implied import budget_destinations, implied_failures, selects_failures
@@ -33,10 +34,11 @@ def derived(
     """
     topology = replace(context.topology, topics=topics)
     if promise is not None:
+        topology = level_topology(context.topology, topics, promise)
         places = {**topology.section_places, "failures.tolerate": topology.place}
         # The policy's requirement is complete even if the topology's own `tolerate` is unreadable.
         incomplete = topology.incomplete - {"failures.tolerate"}
-        topology = replace(topology, tolerate=promise, section_places=places, incomplete=incomplete)
+        topology = replace(topology, section_places=places, incomplete=incomplete)
     needs = Needs.of(len(topology.brokers), topics)
     # Without `promise` and `walks`, only the budgets are checked. They may select their own failures.
     lists_failures = promise is not None or walks or not selects_failures(topology)

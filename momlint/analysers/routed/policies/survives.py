@@ -1,7 +1,8 @@
 """Check ``survives`` policies, which require delivery despite a number of link, broker and group failures.
 
-The check builds a *restricted* context that has only the policy's topics, with the policy's numbers as its ``tolerate``
-(``promise``). It then reuses the built-in rules about failures, ties and uplinks, and rewords their findings.
+The policy's topics form one more service level, with the policy's numbers as its ``tolerate`` (``promise``). The check
+builds the *restricted* context of that level. It then reuses the built-in rules about failures, ties and uplinks, and
+rewords their findings.
 """
 
 from __future__ import annotations
@@ -78,7 +79,7 @@ def _with_covered_colours(restricted: CheckContext, promise: Tolerate) -> CheckC
     """Return a context that skips the declared colours which the requirement does not cover."""
     is_covered, topology = _covered(restricted, promise), restricted.topology
     colours = [
-        colour if is_covered[index] else replace(colour, incomplete=True)
+        colour if is_covered[index] else replace(colour, is_binding=False)
         for index, colour in enumerate(topology.colours)
     ]
     if colours == list(topology.colours):

@@ -44,6 +44,7 @@ class ScenarioChoice:
         for index, colour in enumerate(topology.colours):
             self.selectors.append(f"colour_{index}")
             self._fail(f"colour_{index}", colour.failed_links, colour.failed_brokers)
+        self._limit([f"colour_{index}" for index, colour in enumerate(topology.colours) if not colour.is_binding], 0)
         if topology.tolerate is not None and not model.has_recovery:
             self._add_cases(model)
         self._limit(self.selectors, 1)

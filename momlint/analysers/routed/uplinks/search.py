@@ -104,7 +104,7 @@ class UplinkSearch:
         self._failures = None if tolerate is None else FailureSearch(model, tolerate)
         self._declared = [] if model.has_recovery else [Scenario(NOTHING_FAILED)]
         for index, colour in enumerate(topology.colours):
-            if (colour.has_failures or model.has_recovery) and not colour.incomplete:
+            if (colour.has_failures or model.has_recovery) and colour.is_checked:
                 failed = Failure(frozenset(colour.failed_links), frozenset(colour.failed_brokers))
                 self._declared.append(Scenario(failed, index))
         self._linked_edges = {edge for ends in network.direct for edge in ends}

@@ -23,6 +23,7 @@ from momlint.model.facts.clients import ClientHop
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.membership import MEMBER_PREFIX
 from momlint.model.topology.requirements.client_entries import HopIndex, client_items, is_queue
+from momlint.model.topology.sections.failures_model import tolerated_cases
 from momlint.model.topology.sections.selector_text import LinksBetween, SelectorList, items_of, selectors_in
 from momlint.model.topology.spellings import SCENARIO_PATHS
 from momlint.model.topology.takeover import ROLES, target_names
@@ -31,6 +32,7 @@ from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
     from momlint.model.topology.model import FailuresEntry, TopicEntry
+    from momlint.model.topology.sections.failures_model import Tolerated, ToleratedWord, TolerateEntry
 
 T = TypeVar("T")
 
@@ -294,8 +296,14 @@ class _Selection(NamedTuple):
                 values[path][name] = [*map(self._narrowed, _only(members or [], keys, (*path, name), kept))]
         brokers = {name: entry for name, entry in _items(checked, ("brokers",)) if self._has(self.owners.get(name, ()))}
         values["brokers",] = brokers or None
+        topics = values.get(("topics",)) or {}
+        for name, topic in topics.items():
+            if topic is not None and topic.tolerate is not None:
+                tolerate = self._tolerated(topic.tolerate, ("topics", name, "tolerate"), kept)
+                topics[name] = changed(topic, tolerate=tolerate)
         if checked.model.failures is not None:
-            values |= self._tolerated(checked.model.failures, kept)
+            if (tolerate := checked.model.failures.tolerate) is not None:
+                values["failures", "tolerate"] = self._tolerated(tolerate, ("failures", "tolerate"), kept)
             values |= self._unprotected(checked.model.failures, kept)
         if not self.has_requirements:
             values |= {("failures",): None, ("groups",): None, ("routing",): None}
@@ -336,12 +344,13 @@ class _Selection(NamedTuple):
         keys = [position for position, name in enumerate(names) if self._has(self.owners.get(name, ()))]
         return {path: _only(names, keys, path, kept)}
 
-    def _tolerated(self, failures: FailuresEntry, kept: dict[Path, list[int]]) -> dict[Path, Any]:
-        """Return ``tolerate`` without the brokers and sites of other topologies, if it selects any."""
-        if not any(case.among or case.sites for _, case in failures.tolerated_cases()):
-            return {}
-        cases = []
-        for path, written in failures.tolerated_cases():
+    def _tolerated(self, tolerate: Tolerated | None, at: Path, kept: dict[Path, list[int]]) -> Tolerated | None:
+        """Return the ``tolerate`` at a path without the brokers and sites of other topologies."""
+        written_cases = tolerated_cases(tolerate, at)
+        if not any(case.among or case.sites for _, case in written_cases):
+            return tolerate
+        cases: list[ToleratedWord | TolerateEntry] = []
+        for path, written in written_cases:
             case = written if self._has(self.with_sites) else changed(written, sites=0)
             if case.among:
                 names = [case.among] if isinstance(case.among, str) else case.among
@@ -351,7 +360,7 @@ class _Selection(NamedTuple):
                 elif len(keys) < len(names):
                     case = changed(case, among=_only(names, keys, (*path, "among"), kept))
             cases.append(case)
-        return {("failures", "tolerate"): cases if isinstance(failures.tolerate, list) else cases[0]}
+        return cases if isinstance(tolerate, list) else cases[0]
 
     def _has(self, candidates: Sequence[int]) -> bool:
         """Return whether this topology has one of the candidates. An empty list belongs to the first topology."""

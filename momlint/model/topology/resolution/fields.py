@@ -11,6 +11,7 @@ from momlint.model.facts.forwarding import FORWARDING, is_router
 from momlint.model.topology.requirements.client_entries import is_client
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.resolution.idle import QUEUES_AS_TOPICS
+from momlint.model.topology.sections.failures_model import tolerated_cases
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
 from momlint.model.topology.validation.validate import Path
 
@@ -128,9 +129,11 @@ def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bo
 
 
 def _bridged_keys_of_tolerate(number: int, model: TopologyFile) -> Iterator[tuple[str, Place]]:
-    if model.failures is None:
-        return
-    for path, case in model.failures.tolerated_cases():
+    cases = model.failures.tolerated_cases() if model.failures else []
+    for name, topic in (model.topics or {}).items():
+        if topic is not None:
+            cases += tolerated_cases(topic.tolerate, ("topics", name, "tolerate"))
+    for path, case in cases:
         for key in BRIDGED_KEYS["tolerate"]:
             if getattr(case, key):
                 yield key, Place(number, (*path, key), "key")

@@ -17,7 +17,7 @@ from momlint.findings import Draft, Place
 from momlint.model.topology.covering import TopicIndex, common_filters, covers
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
 from momlint.model.topology.resolution.context import ResolutionContext
-from momlint.model.topology.resolved import UNLISTED, Topic, Topology
+from momlint.model.topology.resolved import UNLISTED, Tolerate, Topic, Topology
 from momlint.model.topology.sharing import Sharing
 
 #: The most entries that the overlaps may add.
@@ -30,6 +30,8 @@ class _Source:
 
     name: str
     subscribers: set[int]
+    #: The distinct values of their ``tolerate``.
+    tolerances: set[Tolerate | None] = field(default_factory=set)
     publishers: dict[int, None] = field(default_factory=dict)
     prohibitions: list[ForbiddenBrokers] = field(default_factory=list)
     #: The subscribers of the entries that have got its publishers.
@@ -97,6 +99,7 @@ class _Overlaps:
                 by_entry = self._sources.setdefault(topic.filter, {})
                 source = by_entry.setdefault(written, _Source(topic.name, set(topic.subscribers)))
                 source.subscribers.intersection_update(topic.subscribers)
+                source.tolerances.add(topic.tolerate)
                 source.publishers.update(dict.fromkeys(topic.publishers))
                 if topic.forbids:
                     source.prohibitions.append(topic.never)
@@ -148,6 +151,7 @@ def _routes_from(source: _Source, topic: Topic, moving: Container[int]) -> Topic
     own = set(topic.publishers)
     publishers = tuple(broker for broker in source.publishers if broker not in own)
     requires_more = not own or topic.durable or topic.has_latency_budget or topic.max_hops is not None
+    requires_more = requires_more or source.tolerances != {topic.tolerate}
     positions = {}
     for broker, position in zip(topic.subscribers, topic.subscriber_index, strict=True):
         if (broker,) == publishers:

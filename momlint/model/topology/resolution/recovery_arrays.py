@@ -13,7 +13,8 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from momlint.model.topology.resolved import Colour, RecoveryRow
+from momlint.model.topology.resolved import Colour
+from momlint.model.topology.resolved_tables import RecoveryRow
 
 #: The next hop of a `Share` that reaches each of its destinations directly.
 DIRECT = -1

@@ -26,7 +26,8 @@ from momlint.base.progress import announce_step
 from momlint.findings import Place
 from momlint.model.topology.resolution.recovery_arrays import DIRECT, RouteArrays, Share, with_shares
 from momlint.model.topology.resolution.route_patterns import Precedence
-from momlint.model.topology.resolved import Colour, RecoveryRow
+from momlint.model.topology.resolved import Colour
+from momlint.model.topology.resolved_tables import RecoveryRow
 
 
 class PatternRoute(NamedTuple):

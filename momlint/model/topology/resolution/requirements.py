@@ -6,6 +6,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Spec, Topology
+from momlint.model.topology.service_levels import default_tolerate
 
 
 def resolve_specs(context: ResolutionContext) -> list[Spec]:
@@ -48,14 +49,15 @@ def report_unchecked_requirements(context: ResolutionContext, topology: Topology
 
 def report_idle_restarts(context: ResolutionContext, topology: Topology) -> None:
     """Report MOM102 for ``restarts`` in a topology without a `durable` requirement, because it then checks nothing."""
-    tolerate = topology.tolerate
     # If `topics` is incomplete, a dropped entry may have had `durable`.
-    if tolerate is None or tolerate.place is None or not tolerate.restarts or "topics" in context.incomplete:
+    if "topics" in context.incomplete:
         return
-    if not any(topic.durable for topic in topology.topics):
-        place = tolerate.key_places["restarts"]
-        help_ = "add `durable: true` to the entries of `topics` that must survive a restart, or remove `restarts`"
-        context.drafts.append(Draft("MOM102", place, phrase("restarts-without-durable"), help_))
+    help_ = "add `durable: true` to the entries of `topics` that must survive a restart, or remove `restarts`"
+    tolerances = [(default_tolerate(topology), any(topic.durable for topic in topology.topics))]
+    tolerances += ((topic.tolerate, topic.durable) for topic in topology.topics)
+    for tolerate, has_durable in tolerances:
+        if tolerate is not None and not has_durable and (place := tolerate.place_of("restarts")):
+            context.drafts.append(Draft("MOM102", place, phrase("restarts-without-durable"), help_))
 
 
 def reject_idle_takeover(context: ResolutionContext, topology: Topology) -> None:

@@ -22,8 +22,9 @@ from momlint.model.topology.key_expressions import is_refused
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolution.bridged import resolve_bridged
 from momlint.model.topology.resolution.brokers import BrokerResolver
-from momlint.model.topology.resolution.clients import ClientResolver, add_client_takeovers
+from momlint.model.topology.resolution.clients import ClientResolver
 from momlint.model.topology.resolution.context import ResolutionContext
+from momlint.model.topology.resolution.failover import complete_failover
 from momlint.model.topology.resolution.fields import reject_bridged_fields, reject_routed_fields
 from momlint.model.topology.resolution.idle import report_idle_keys
 from momlint.model.topology.resolution.latency import routes_by_latency, with_latencies_as_costs
@@ -38,7 +39,6 @@ from momlint.model.topology.resolution.requirements import (
 )
 from momlint.model.topology.resolution.routing import resolve_protocol, resolve_reaction, resolve_takeover
 from momlint.model.topology.resolution.scenarios import Scenarios
-from momlint.model.topology.resolution.standbys import serve_at_active_nodes
 from momlint.model.topology.resolution.tolerate import reject_unchecked_forms, resolve_tolerate
 from momlint.model.topology.resolution.topics import TopicResolver
 from momlint.model.topology.resolution.unknown import UnknownNames
@@ -139,12 +139,12 @@ class Resolver:
         recovery = RecoveryResolver(context, brokers, scenarios)
         recovery_rows, recovery_file = recovery.resolve(self._directories, colours)
         takeover, takeover_places = resolve_takeover(context, brokers)
-        tolerate, sites = resolve_tolerate(context, brokers, len(scenarios.groups), clusters)
+        tolerances = resolve_tolerate(context, brokers, declared_topics, len(scenarios.groups), clusters)
         topology = Topology(
             name=next((model.name for _, model in context.models if model.name), self._default_name),
             brokers=brokers.declared,
             links=with_latencies_as_costs(context, links.declared) if by_latency else links.declared,
-            topics=declared_topics,
+            topics=tolerances.topics,
             protocol=protocol,
             table_rows=table_rows,
             colours=colours,
@@ -152,11 +152,12 @@ class Resolver:
             recovery_rows=recovery_rows,
             recovery_file=recovery_file,
             planned=recovery.plan_record(),
-            tolerate=tolerate,
+            tolerate=tolerances.combined,
+            file_tolerate=tolerances.of_file,
             takeover=takeover,
             takeover_places=takeover_places,
             specs=resolve_specs(context),
-            groups=[*scenarios.groups, *sites],
+            groups=[*scenarios.groups, *tolerances.sites],
             routes_by_latency=by_latency,
             after_failure=after_failure,
             withdraws_rows=static_rows == "withdraw",
@@ -191,7 +192,7 @@ class Resolver:
             report_unchecked_requirements(context, topology)
             reject_idle_takeover(context, topology)
             report_idle_restarts(context, topology)
-            self._complete_failover(topology, membership)
+            complete_failover(topology, membership, self._completing)
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)
             if may_overlap or (syntax == "zenoh" and any(map(is_refused, filters))):
@@ -206,15 +207,6 @@ class Resolver:
         unknown.report(rows_without_colours=recovery.rows_without_colours)
         topology.incomplete = frozenset(context.incomplete)
         return topology
-
-    def _complete_failover(self, topology: Topology, membership: ClusterMembership) -> None:
-        """Add where the clients and links of a bridged topology may be during and after a failure."""
-        serve_at_active_nodes(topology, membership.active)
-        add_client_takeovers(topology, membership)
-        if any(link.alternatives or link.wiring.noun for link in topology.links):
-            from momlint.model.topology.resolution.wired_links import complete_links
-
-            complete_links(topology, membership, self._completing)
 
     def _resolve_brokers(self, names: NodeNames, clusters: Sequence[Cluster]) -> BrokerResolver:
         context = self._context

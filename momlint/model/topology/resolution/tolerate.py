@@ -1,51 +1,103 @@
-"""Resolves ``failures.tolerate`` and ``failures.domains`` to the fault-tolerance requirement."""
+"""Resolves each ``tolerate``, and ``failures.domains``, to the fault-tolerance requirements."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple, TypeAlias
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
-from momlint.model.topology.resolved import Broker, Group, Tolerate, Topology
-from momlint.model.topology.sections.failures_model import FailuresEntry, TolerateEntry
+from momlint.model.topology.resolved import Broker, Group, Tolerate, Topic, Topology
+from momlint.model.topology.sections.failures_model import TolerateEntry, tolerated_cases
+from momlint.model.topology.service_levels import service_levels, union_of, with_tolerate
 from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
 
 _SECTION = "failures.tolerate"
+_PATH = ("failures", "tolerate")
+#: The path and the counts of each case of one ``tolerate``.
+_Cases: TypeAlias = Sequence[tuple[tuple[str | int, ...], TolerateEntry]]
+
+
+class Tolerances(NamedTuple):
+    """The requirements of a topology, as `Topology` and `Topic` hold them, and the sites that they may fail."""
+
+    combined: Tolerate | None
+    of_file: Tolerate | None
+    topics: list[Topic]
+    sites: list[Group]
 
 
 def resolve_tolerate(
-    context: ResolutionContext, brokers: BrokerResolver, groups: int, clusters: Sequence[Cluster]
-) -> tuple[Tolerate | None, list[Group]]:
-    """Return the requirement, or None if there is none, and the sites that it may fail.
-
-    The sites are numbered after the declared `groups`.
-    """
-    requirement: Tolerate | None = None
-    sites: list[Group] = []
-    first: Place | None = None
-    for number, model in context.models:
-        if model.failures is None or model.failures.tolerate is None:
-            continue
-        place = Place(number, ("failures", "tolerate"), "key")
-        if first is not None:
-            context.report_duplicate("`failures.tolerate`", place, first)
-            continue
-        first = place
-        if any(entry.sites for _, entry in model.failures.tolerated_cases()):
-            sites = _sites_of(brokers.declared)
-        numbers = range(groups, groups + len(sites))
-        requirement = _requirement(context, brokers, model.failures, place, numbers, clusters)
-    requirement = _with_domains(context, requirement)
+    context: ResolutionContext, brokers: BrokerResolver, topics: list[Topic], groups: int, clusters: Sequence[Cluster]
+) -> Tolerances:
+    """Resolve the ``tolerate`` of the file and of each of the `topics`. The sites follow the declared `groups`."""
+    written = _written(context, topics)
+    has_sites = any(entry.sites for cases in written.values() for _, entry in cases)
+    sites = _sites_of(brokers.declared) if has_sites else []
+    numbers = range(groups, groups + len(sites))
+    resolved = {
+        place: _requirement(context, brokers, cases, place, numbers, clusters) for place, cases in written.items()
+    }
+    combined = _with_domains(context, union_of([*resolved.values()]) if resolved else None)
     has_unprotected = any(model.failures and model.failures.unprotected for _, model in context.models)
     if has_unprotected or "failures.unprotected" in context.incomplete:
         from momlint.model.topology.resolution.unprotected import with_unprotected
 
-        requirement = with_unprotected(context, brokers, requirement)
-    return requirement, sites
+        combined = with_unprotected(context, brokers, combined)
+    if combined is None:
+        return Tolerances(None, None, topics, sites)
+    of_file = next((tolerate for place, tolerate in resolved.items() if place.path == _PATH), None)
+    if of_file is not None:
+        of_file = _with_shared_keys(of_file, combined)
+        if len(resolved) == 1:
+            return Tolerances(of_file, None, topics, sites)
+    assert combined.place is not None
+    context.section_places.setdefault(_SECTION, combined.place)
+    with_own = []
+    for topic in topics:
+        own = resolved.get(topic.place.below("tolerate").key)
+        if own is not None:
+            restarts = max(own.restarts, of_file.restarts if of_file else 0)
+            own = _with_shared_keys(replace(own, restarts=restarts), combined)
+        with_own.append(topic if own is None else replace(topic, tolerate=own))
+    return Tolerances(combined, of_file, with_own, sites)
+
+
+def _written(context: ResolutionContext, topics: Sequence[Topic]) -> dict[Place, _Cases]:
+    """Return the cases of each ``tolerate`` by the place of its key, starting with that of the file."""
+    written: dict[Place, _Cases] = {}
+    for number, model in context.models:
+        if model.failures is None or model.failures.tolerate is None:
+            continue
+        place = Place(number, _PATH, "key")
+        if written:
+            context.report_duplicate("`failures.tolerate`", place, next(iter(written)))
+        else:
+            written[place] = model.failures.tolerated_cases()
+    for topic in topics:
+        checked = context.documents[topic.place.document]
+        entry = (checked.model.topics or {}).get(topic.name) if checked.model else None
+        if entry is None:
+            continue
+        place = topic.place.below("tolerate").key
+        if place.path in checked.partial_failures:
+            written[place] = tolerated_cases("none", place.path)  # The failures of the file would be a guess.
+        elif entry.tolerate is not None:
+            written[place] = tolerated_cases(entry.tolerate, place.path)
+    return written
+
+
+def _with_shared_keys(tolerate: Tolerate, combined: Tolerate) -> Tolerate:
+    """Apply ``domains`` and ``unprotected`` to one ``tolerate``, if it has the failures that they concern."""
+    if tolerate.domain_counts:
+        tolerate = replace(tolerate, fewest_machines=combined.fewest_machines, fewest_zones=combined.fewest_zones)
+    if tolerate.has_failures or tolerate.domain_counts:
+        tolerate = replace(tolerate, unprotected=combined.unprotected, unprotected_entries=combined.unprotected_entries)
+    return tolerate
 
 
 def _sites_of(brokers: Sequence[Broker]) -> list[Group]:
@@ -64,7 +116,7 @@ def _sites_of(brokers: Sequence[Broker]) -> list[Group]:
 def _requirement(
     context: ResolutionContext,
     brokers: BrokerResolver,
-    failures: FailuresEntry,
+    written: _Cases,
     place: Place,
     sites: range,
     clusters: Sequence[Cluster],
@@ -73,7 +125,7 @@ def _requirement(
     entries = []
     cases: dict[ToleratedCase, Place] = {}
     key_places: dict[str, Place] = {}
-    for path, entry in failures.tolerated_cases():
+    for path, entry in written:
         entries.append(entry)
         for key in TolerateEntry.model_fields:
             if getattr(entry, key):
@@ -91,6 +143,7 @@ def _requirement(
         context.drafts.append(Draft("MOM102", key_places["sites"], phrase("tolerate-no-sites"), help_))
         context.incomplete.add(_SECTION)
     has_alternatives = len(cases) > 1 or "among" in key_places or "sites" in key_places
+    has_alternatives = has_alternatives or bool(sites and "groups" in key_places)  # Another `tolerate` has `sites`.
     return Tolerate(
         links=max(entry.links for entry in entries),
         brokers=max(entry.brokers for entry in entries),
@@ -161,22 +214,26 @@ def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> No
     if topology.tolerate is None:
         return
     for key in ("among", "sites"):
+        assert topology.tolerate is not None
         if key not in topology.tolerate.key_places:
             continue
+        place = topology.tolerate.key_places[key]
         help_ = "list the brokers that fail together under `groups`, and tolerate `groups: 1`"
         if "sites" in context.section_places:
             message = phrase("tolerate-key-unsupported", key=key, what="a topology with a `sites` section")
             help_ = "remove the key"
         elif key == "sites" and (cluster := _cluster_in_a_site(topology)) is not None:
             message = phrase("tolerate-key-selects-cluster", key=key, cluster=cluster)
-        elif key == "among" and (cluster := _cluster_left_out(topology, topology.tolerate)) is not None:
+        elif key == "among" and (left_out := _cluster_left_out(topology)) is not None:
+            cluster, place = left_out
             message = phrase("among-splits-stores", cluster=cluster)
             help_ = f"add `{cluster}` to `among`, or {help_}"
         else:
             continue
-        context.drafts.append(Draft("MOM102", topology.tolerate.key_places[key], message, help_))
+        context.drafts.append(Draft("MOM102", place, message, help_))
         context.incomplete.add(_SECTION)
-        topology.tolerate = replace(topology.tolerate, links=0, brokers=0, groups=0, alternatives=())
+        without = with_tolerate(topology, replace(topology.tolerate, links=0, brokers=0, groups=0, alternatives=()))
+        topology.tolerate, topology.file_tolerate, topology.topics = without.tolerate, None, without.topics
 
 
 def _cluster_in_a_site(topology: Topology) -> str | None:
@@ -187,17 +244,18 @@ def _cluster_in_a_site(topology: Topology) -> str | None:
     return next((cluster.name for cluster in clusters if not names.isdisjoint(cluster.nodes)), None)
 
 
-def _cluster_left_out(topology: Topology, tolerate: Tolerate) -> str | None:
-    """Return the name of a cluster with stores of which an ``among`` selects too little, or None.
+def _cluster_left_out(topology: Topology) -> tuple[str, Place] | None:
+    """Return the name of a cluster with stores of which an ``among`` selects too little, and the place of that key.
 
     The check of the stores has one number of failed members for all clusters, so a case must select all or none.
     """
-    for case in tolerate.cases:
-        if case.brokers.has_members:
-            names = {topology.brokers[broker].id for broker in case.brokers.among or ()}
-            for cluster in _sharing_stores(topology.clusters):
-                if not names.issuperset(cluster.nodes):
-                    return cluster.name
+    for tolerate in filter(None, (level.tolerate for level in service_levels(topology))):
+        for case in tolerate.cases:
+            if case.brokers.has_members:
+                names = {topology.brokers[broker].id for broker in case.brokers.among or ()}
+                for cluster in _sharing_stores(topology.clusters):
+                    if not names.issuperset(cluster.nodes):
+                        return cluster.name, tolerate.key_places["among"]
     return None
 
 

@@ -322,6 +322,7 @@ def _idle_key(topic: Topic, *, is_partial: bool) -> tuple[str, str] | None:
     if not topic.publishers:
         return next(((key, "publishers") for key, is_set in on_publishers.items() if is_set), None)
     if not has_subscribers:
+        on_delivery["tolerate"] = topic.tolerate is not None and not topic.forbids
         on_delivery["publishers"] = is_partial and not topic.forbids
         return next(((key, "subscribers") for key, is_set in on_delivery.items() if is_set), None)
     return None

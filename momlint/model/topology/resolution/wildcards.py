@@ -90,7 +90,8 @@ def _completed(written: Place, topics: Sequence[Topic], shared: _Shared) -> dict
     # Matches that differ only in their publishers need the added routes only once.
     served: set[tuple[object, ...]] = set()
     for topic in topics:
-        subscription = topic.subscribers, topic.tags, topic.max_hops, topic.max_latency_ms, topic.normal_latency_ms
+        budgets = topic.max_hops, topic.max_latency_ms, topic.normal_latency_ms
+        subscription = topic.subscribers, topic.tags, budgets, topic.tolerate
         publishers = topic.publishers
         if topic.subscribers and (subscription not in served or not publishers):
             publishers = tuple(dict.fromkeys((*publishers, *shared.publishers)))

@@ -128,6 +128,8 @@ _ToleratedCases = Annotated[
     Field(min_length=1, max_length=_MOST_CASES),
     Tag("\0list"),
 ]
+#: The value of ``tolerate``, in ``failures`` and in an entry of ``topics``.
+Tolerated = Annotated[_ToleratedCase | _ToleratedCases, Discriminator(tolerate_form), Takes(_TOLERATE_FORMS)]
 Scenarios = Annotated[
     dict[Id, Annotated[list[Failing], Takes("a list of links, brokers and groups")] | None], Takes(_SCENARIO_MAPPING)
 ]
@@ -151,9 +153,7 @@ class FailuresEntry(Model):
 
     model_config = ConfigDict(json_schema_extra=_one_spelling)
 
-    tolerate: (
-        Annotated[_ToleratedCase | _ToleratedCases, Discriminator(tolerate_form), Takes(_TOLERATE_FORMS)] | None
-    ) = Field(
+    tolerate: Tolerated | None = Field(
         None,
         description="The failures that messages must survive at once. With a list, each item must hold by itself.",
     )
@@ -190,11 +190,23 @@ class FailuresEntry(Model):
 
     def tolerated_cases(self) -> list[tuple[tuple[str | int, ...], TolerateEntry]]:
         """Return the path and the counts of each case of `tolerate`."""
-        if self.tolerate is None:
-            return []
-        if not isinstance(self.tolerate, list):
-            return [(("failures", "tolerate"), _counts_of(self.tolerate))]
-        return [(("failures", "tolerate", position), _counts_of(case)) for position, case in enumerate(self.tolerate)]
+        return tolerated_cases(self.tolerate, ("failures", "tolerate"))
+
+
+def tolerated_cases(
+    tolerate: Tolerated | None, path: tuple[str | int, ...]
+) -> list[tuple[tuple[str | int, ...], TolerateEntry]]:
+    """Return the path and the counts of each case of the ``tolerate`` at `path`."""
+    if tolerate is None:
+        return []
+    if not isinstance(tolerate, list):
+        return [(path, _counts_of(tolerate))]
+    return [((*path, position), _counts_of(case)) for position, case in enumerate(tolerate)]
+
+
+def selects_among(tolerate: Tolerated | None) -> bool:
+    """Return whether a ``tolerate`` has an ``among``."""
+    return any(case.among is not None for _, case in tolerated_cases(tolerate, ()))
 
 
 def _counts_of(case: ToleratedWord | TolerateEntry) -> TolerateEntry:

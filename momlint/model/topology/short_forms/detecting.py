@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
+from momlint.model.topology.sections.failures_model import selects_among
 from momlint.model.topology.sections.forms import is_table
 from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.model.topology.spellings import SCENARIO_KEYS
@@ -24,7 +25,7 @@ _FOREIGN_RANGE = re.compile(r"\{(\d+)\.\.(\d+)\}|\[(\d+):(\d+)\]")
 def has_selectors(model: TopologyFile) -> bool:
     """Return whether a document may have something for `selecting` to expand."""
     for topic in filter(None, (model.topics or {}).values()):
-        if topic.for_each or topic.excepted or topic.min_matches:
+        if topic.for_each or topic.excepted or topic.min_matches or selects_among(topic.tolerate):
             return True
         for items in (topic.publishers, topic.subscribers, topic.never, topic.never_others):
             if any(isinstance(item, str) and "{" in item for item in items or ()):

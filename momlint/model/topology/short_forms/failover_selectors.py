@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from momlint.base.name_patterns import Bindings
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
+from momlint.model.topology.sections.failures_model import selects_among, tolerated_cases
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.expansion import Expansion
 from momlint.model.topology.short_forms.variables import Side, check_variables
@@ -19,7 +20,7 @@ from momlint.model.topology.takeover import ROLES, target_names
 from momlint.model.topology.validation.validate import Path, changed
 
 if TYPE_CHECKING:
-    from momlint.model.topology.sections.failures_model import TakeoverEntry
+    from momlint.model.topology.sections.failures_model import TakeoverEntry, Tolerated, ToleratedWord, TolerateEntry
 
 _TAKEOVER = ("failures", "takeover")
 
@@ -54,24 +55,35 @@ def failover_targets(
 
 
 def expand_among(expansion: Expansion) -> None:
-    """Replace the selectors in each ``among`` of ``tolerate`` with their brokers. A mistake leaves none."""
-    failures = expansion.model.failures
-    if failures is None:
+    """Replace the selectors in each ``among`` of ``failures.tolerate`` with their brokers. A mistake leaves none."""
+    failures, path = expansion.model.failures, ("failures", "tolerate")
+    if failures is None or not selects_among(failures.tolerate):
         return
-    cases = []
-    for case_path, case in failures.tolerated_cases():
+    tolerate, is_whole = with_selected_among(expansion, failures.tolerate, {}, path, path)
+    expansion.model.failures = changed(failures, tolerate=tolerate)
+    if not is_whole:
+        expansion.checked.incomplete.add("failures.tolerate")
+
+
+def with_selected_among(
+    expansion: Expansion, tolerate: Tolerated | None, bindings: Bindings, written: Path, path: Path
+) -> tuple[Tolerated, bool]:
+    """Return the ``tolerate`` at `written` with brokers in each ``among``, and whether each selector has matched.
+
+    The result belongs at `path`.
+    """
+    cases: list[ToleratedWord | TolerateEntry] = []
+    is_whole = True
+    for steps, case in tolerated_cases(tolerate, ()):
         if case.among is None:
             cases.append(case)
             continue
-        path = (*case_path, "among")
-        selected = failover_targets(expansion, case.among, None, [{}], path)
-        if selected is None:
-            expansion.checked.incomplete.add("failures.tolerate")
-        expansion.set_positions(path, list((selected or {}).values()), path)
+        among = (*written, *steps, "among")
+        selected = failover_targets(expansion, case.among, None, [bindings], among)
+        is_whole = is_whole and selected is not None
+        expansion.set_positions((*path, *steps, "among"), list((selected or {}).values()), among)
         cases.append(changed(case, among=list(selected or ())))
-    if any(case.among is not None for case in cases):
-        tolerate = cases if isinstance(failures.tolerate, list) else cases[0]
-        expansion.model.failures = changed(failures, tolerate=tolerate)
+    return cases if isinstance(tolerate, list) else cases[0], is_whole
 
 
 def expand_unprotected(expansion: Expansion) -> None:

@@ -17,12 +17,14 @@ from momlint.base.phrasing import counted, phrase
 from momlint.findings import Place
 from momlint.model.topology.resolved import UNLISTED
 from momlint.model.topology.rows import Row
+from momlint.model.topology.sections.failures_model import selects_among
 from momlint.model.topology.sections.forms import is_table
 from momlint.model.topology.sections.selector_text import is_by_attribute, items_of
 from momlint.model.topology.selectors import BrokerIndex
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.exceptions import idle_exception
 from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, substituted, variables_in
+from momlint.model.topology.short_forms.failover_selectors import with_selected_among
 from momlint.model.topology.short_forms.list_selectors import shared_bindings
 from momlint.model.topology.short_forms.row_selectors import filled_sides, names_any, usable_rows
 from momlint.model.topology.short_forms.variables import Side, check_variables
@@ -121,7 +123,7 @@ class FleetExpander:
             check_variables(self._expansion, sides, texts=texts, labels=[key, entry.tags], given=given)
 
     def _needs_expansion(self, entry: TopicEntry) -> bool:
-        if entry.for_each or entry.excepted or entry.min_matches:
+        if entry.for_each or entry.excepted or entry.min_matches or selects_among(entry.tolerate):
             return True
         return any("{" in name and self._expansion.brokers.is_selector(name) for name in _selectors(entry))
 
@@ -232,6 +234,12 @@ class FleetExpander:
                     positions = self._distinct_positions(positions, ("topics", name, role))
                 expansion.set_positions(("topics", name, role), positions, ("topics", key, role))
                 is_whole = is_whole and listed.is_whole
+        if selects_among(entry.tolerate):
+            written, path = ("topics", key, "tolerate"), ("topics", name, "tolerate")
+            fields["tolerate"], has_all = with_selected_among(expansion, entry.tolerate, bindings, written, path)
+            is_whole = is_whole and has_all
+        elif ("topics", key, "tolerate") in checked.partial_failures:
+            checked.partial_failures.add(("topics", name, "tolerate"))
         if self._ends > MAX_ENDS:
             expansion.refuse_size(MAX_ENDS, "publishers and subscribers", expansion.place("topics", key).key)
         self._topics[name] = changed(entry, for_each=None, excepted=None, min_matches=None, **fields)

@@ -60,7 +60,7 @@ def _section_of(parent: Path) -> str | None:
             return ""
         case ("links" | "brokers" | "topics", _) | ("routing" | "failures",):
             return str(parent[0])
-        case ("failures", "tolerate", *_):
+        case ("failures", "tolerate", *_) | ("topics", _, "tolerate", *_):
             return "tolerate"
         case _:
             return None

@@ -102,7 +102,7 @@ class ValidatedDocument:
     - `incomplete`: sections with dropped entries.
     - `lost`: sections whose names may be missing, so that references to unknown names are not reported.
     - `partial_topics`: topics that lost publishers or subscribers.
-    - `partial_failures`: the paths of colours and groups that lost members.
+    - `partial_failures`: the paths of colours and groups that lost members, and of an entry's unreadable `tolerate`.
     - `messages`: the message of each topic that states one. The loader reads them.
     - `is_too_large`: whether the expansion exceeds a limit. The topology is then not checked.
     - `typed_variables`: the values that only a row can validate, by the path of their entry. The model lacks them.
@@ -323,13 +323,8 @@ class _Check:
                 return self.removal_in_part(path, is_extra=is_extra)
             case ("links", int(), *_):
                 return self.removal_in_link(path, is_extra=is_extra)
-            case ("topics", str(name), *rest):
-                if not rest or rest[0] not in ("max_latency_ms", "max_hops"):
-                    self.checked.partial_topics.add(name)
-                if rest[:1] in (["publishers"], ["subscribers"], ["never"], ["never_others"], ["except"]):
-                    path = path if is_extra else path[:4]  # a queue, a client or a selector needs all its fields
-                elif rest[:1] == ["for_each"]:
-                    path = path[:2]
+            case ("topics", str(name), *_):
+                path = self.removal_in_topic(path, name, is_extra=is_extra)
             case ("brokers", _):
                 self.incomplete("links")  # The invalid value may be meant as the broker's neighbours.
             case ("brokers", _, str(key), *_):
@@ -376,6 +371,18 @@ class _Check:
             self.lose("links")
             return path[:3]
         return path
+
+    def removal_in_topic(self, path: Path, name: str, *, is_extra: bool) -> Path:
+        """Choose what to remove from an entry of `topics`."""
+        key = path[2] if len(path) > 2 else None
+        if key not in ("max_latency_ms", "max_hops"):
+            self.checked.partial_topics.add(name)
+        if key in ("publishers", "subscribers", "never", "never_others", "except"):
+            return path if is_extra else path[:4]  # a queue, a client or a selector needs all its fields
+        if key == "tolerate":
+            self.checked.partial_failures.add(path[:3])
+            return path[:3]  # a partial `tolerate` would be a different requirement
+        return path[:2] if key == "for_each" else path
 
     def removal_in_link(self, path: Path, *, is_extra: bool) -> Path:
         """Choose what to remove from a link: only an invalid id, number or unknown key, otherwise the whole link."""

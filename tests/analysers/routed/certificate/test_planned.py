@@ -23,7 +23,8 @@ from momlint.analysers.routed.certificate.make import claims
 from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.recovery.planning import plan
 from momlint.findings import Place
-from momlint.model.topology.resolved import Colour, RecoveryRow, Tolerate, Topology
+from momlint.model.topology.resolved import Colour, Tolerate, Topology
+from momlint.model.topology.resolved_tables import RecoveryRow
 from tests.analysers.routed.recovery.topologies import make_topology
 from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT

@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Literal
 
 from momlint.findings import Place
-from momlint.model.topology.resolved import Broker, Colour, Link, RecoveryRow, Topic, Topology
-from momlint.model.topology.resolved_tables import TableRow
+from momlint.model.topology.resolved import Broker, Colour, Link, Topic, Topology
+from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
 
 
 def place(*path: str | int) -> Place:

@@ -15,7 +15,8 @@ from momlint.analysers.routed.overlay.super_tables import RecoveryTable, table_o
 from momlint.analysers.routed.overlay.uncondensing import ExpandedTables, uncondense
 from momlint.analysers.routed.recovery.lookup import look_up
 from momlint.analysers.routed.recovery.planning import plan
-from momlint.model.topology.resolved import RecoveryRow, Tolerate
+from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.resolved_tables import RecoveryRow
 from tests.analysers.routed.recovery.topologies import NOWHERE, expand, random_topology
 from tests.support.budget import examples
 

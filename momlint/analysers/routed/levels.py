@@ -1,0 +1,146 @@
+"""Builds the contexts in which the rules check a routed topology: one for all of it, and one for each service level."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.overlay.build import build
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.overlay.needs import Needs
+from momlint.analysers.routed.overlay.ragged import among
+from momlint.base.phrasing import phrase
+from momlint.model.topology.service_levels import ServiceLevel, has_service_levels, service_levels
+from momlint.model.topology.uplinks import hub_routed
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from numpy.typing import NDArray
+
+    from momlint.analysers.interface import Request
+    from momlint.analysers.routed.query_runner import QueryRunner
+    from momlint.analysers.routed.recovery.colours import FailedElements
+    from momlint.model.topology.resolved import Colour, Tolerate, Topic, Topology
+
+#: The rules about delivery and budgets after a failure. They run for each level, and the other rules run once.
+LEVEL_RULES: Final = frozenset(
+    {"MOM303", "MOM307", "MOM308", "MOM409", "MOM501", "MOM502", "MOM503", "MOM506", "MOM510"}
+    | {"MOM601", "MOM602", "MOM603", "MOM604"}
+)
+
+
+def contexts_of(
+    topology: Topology, ask: QueryRunner, request: Request, *, is_large: bool
+) -> tuple[CheckContext, list[tuple[ServiceLevel, CheckContext]]]:
+    """Return the context of the whole topology, and that of each level with topics. Raises `InputTooLarge`.
+
+    If the topology `is_large`, its overlays have only the next hops that something needs.
+    """
+    if not has_service_levels(topology):
+        whole = _context(topology, ask, request, is_large=is_large)
+        return whole, [(ServiceLevel(topology.tolerate, topology.topics, is_default=True), whole)]
+    # The whole context looks for loops in the failures of all levels, and computed paths have none.
+    may_loop = bool(topology.table_rows or hub_routed(topology))
+    whole = _context(topology, ask, request, is_large=is_large, lists_failures=may_loop)
+    levels = []
+    for level in service_levels(topology):
+        if level.topics:
+            alone = level_topology(topology, level.topics, level.tolerate)
+            has_tables = whole.rows_are_recovery
+            context = _TableContext(alone, whole) if has_tables else _context(alone, ask, request, is_large=is_large)
+            levels.append((level, context))
+    return whole, levels
+
+
+def level_topology(topology: Topology, topics: Sequence[Topic], tolerate: Tolerate | None) -> Topology:
+    """Return a topology in which only some topics must be delivered, and only under one ``tolerate``."""
+    planned = topology.planned.scenarios if topology.planned else frozenset()
+    elements = Elements.of(topology)
+
+    def binds(colour: Colour) -> bool:
+        if colour.name not in planned or not colour.has_failures:
+            return True
+        return tolerate is not None and elements.promises(tolerate, colour.failed_links, colour.failed_brokers)
+
+    colours = topology.colours
+    if planned and has_service_levels(topology):
+        colours = [replace(colour, is_binding=binds(colour)) for colour in colours]
+    return replace(topology, topics=topics, tolerate=tolerate, colours=colours)
+
+
+def _context(
+    topology: Topology, ask: QueryRunner, request: Request, *, is_large: bool, lists_failures: bool = True
+) -> CheckContext:
+    """Build an overlay that has the declared colours, and the tolerated failures that must be checked one by one."""
+    needs = Needs.of(len(topology.brokers), topology.topics)
+    implied: tuple[FailedElements, ...] = ()
+    unchecked_failures, has_failover_cuts = 0, False
+    if topology.colours_declared or topology.tolerate is not None:
+        from momlint.analysers.routed.recovery.implied import failover_failures, implied_failures, selects_failures
+
+        is_selective = lists_failures and selects_failures(topology)
+        if is_selective:
+            listed = failover_failures(topology)
+        else:
+            listed = implied_failures(topology if lists_failures else replace(topology, tolerate=None))
+        if has_failover_cuts := is_selective and listed.beyond > 0:
+            from momlint.analysers.routed.failover_cuts import with_failover_cuts
+
+            listed = with_failover_cuts(topology, listed)
+        implied, unchecked_failures = listed
+    routed = None
+    if is_large:
+        from momlint.analysers.routed.recovery.implied import budget_destinations
+
+        routed = budget_destinations(topology)
+    overlay, entries = build(topology, needs, implied, routed=routed)
+    if unchecked_failures:
+        ask.leave_too_many(
+            phrase("whether-survives-failures", count=unchecked_failures), _needing_each_failure(topology)
+        )
+    context = CheckContext(topology, overlay, ask, entries, needs)
+    context.has_failover_cuts = has_failover_cuts
+    context.selects = request.selects
+    return context
+
+
+class _TableContext(CheckContext):
+    """A level of a topology with recovery tables. It selects its deliveries from those of the whole topology."""
+
+    def __init__(self, topology: Topology, whole: CheckContext) -> None:
+        needs = Needs.of(len(topology.brokers), topology.topics)
+        source, dest = whole.overlay.keys.split_pair(needs.pairs)
+        overlay = replace(whole.overlay, pair_source=source.astype(np.int32), pair_dest=dest.astype(np.int32))
+        super().__init__(topology, overlay, whole.ask, whole.entries, needs)
+        self.selects = whole.selects
+        self._whole = whole
+
+    @cached_property
+    def not_arriving_in_overlay(self) -> NDArray[np.int64]:
+        """Return the failed deliveries of this level's routes in the colours that bind it."""
+        keys, lost = self.overlay.keys, self._whole.not_arriving_in_overlay
+        is_own = among(keys.pair_of(lost), self.needs.pairs) & np.isin(keys.colour_of(lost), self.all_colours)
+        own: NDArray[np.int64] = lost[is_own]
+        return own
+
+
+def _needing_each_failure(topology: Topology) -> list[str]:
+    """Return the topics that stay undecided if the tolerated failures are too many to list.
+
+    The search for disconnecting failures decides a topic whose clients stay and whose messages take shortest paths.
+    Its budgets select their own failures, unless the topology is incomplete.
+    """
+    has_other_routes = not topology.heals or topology.protocol != "shortest-path"
+    static_dests = hub_routed(topology).union(dest for row in topology.table_rows for dest in row.destinations)
+    names = []
+    for topic in topology.topics:
+        may_move = not topology.takeover.keys().isdisjoint((*topic.publishers, *topic.subscribers))
+        has_budget = bool(topology.incomplete) and (topic.max_latency_ms is not None or topic.max_hops is not None)
+        if has_other_routes or may_move or has_budget or not static_dests.isdisjoint(topic.subscribers):
+            names.append(topic.name)
+    return names

@@ -1,0 +1,121 @@
+"""Tests `tolerate` on an entry of `topics`. The reference series compare it with an independent definition."""
+
+import json
+
+import pytest
+
+from momlint.api import check_text
+from momlint.findings.verdict import LevelScope, State, Status
+from tests.support.repositories import run, write
+
+ROUTED = """momlint: 1
+brokers: [hq, oslo, bern, lab]
+links: [[hq, oslo], [hq, bern], [oslo, bern], [bern, lab]]
+topics:
+  alarms: {publishers: [hq], subscribers: [oslo, bern]ALARMS}
+  logs: {publishers: [lab], subscribers: [hq]LOGS}
+"""
+BRIDGED = """momlint: 1
+routing: {protocol: relay}
+brokers: [proxy, east, west, edge]
+topics:
+  alarms: {publishers: [proxy], subscribers: [edge]ALARMS}
+  logs: {publishers: [proxy], subscribers: [edge]LOGS}
+links:
+  - {from: proxy, to: east}
+  - {from: proxy, to: west}
+  - {from: east, to: edge, deduplicated: true}
+  - {from: west, to: edge, deduplicated: true, topics: [alarms]}
+"""
+both_kinds = pytest.mark.parametrize("network", [ROUTED, BRIDGED], ids=["routed", "bridged"])
+
+
+def topology(network, alarms=None, logs=None, more=""):
+    for name, value in (("ALARMS", alarms), ("LOGS", logs)):
+        network = network.replace(name, "" if value is None else f", tolerate: {value}")
+    return network + more
+
+
+def problems(report):
+    return [(finding.code, finding.span.start.line) for finding in report.findings if finding.severity != "note"]
+
+
+def states(report):
+    return {requirement.topic: requirement.state for requirement in report.verdict.requirements}
+
+
+@both_kinds
+@pytest.mark.parametrize(
+    "levels", [{"alarms": "single-link"}, {"logs": "none", "more": "failures: {tolerate: single-link}"}], ids=str
+)
+def test_each_topic_survives_only_its_own_failures(network, levels):
+    verdict = check_text(topology(network, **levels)).verdict
+    assert verdict.status is Status.PROVED
+    assert {*verdict.service_levels} == {LevelScope(("alarms",), "the loss of any one link"), LevelScope(("logs",), "")}
+
+
+@both_kinds
+@pytest.mark.parametrize("alarms", [None, "single-link"])
+def test_a_lost_route_is_reported_at_the_tolerate_of_its_entry(network, alarms):
+    report = check_text(topology(network, alarms=alarms, logs="{links: 1}"))
+    assert {*problems(report)} == {("MOM502", 6)}
+    assert states(report) == {"alarms": State.HOLDS, "logs": State.FAILS}
+
+
+@both_kinds
+def test_a_written_colour_binds_every_entry_and_gets_one_finding(network):
+    cut = "[hq--oslo, oslo--bern, bern--lab]" if network is ROUTED else "[east, west]"
+    report = check_text(topology(network, alarms="single-link", logs="none", more=f"colours: {{red: {cut}}}"))
+    assert len(problems(report)) == 1
+    assert State.HOLDS not in states(report).values()
+
+
+@both_kinds
+@pytest.mark.parametrize(
+    ("value", "code"), [("", "MOM205"), ("{}", "MOM205"), ("{link: 1}", "MOM102"), ("yes", "MOM102")]
+)
+def test_a_mistake_gets_one_finding_and_no_guess(network, value, code):
+    report = check_text(topology(network, alarms=value, logs="none", more="failures: {tolerate: single-link}"))
+    assert problems(report) == [(code, 5)]
+    assert report.verdict.status is not Status.PROVED
+
+
+def test_a_route_of_two_entries_survives_the_failures_of_each():
+    text = topology(BRIDGED).replace("  logs:", '  "#": {subscribers: [edge], tolerate: single-link}\n  logs:')
+    assert {*problems(check_text(text))} == {("MOM502", 6)}
+
+
+def test_never_is_checked_in_the_failures_of_another_entry():
+    text = """momlint: 1
+routing: {protocol: relay}
+brokers: [shop, hub, spare, hq]
+links:
+  - {from: shop, to: hub, alternatives: {hub: [spare]}, returns: true}
+  - {from: hub, to: hq}
+  - {from: spare, to: hq}
+topics:
+  cards: {publishers: [shop], subscribers: [hq], never: [spare], tolerate: none}
+  sales: {publishers: [shop], subscribers: [hq], tolerate: {brokers: 1, among: hub}}
+"""
+    assert states(check_text(text)) == {"cards": State.FAILS, "sales": State.HOLDS}
+
+
+def test_among_takes_the_variables_of_its_entry():
+    text = """momlint: 1
+brokers: [hq, hub-eu-a, hub-eu-b, hub-us-a, shop-eu, shop-us]
+links: [[hq, "hub-*"], ["shop-{r}", "hub-{r}-*"]]
+topics:
+  "sales/{r}": {publishers: ["shop-{r}"], subscribers: [hq], tolerate: {brokers: 1, among: "hub-{r}-*"}}
+"""
+    assert states(check_text(text)) == {"sales/eu": State.HOLDS, "sales/us": State.FAILS}
+
+
+@pytest.mark.usefixtures("repository")
+def test_the_reports_give_the_scope_of_each_group():
+    write({"topology.yaml": topology(ROUTED, alarms="single-link")})
+    text = run("check", "topology.yaml")[1]
+    assert "Scope of `alarms`: also the loss of any one link.\n  Scope of `logs`: no further failure." in text
+    assert json.loads(run("check", "topology.yaml", "--format", "json")[1])["verdict"]["service_levels"] == [
+        {"topics": ["alarms"], "subscriptions": False, "survives": "the loss of any one link"},
+        {"topics": ["logs"], "subscriptions": False, "survives": ""},
+    ]
