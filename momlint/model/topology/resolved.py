@@ -524,7 +524,7 @@ class Topology:
     #: The links with a pick for each server, if `links` treats some servers as interchangeable.
     links_without_pools: Sequence[Link] | None = None
     #: The links, the takeovers and the number of written documents that `resolution.failover` got, and its result.
-    #: The inputs of `resolution.failover` (links, takeovers and the number of written documents), and its links.
+    before_failover: tuple[Sequence[Link], Takeovers, int, Sequence[Link]] | None = field(
         default=None, compare=False, repr=False
     )
     #: How each router with a configuration distributes messages among subscribers, by broker name.
