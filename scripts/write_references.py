@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from momlint.cli.information.schema import schema_of
-from momlint.model.topology.sections.core_keys import CORE_KEYS
+from momlint.model.topology.sections.protocol_keys import CORE_KEYS
 from momlint.model.topology.validation.examples import EXAMPLES
 from momlint.report.assumptions import known_conditions
 from momlint.run import config as settings

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.model.topology.sections.core_keys import CORE_KEYS
+from momlint.model.topology.sections.protocol_keys import CORE_KEYS
 from tests.docs.pages import DOCUMENTS, blocks, commands, name
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT

@@ -3,6 +3,11 @@
 An application is a container or a scaler that uses a broker. It has no nodes and no routes, so it takes no part in
 linking. None always means that the repository does not show a value. `momlint.readers.checks.applications` checks the
 facts.
+
+momlint checks a failed requirement again between the brokers. A broken bridge then gets one finding, however many
+clients it separates.
+
+A client in ``never`` has no link. That requirement concerns what the client may read, whatever it reads today.
 """
 
 from __future__ import annotations

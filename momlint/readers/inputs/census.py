@@ -3,6 +3,13 @@
 An unread broker becomes an entry of the census and a gap. Both go to the deployment of its project. If there is none,
 they form a *remainder*: a unit without brokers, which only ``check`` and ``inspect`` use. An unread chart beside a
 Compose project thus makes the verdict incomplete, but changes neither the name nor the requirements of that project.
+
+These containers are not brokers:
+
+- An image such as ``acme/alerts-nats`` that holds a broker's address, and has no port, file, command or caller of a
+  broker.
+- A container whose whole command is ``echo`` or ``true``. It is no client either.
+- A container that only sees a broker's configuration, because it shares a folder or ConfigMap with the real broker.
 """
 
 from __future__ import annotations

@@ -1,9 +1,18 @@
-"""Lists the keys that apply to only one kind of topology."""
+"""Lists the core keys, and the keys that apply to only one kind of topology."""
 
 from __future__ import annotations
 
 from typing import Final
 
+#: Section → the keys that most files need. The key reference and the help for an unknown key put them first.
+CORE_KEYS: Final[dict[str, tuple[str, ...]]] = {
+    "": ("momlint", "brokers", "links", "topics", "routing", "colours", "failures", "deployment", "design"),
+    "routing": ("product",),
+    "brokers": ("for_each", "site", "transit"),
+    "links": ("between", "from", "to", "kind", "topics", "alternatives", "max_hops", "cost", "latency_ms"),
+    "topics": ("publishers", "subscribers", "arrives_as", "never", "max_latency_ms"),
+    "failures": ("tolerate", "takeover", "unprotected"),
+}
 #: Section → the keys of its entries that apply only to routed topologies.
 ROUTED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "links": ("cost",),

@@ -4,6 +4,10 @@
 
 has the rows ``{id: 1, ms: 5}`` and ``{id: 2, ms: 5}``. Both have a model with ``latency_ms: 5``. The expanders of
 brokers, links and topics then replace the variables in its strings, so that a cell is never read as a pattern.
+
+``1,234`` and ``1.234`` could each mean a thousand or a little over one. momlint reads such a cell as a decimal if the
+other cells that fill numbers use the same decimal mark. If they use none, it accepts ``1.234`` in a comma-separated
+file, and ``1,234`` in a semicolon-separated one. Otherwise the cell is an error.
 """
 
 from __future__ import annotations

@@ -7,8 +7,7 @@ from dataclasses import replace
 
 from momlint.base.phrasing import fields_of, reason_of
 from momlint.findings import Draft
-from momlint.model.topology.sections.core_keys import CORE_KEYS
-from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
+from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, CORE_KEYS, ROUTED_KEYS
 from momlint.model.topology.validation.unknown_keys import UnknownKey
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 

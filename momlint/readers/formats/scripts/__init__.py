@@ -2,6 +2,14 @@
 
 This module recognises scripts. Start with `projects` for script files, and with `containers` for container commands.
 Both use the evaluator in `shell`.
+
+The evaluation makes these assumptions, besides those in the manual:
+
+- A ``conf.d`` fragment is optional if one branch writes it and the other removes it. momlint checks all optional
+  fragments together. A fault that needs one of them is only a warning. Two conditions on the same input are a gap.
+- ``sed`` can enable the commented settings of ``eclipse-mosquitto`` 1.6 and 2.0. With other tags, such an edit is a
+  gap.
+- Outside Bash, ``echo`` interprets backslash escapes.
 """
 
 from __future__ import annotations

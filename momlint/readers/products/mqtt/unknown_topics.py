@@ -2,6 +2,16 @@
 
 The graph has a node for each filter of a link. An edge leads to each filter that may forward the result. Every message
 path, for any values, is a path in this graph. A loop needs a cycle. A duplicate needs two paths to one broker.
+
+An unknown value in a topic makes the verdict Incomplete if:
+
+- a pattern starts with the variable, or contains it on a bridge between two checked brokers
+- the value must end with a slash, or an ACL depends on it
+- a topology file declares subscriptions, topics, links or routing settings
+- other input is unknown, a non-MQTT broker takes part, or more than 500,000 filter pairs need comparing
+
+A value may have several levels, and wildcards in a pattern. It may differ between brokers. momlint assumes that it is
+not empty, has no spaces and does not make a prefix start with ``$``.
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 This module lists the resource types that discovery looks for. Start with `terraform` or `cloudformation`. Both resolve
 references through `catalogue` and build links through `links`.
+
+For the modules of terraform-aws-modules, the version decides. A call without an upper version limit counts as the
+latest known one. A call of another version, of a commit, or with a range such as ``>= 3, < 6`` is like any other
+remote module.
 """
 
 from __future__ import annotations
