@@ -36,6 +36,7 @@ _MORE_EXAMPLES = {
     ("", "failures"): "{tolerate: …}",
     ("routing", "product"): "nats",
     ("links", "kind"): "leaf",
+    ("topics", "tolerate"): "none",
 }
 #: Model → the heading of its section in topology-keys.md.
 _TOPOLOGY_HEADINGS = {

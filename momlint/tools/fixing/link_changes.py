@@ -1,4 +1,16 @@
-"""Write edits to a bridged topology, read the result again, and reject it if it is unsafe."""
+"""Write edits to a bridged topology, read the result again, and reject it if it is unsafe.
+
+A fix of a loop or a duplicate obeys these rules:
+
+- Every message, also from an external broker, still reaches the same brokers under the same name. If you declare
+  publications or subscriptions, only that traffic must remain, unless links differ in their guarantees or forward
+  queues, or the input is incomplete.
+- A fix removes nothing from a link with a standby address, and keeps guarantees such as QoS, TLS and persistent
+  sessions.
+- A fix moves no traffic from a sound link to one that may not deliver, such as a bridge with a wrong port.
+- A fix neither edits nor relies on a link that momlint cannot fully evaluate. An unsupported setting protects its
+  bridge in Mosquitto, and all links of the file in other products. With hop limits, any unread input prevents a fix.
+"""
 
 from __future__ import annotations
 
