@@ -60,7 +60,7 @@
     $("save").disabled = !state.changed.length;
     $("undo").disabled = !state.undo;
     const options = () => known().brokers.map(({ name }) => h("option", { value: name }, name));
-    for (const select of document.querySelectorAll("#forms select:not([name=section])")) {
+    for (const select of document.querySelectorAll("#forms select:not([name=section], [name=kind])")) {
       const chosen = new Set([...select.selectedOptions].map((one) => one.value));
       select.replaceChildren(...options());
       for (const one of select.options) one.selected = chosen.has(one.value);
@@ -342,14 +342,15 @@
   onSubmit("add-link", (fields) => ({
     ...Object.fromEntries(["name", "from", "to", "cost", "cost_back", "latency_ms", "latency_ms_back", "availability"].map((one) => [one, fields[one].value])),
     one_way: fields.one_way.checked,
-    ...(now().estate.kind === "relayed" ? { connection: fields.connection.value, max_hops: fields.max_hops.value, filters: filters() } : {}),
+    ...(now().estate.kind === "relayed" ? { kind: fields.kind.value, connection: fields.connection.value, max_hops: fields.max_hops.value, filters: filters() } : {}),
   }));
-  onSubmit("add-topic", ({ name, publishers, subscribers, max_latency_ms, max_hops }) => ({
+  onSubmit("add-topic", ({ name, publishers, subscribers, max_latency_ms, max_hops, duplicates }) => ({
     name: name.value,
     publishers: many(publishers),
     subscribers: many(subscribers),
     max_latency_ms: max_latency_ms.value,
     max_hops: max_hops.value,
+    ...(now().estate.kind === "relayed" ? { duplicates: duplicates.checked } : {}),
   }));
   onSubmit("add-interest", ({ at, section, filter }) => ({ at: at.value, section: section.value, filter: filter.value }));
 

@@ -100,6 +100,7 @@ class ContentAnalysis:
             stated = {
                 "arrives_as": topic.arrives_as,
                 "durable": topic.durable,
+                "duplicates": topic.allows_duplicates,
                 "queue": topic.queues,
                 "max_latency_ms": topic.has_latency_budget,
             }

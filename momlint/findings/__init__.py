@@ -422,6 +422,8 @@ class Proof:
     false_specifications: int = 0
     #: For each topology whose specifications omit its tolerated failures: whether it declares failure scenarios.
     specifications_without_failures: frozenset[bool] = frozenset()
+    #: The keys of the entries with ``duplicates: allow``.
+    allowing_duplicates: frozenset[str] = frozenset()
     #: The number of topologies that were checked under failures without recovery routes, by ``after_failure`` mode.
     healing: int = 0
     keeping: int = 0

@@ -17,6 +17,7 @@ from typing import Final
 from momlint.analysers.interface import FleetServices
 from momlint.findings import Report
 from momlint.lint.deployment_passes import apply, deployment_passes
+from momlint.lint.duplicate_advice import offer_allowing_duplicates
 from momlint.lint.merging import merge
 from momlint.lint.opening import open_input
 from momlint.lint.options import Options
@@ -44,7 +45,7 @@ def check_opened(opened: Opened, options: Options, services: FleetServices = ALO
     deployment = deployment_passes(opened)
     # The search for corrections skips the findings that have a cause. An unfinished merge outranks every other cause.
     passes = find_root_causes, deployment.find_causes, lead_to_corrections, lead_to_conflict_markers
-    result = apply(passes, result, opened, options, services)
+    result = apply((*passes, offer_allowing_duplicates), result, opened, options, services)
     # A finding is new only if no final location has it.
     return deployment.add_concealed_findings(result, opened, partial(check_opened, options=options, services=services))
 

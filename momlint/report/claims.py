@@ -24,7 +24,6 @@ from momlint.report.assumptions import (
 )
 from momlint.report.link_coverage import covered_lines, links_claim, omitted_lines
 
-NO_LOOPS_OR_DUPLICATES: Final = "no message loops and no duplicates"
 #: The claim of a proof whose requirements hold without any route between two brokers.
 _ONLY_LOCAL: Final = "each topic has its publisher and its subscriber at one broker"
 
@@ -38,6 +37,8 @@ _TRUSTED: Final = {
 }
 #: The verdict names this many queries that a second engine did not confirm.
 _MAX_UNCONFIRMED: Final = 5
+#: The verdict names this many entries that allow duplicates.
+_MAX_ALLOWING: Final = 10
 #: Further claims share a line up to this many characters.
 _LINE_LENGTH: Final = 110
 #: The short verdict gives the scope of this many groups of topics.
@@ -52,8 +53,16 @@ def holds(verdict: Verdict, *names: Property) -> bool:
 
 
 def is_free_of_loops_and_duplicates(verdict: Verdict) -> bool:
-    """Return whether the verdict supports the claim `NO_LOOPS_OR_DUPLICATES`."""
+    """Return whether the verdict supports the claim of `no_loops_or_duplicates`."""
     return holds(verdict, Property.LOOP_FREEDOM, Property.DUPLICATE_FREEDOM)
+
+
+def no_loops_or_duplicates(proof: Proof) -> str:
+    """Return the claim about loops and duplicates, with the entries that allow duplicates."""
+    if not proof.allowing_duplicates:
+        return "no message loops and no duplicates"
+    keys = listed(sorted(proof.allowing_duplicates), _MAX_ALLOWING)
+    return f"no message loops, and no duplicates except for the subscribers of {keys}"
 
 
 def proved(report: Report) -> tuple[str, list[str]]:
@@ -134,7 +143,7 @@ def _claims(report: Report, *, with_provisos: bool) -> Iterator[str]:
         services, names = counted(proof.clients, "service"), counted(proof.client_names, "name")
         yield f"{services} may use the {names} in {'its' if proof.clients == 1 else 'their'} settings"
     if proof.bridged and is_free_of_loops_and_duplicates(verdict):
-        yield NO_LOOPS_OR_DUPLICATES
+        yield no_loops_or_duplicates(proof)
     if holds(verdict, Property.INTERNAL_ROUTING):
         yield f"no fault in {settings_inside(proof)}"
 

@@ -59,7 +59,7 @@ def not_proved(report: Report) -> tuple[str, list[str]]:
         return failed(report)
     lines = [*_hidden_findings(report.verdict)]
     if report.summary.complete and claims.is_free_of_loops_and_duplicates(report.verdict):
-        lines.append(f"Found {claims.NO_LOOPS_OR_DUPLICATES}.")
+        lines.append(f"Found {claims.no_loops_or_duplicates(report.proof)}.")
     return _obstacle(report), lines
 
 

@@ -9,10 +9,12 @@ verdict:
   withdrawn_by: [blocked-routes]
 why: >-
   The message arrives over several paths, and subscribers receive every copy. Loop detection stops loops, but does not
-  remove duplicates. Copies also arise if every node of a cluster runs the same bridge, or if a RabbitMQ retry returns a
-  message to queues that already have it.
+  remove duplicates. A declared subscriber also gets the copies with other names that match its subscription. Copies
+  also arise if every node of a cluster runs the same bridge, or if a RabbitMQ retry returns a message to queues that
+  already have it.
 remedy: >-
-  Remove one path, narrow a filter, or lower the hop limit. Use a limit of 1 in a full mesh.
+  Remove one path, narrow a filter, or lower the hop limit. Use a limit of 1 in a full mesh. If the paths are deliberate
+  and the subscribers discard repeats, give their entry of `topics` the key `duplicates: allow`.
 mend: >-
   Lowers hop limits, or removes a connection, one direction of it, or a filter, provided no delivery is lost or
   weakened.

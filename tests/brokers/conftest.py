@@ -17,6 +17,7 @@ _GROUPS = {
     "test_lone_subscribers": "shared-rabbitmq",
     "test_rabbitmq": "shared-rabbitmq",
     "test_rabbitmq_choices": "shared-rabbitmq",
+    "test_rabbitmq_kinds": "shared-rabbitmq",
     "test_rabbitmq_outages": "shared-rabbitmq",
 }
 

@@ -131,3 +131,12 @@ def test_the_topology_file_of_a_deployment_is_compared():
     commit()
     edit("topology.yaml", "{links: 1}, ", "")
     assert weaker_promises() == ["`tolerate` no longer covers the loss of any link"]
+
+
+def test_allowing_duplicates_is_a_weaker_promise():
+    start(BRIDGED)
+    edit("teams/staff.yaml", "[hq]", "[hq], duplicates: allow")
+    assert weaker_promises() == ["`staff` now allows duplicates for 1 route from `shop-1` to `hq`"]
+    commit()
+    edit("teams/staff.yaml", ", duplicates: allow", "")
+    assert weaker_promises() == []

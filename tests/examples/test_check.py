@@ -42,6 +42,7 @@ BAD = [
 ESTATES = {
     "designs/nats.yaml": 26,
     "designs/kafka.yaml": 3,
+    "service-levels/topology.yaml": 15,
     "estates/routers.yaml": 2108,
     "estates/weather.yaml": 209,
     "retail/topology.yaml": 16,

@@ -463,6 +463,11 @@ class Scenario:
         }
         served = [client for client in reference.subscribers if self.server(client, "subscribers")]
         self.subscriptions = [(self.server(client, "subscribers"), self.filter_of(client)) for client in served]
+        self._refusing_copies = [
+            subscription
+            for client, subscription in zip(served, self.subscriptions, strict=True)
+            if "duplicates" not in reference.entry_of(client)
+        ]
         # `local` subscriptions are AMQP bindings. Alone, they say nothing about the brokers of another protocol.
         if reference.syntax != "amqp" and all(client.is_local for client in reference.subscribers):
             self._undeclared = {name for name, broker in self.brokers.items() if "prefix" not in broker}
@@ -561,13 +566,19 @@ class Scenario:
     def _loops_and_duplicates(self, publisher, topic):
         if not (origin := self.server(publisher, "publishers")):
             return
-        loops, repeated = self.network.repeats(origin, self.stored(publisher, "publishers", topic))
+        stored = self.stored(publisher, "publishers", topic)
+        loops, repeated = self.network.repeats(origin, stored)
         if loops:
             yield self._fault("loop", None, publisher, topic, "")
         for broker, name in repeated:
-            # A second copy is a duplicate only if a subscriber gets it, or if the broker's subscribers are unknown.
-            is_wanted = any(server == broker and pattern.matches(name) for server, pattern in self.subscriptions)
+            # A second copy is a duplicate only if a subscriber refuses it, or if the broker's subscribers are unknown.
+            is_wanted = any(server == broker and pattern.matches(name) for server, pattern in self._refusing_copies)
             if is_wanted or (broker in self._undeclared and not self.brokers[broker].get("external")):
+                yield self._fault("duplicate", None, publisher, topic, broker)
+        # A declared subscriber reads every name that its subscription matches.
+        for broker, names in self.network.names_together(origin, stored) if self.reference.renamings else ():
+            patterns = (pattern for server, pattern in self._refusing_copies if server == broker)
+            if any(sum(map(pattern.matches, names)) > 1 for pattern in patterns):
                 yield self._fault("duplicate", None, publisher, topic, broker)
 
     def unserved_subscriptions(self):

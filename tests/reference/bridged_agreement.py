@@ -123,6 +123,8 @@ def _export(document, seed, report):
     # Without deduplication, the export finds further loops and duplicates. It also has each link at its first address.
     if code != 0 or re.search(r"^; Omitted.*(deduplicated|stay at a standby)", script, re.MULTILINE):
         return None
+    if re.search(r"^; Omitted.*several names", script, re.MULTILINE) and _normal_faults(report, "MOM804"):
+        return None
     context = z3.Context()
     answers = z3.Z3_eval_smtlib2_string(context.ref(), f"(set-option :rlimit 5000000)\n{script}").splitlines()[1::2]
     if "unknown" in answers:

@@ -14,6 +14,8 @@ from tests.reference.bridged_topics import SEPARATORS, Renaming, link_filters, r
 #: A topic that has gained this many levels grows for ever. The files have too few brokers and hops to stop it later.
 #: Likewise, if a copy has lost a prefix this often, the rounds of its loop depend only on the length of its topic.
 MAX_GROWTH = 7
+#: In RabbitMQ, `max-hops` is 1 by default, and federation never returns a message to a broker that it has left.
+RABBITMQ_GUARD = {"visited": "broker", "hops": 1}
 #: The search of one message gives up after this many steps.
 MAX_STEPS = 400
 
@@ -133,7 +135,7 @@ class Network:
         self.syntax = self.routing.get("syntax", "mqtt")
         self.subscriptions = subscriptions
         # A broker's guard overrides single keys of `routing.guard`, and keeps the others.
-        shared = self.routing.get("guard", {})
+        shared = (RABBITMQ_GUARD if self.routing.get("product") == "rabbitmq" else {}) | self.routing.get("guard", {})
         self.guards = {name: shared | broker.get("guard", {}) for name, broker in self.brokers.items()}
         limits = [guard.get("hops", 0) for guard in self.guards.values()]
         self._highest_limit = max(limits + [link.get("max_hops", 0) for link in self.links])
@@ -144,7 +146,7 @@ class Network:
         arcs = [arc for arcs in self.leaving.values() for arc in arcs]
         self._deduplicating = {arc.receiver for arc in arcs if arc.link.get("deduplicated")}
         self._combinations = {broker: [*_combinations(self.leaving[broker])] for broker in self.brokers}
-        self._runs, self._repeats = {}, {}
+        self._runs, self._repeats, self._names = {}, {}, {}
 
     def _add_link(self, number, link, failed):
         # `between` applies every key in both directions: also `add`, `strip` and `choice`. It does not undo a renaming.
@@ -211,6 +213,18 @@ class Network:
                 repeated |= {arrival for arrival, count in counts.items() if count > 1}
             self._repeats[broker, topic] = any(copy.loops for run in runs for copy in run.copies), sorted(repeated)
         return self._repeats[broker, topic]
+
+    def names_together(self, broker, topic):
+        """Return each broker that gets a message under several names in one run, with those names."""
+        if (broker, topic) not in self._names:
+            together = set()
+            for run in self.runs(broker, topic):
+                names = defaultdict(set)
+                for copy in (copy for copy in run.copies if not copy.loops):
+                    names[copy.header.broker].add(copy.header.topic)
+                together |= {(receiver, tuple(sorted(own))) for receiver, own in names.items() if len(own) > 1}
+            self._names[broker, topic] = sorted(together)
+        return self._names[broker, topic]
 
     def _processing(self, broker):
         return exact(self.brokers[broker].get("processing_ms", 0))
@@ -306,12 +320,12 @@ class Network:
         link, counted, visited = arc.link, header.counted, header.visited
         if link.get("forgets"):
             counted, visited = (), frozenset()
-        elif not link.get("unguarded"):
+        elif not _is_unguarded(link):
             visited |= self._marks(arc.sender)
             if counted.count(link.get("counter", "")) < self._highest_limit:
                 counted = tuple(sorted([*counted, link.get("counter", "")]))
         # Split horizon does not remember an unguarded link, unless that link forgets.
-        may_go_back = link.get("echo") or (link.get("unguarded") and not link.get("forgets"))
+        may_go_back = link.get("echo") or (_is_unguarded(link) and not link.get("forgets"))
         return Header(arc.receiver, topic, None if may_go_back else arc.number, counted, visited)
 
     def _has_demand(self, arc, topic, passed=(), hops_left=None):
@@ -367,14 +381,23 @@ def _always_renames(arc):
 
 
 def _is_unguarded(link):
-    return link.get("unguarded") or link.get("forgets")
+    # A shovel consumes and publishes like a client. It keeps the headers in which federation records its hops.
+    return link.get("unguarded") or link.get("forgets") or link.get("kind") == "shovel"
+
+
+def _group_of(arc):
+    """Return a value that the links share which compete for a message."""
+    # The federation links of one exchange consume one queue at the upstream, which is named after the downstream.
+    if arc.link.get("kind") == "federation":
+        return arc.receiver, arc.filters
+    return arc.link["choice"]["group"] if "choice" in arc.link else arc.number
 
 
 def _combinations(arcs):
     """Yield the links that a broker uses under each combination of picks, and whether one of the picks deprives."""
     groups = defaultdict(list)
     for arc in arcs:
-        groups[arc.link["choice"]["group"] if "choice" in arc.link else arc.number].append(arc)
+        groups[_group_of(arc)].append(arc)
     for picks in product(*map(_alternatives, groups.values())):
         picked = sorted((arc for alternative, _ in picks for arc in alternative), key=lambda arc: arc.number)
         yield picked, any(deprives for _, deprives in picks)

@@ -10,6 +10,7 @@ import random
 from functools import lru_cache
 
 from tests.reference.bridged import Reference, as_list, faults_of
+from tests.reference.bridged_copies import COPY_EDITS
 from tests.reference.bridged_flow import TooLarge, connection_of, ends_of
 from tests.reference.bridged_networks import (
     CLIENT_FILTERS,
@@ -407,7 +408,20 @@ def _sound_file(number):
 
 
 def generate(seed):
-    """Return the file of a seed. That of an even seed is sound, and the next is the same file after one edit."""
+    """Return the file of a seed. That of an even seed is sound, and the next is the same file after one edit.
+
+    Both may then get some `COPY_EDITS`, which leave a sound file sound and a faulty one faulty.
+    """
+    document, rng, is_sound = _first_file(seed), random.Random(f"copies {seed}"), seed % 2 == 0
+    for edit in _switched_on(COPY_EDITS, rng):
+        # A fault of these edits would hide behind an earlier one, so half of them start from the sound file.
+        is_only_fault = not is_sound and rng.random() < 0.5
+        start = _sound_file(seed // 2) if is_only_fault else document
+        document = _edited(start, rng, edit, sound=is_sound) or document
+    return document
+
+
+def _first_file(seed):
     document = copy.deepcopy(_sound_file(seed // 2))
     if seed % 2 == 0:
         return document

@@ -182,6 +182,25 @@ def more_never_helps(document, seed, report):
     return [f"a {addition} removes a {kind}" for kind in removed if kinds & (LASTING[kind] - {"loop"} | {kind})]
 
 
+def allowing_copies(document, seed, report):
+    """``duplicates: allow`` on every entry removes no fault but duplicates, and adds none."""
+    allowing = copy.deepcopy(document)
+    for entry in allowing.get("topics", {}).values():
+        if entry.get("subscribers"):
+            entry["duplicates"] = "allow"
+    if allowing == document or not reported_kinds(report) & {"duplicate", "loop"}:
+        return None
+    after = check(allowing, reduced=is_reduced(seed))
+    if is_undecided(report) or is_undecided(after):
+        return []
+    before, left = reported_kinds(report), reported_kinds(after)
+    lines = [f"the key removes a {kind}" for kind in sorted(before - left - {"duplicate"})]
+    lines += [f"the key adds a {kind}" for kind in sorted(left - before)]
+    if "duplicate" in left and not document.get("subscriptions"):
+        lines.append("a duplicate remains")
+    return lines
+
+
 def _renamed(value):
     if isinstance(value, dict):
         return {_renamed(key): _renamed(item) for key, item in value.items()}
@@ -256,8 +275,8 @@ def no_silent_doubt(document, seed, report):
     return [f"{report.verdict.status.value} without a finding"]
 
 
-#: The laws that need no further check, and those that check a further file or run a further command.
-QUICK_LAWS = no_silent_doubt, exit_status, breaking_never_helps
+#: The laws that seldom need a further check, and those that check a further file or run a further command.
+QUICK_LAWS = no_silent_doubt, exit_status, breaking_never_helps, allowing_copies
 COSTLY_LAWS = spelling, more_never_helps, irrelevance, size, agreement, one_scope
 LAWS = {law.__name__: law for law in (*QUICK_LAWS, *COSTLY_LAWS)}
 

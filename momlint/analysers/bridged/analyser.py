@@ -11,7 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Literal
 
 from momlint.analysers.bridged.asking import DISAGREEMENT
-from momlint.analysers.bridged.claims import forbidden_claims, survival_claims
+from momlint.analysers.bridged.claims import forbidden_claims, keys_allowing_duplicates, survival_claims
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.credits import credits_of
 from momlint.analysers.checks import checks_of
@@ -159,6 +159,7 @@ class _BridgedAnalysis:
                 unconfirmed=tuple(context.followed.queries.left_out if context.followed is not None else ()),
                 specifications=context.specifications,
                 specifications_without_failures=specifications_without_failures(topology),
+                allowing_duplicates=keys_allowing_duplicates(context.loaded),
                 bridged=int(bool(topology.links)),
                 with_subscriptions=int(has_subscriptions),
                 with_delivery=int(has_subscriptions or bool(topology.links and context.required_routes)),

@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import joined
 from momlint.findings import ProvedStatement
 from momlint.model.facts.client_options import NEEDED_OPTIONS
+from momlint.model.topology.written_entries import topic_label
 
 if TYPE_CHECKING:
+    from momlint.model.topology import LoadedTopology
     from momlint.model.topology.resolved import Topology
 
 #: What a publisher must do for its messages to last. A Kafka cluster has an assumption of its own for that.
@@ -21,6 +23,16 @@ def forbidden_claims(topology: Topology) -> dict[ProvedStatement, int]:
     """Count the routes that ``never`` forbids."""
     forbidden = sum(topic.forbidden_routes for topic in topology.topics)
     return {_FORBIDDEN: forbidden} if forbidden else {}
+
+
+def keys_allowing_duplicates(loaded: LoadedTopology) -> frozenset[str]:
+    """Return the keys of the written entries whose subscribers accept several copies."""
+    assert loaded.topology is not None
+    keys = set()
+    for topic in loaded.topology.topics:
+        if topic.allows_duplicates:
+            keys.add(topic_label(loaded.origins.written(topic.place), topic.name))
+    return frozenset(keys)
 
 
 def survival_claims(

@@ -1,21 +1,22 @@
-"""Writes the links of NATS clusters and of MirrorMaker in the terms of their product.
+"""Writes the links of NATS clusters, MirrorMaker and RabbitMQ in the terms of their product.
 
 That replaces a link for each pair of NATS servers and direction, and the filters that MirrorMaker adds by itself. The
 result is used only if linking it gives the same links as the configuration files. Imports between accounts, streams,
-mappings and other replication policies therefore keep the long form.
+mappings and other replication policies therefore keep the long form. RabbitMQ's links keep it too, and gain a ``kind``.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from itertools import combinations, product
 from typing import NamedTuple
 
 from momlint.base.components import connected
-from momlint.model.facts.forwarding import LINK_READERS, KindName
+from momlint.model.facts.durability import worst
+from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS, LINK_READERS, KindName
 from momlint.model.network.designed import DesignedLink
-from momlint.model.network.export import KindLines, Quote, source_line
+from momlint.model.network.export import KindLines, Quote, link_lines, source_line, written_keys
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.network import Link, Network
 from momlint.readers.inputs.topology_files.designed_links import link_design
@@ -37,6 +38,10 @@ class _Entry(NamedTuple):
 
 def kind_lines(joined: Lowered, quote: Quote) -> KindLines | None:
     """Return the links of a network in the terms of its product, or None if those cannot state them."""
+    products = {broker.kind for broker in joined.network.brokers.values()}
+    for kind in LINK_KINDS.values():
+        if kind.keeps_filters and products == {kind.product}:
+            return _long_lines(joined, kind.product, quote)
     # `ignore` finds a suppressed link by the comment on its own line.
     if any(source.suppressions for source in joined.sources):
         return None
@@ -56,6 +61,27 @@ def kind_lines(joined: Lowered, quote: Quote) -> KindLines | None:
     if product == "kafka" and not _flows_are_alike(network, designed.network):
         return None
     return KindLines(product, [_line(entry, quote) for entry in entries])
+
+
+def _long_lines(joined: Lowered, product_name: str, quote: Quote) -> KindLines | None:
+    """Return the links with a ``kind`` where that keeps their meaning, or None if the product would change one."""
+    network, keys = joined.network, written_keys(joined)
+    links = {f"{network.peers.name_of(link.owner)}.{link.route.id}": link for link in network.all_links()}
+    # A federated queue has no hop limit, but the product gives one to each link that states none.
+    has_unlimited_link = any(own.isdisjoint(("max_hops", "unguarded", "forgets")) for own in keys.values())
+    if has_unlimited_link or [*network.guards.values()] != [FORWARDING[product_name].guard]:
+        return None
+    parallel = Counter((link.route.kind, link.tail, link.head) for link in links.values())
+    kinds = {}
+    for id_, link in links.items():
+        route = link.route
+        if route.kind is None or not keys[id_] <= {"id", "from", "to", "unguarded", *LINK_KINDS[route.kind].keys}:
+            continue
+        # In a design, a federation link is durable, and shares its messages with a parallel one.
+        is_durable = worst(route.durability, *(entry.durability for entry in route.filters)).state == "kept"
+        if route.kind == "shovel" or (is_durable and parallel[route.kind, link.tail, link.head] == 1):
+            kinds[id_] = route.kind
+    return KindLines(product_name, link_lines(joined, quote, kinds)) if kinds else None
 
 
 def _flow(link: Link) -> _Entry:

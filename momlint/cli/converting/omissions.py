@@ -15,7 +15,13 @@ _COMMENT_SIGNS = {"smv": "--", "smt2": ";"}
 
 
 def with_omissions(
-    text: str, language: str, topology: Topology, covered: Collection[str], *, has_ties: bool = False
+    text: str,
+    language: str,
+    topology: Topology,
+    covered: Collection[str],
+    *,
+    has_ties: bool = False,
+    has_wide_subscriptions: bool = False,
 ) -> str:
     """Add a comment to a model's heading that lists the declared keys which are not `covered`."""
     topics, tolerate = topology.topics, topology.tolerate
@@ -27,6 +33,7 @@ def with_omissions(
         "durable": any(topic.durable for topic in topics),
         "tolerate": tolerate is not None and (tolerate.has_failures or tolerate.restarts or tolerate.domain_counts),
         "deduplicated": any(link.deduplicated for link in topology.links),
+        "duplicates under several names": has_wide_subscriptions,
         "addresses that are picked at run time": any(not choice.follows_failure for choice in choices),
         "links that stay at a standby": any(choice.follows_failure for choice in choices),
         "takeover": bool(topology.takeover),

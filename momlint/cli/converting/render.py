@@ -154,7 +154,8 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
         covered.add("max_hops")
     if arguments.to == "smv":
         covered.add("specs")
-    return with_omissions(text, arguments.to, loaded.topology, covered)
+    is_wide = bool(export.relay.joined_prefixes)
+    return with_omissions(text, arguments.to, loaded.topology, covered, has_wide_subscriptions=is_wide)
 
 
 def _smv(topology: Topology, arguments: RenderArguments) -> str:

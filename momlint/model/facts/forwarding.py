@@ -68,7 +68,7 @@ def is_router(product: str) -> bool:
 
 
 #: The values of a link's ``kind``.
-KindName: TypeAlias = Literal["route", "gateway", "leaf", "identity"]
+KindName: TypeAlias = Literal["route", "gateway", "leaf", "identity", "shovel", "federation"]
 
 
 class LinkKind(NamedTuple):
@@ -80,6 +80,10 @@ class LinkKind(NamedTuple):
     keys: tuple[str, ...] = ()
     #: Whether one connection always carries both directions.
     is_two_way: bool = True
+    #: Whether its ``topics`` apply as they are written. Otherwise the product has a list of allowed and denied topics.
+    keeps_filters: bool = False
+    #: Whether parallel links read one queue, so that a message crosses only one of them.
+    shares_queue: bool = False
 
 
 LINK_KINDS: Final[Mapping[str, LinkKind]] = {
@@ -87,6 +91,17 @@ LINK_KINDS: Final[Mapping[str, LinkKind]] = {
     "gateway": LinkKind("nats", "a NATS gateway"),
     "leaf": LinkKind("nats", "a NATS leaf connection", ("topics", "alternatives", "returns")),
     "identity": LinkKind("kafka", "a MirrorMaker flow", ("topics", "durable"), is_two_way=False),
+    "shovel": LinkKind(
+        "rabbitmq", "a shovel", ("topics", "durable", "deduplicated", "choice"), is_two_way=False, keeps_filters=True
+    ),
+    "federation": LinkKind(
+        "rabbitmq",
+        "a federation link",
+        ("topics", "max_hops", "durable", "deduplicated"),
+        is_two_way=False,
+        keeps_filters=True,
+        shares_queue=True,
+    ),
 }
 #: What a link without ``kind`` is, for the products that decide the behaviour of such a link too.
 DEFAULT_KINDS: Final[Mapping[str, LinkKind]] = {"kafka": LINK_KINDS["identity"]}

@@ -30,6 +30,8 @@ class DesignedLink(NamedTuple):
     #: The topics that pass, or None for all, and those that do not. Both are in the product's syntax.
     allowed: tuple[str, ...] | None = None
     denied: tuple[str, ...] = ()
+    #: The hop limit that the link or a ``guard`` states.
+    max_hops: int | None = None
 
     @property
     def at(self) -> At:

@@ -87,6 +87,36 @@ def _network_lines(joined: Lowered, quote: Quote, kinds: KindLines | None) -> It
     yield from kinds.lines
 
 
+def written_keys(joined: Lowered) -> dict[str, set[str]]:
+    """Return the keys of the long form of each link, by link id."""
+    return {_id_of(entry): {key for key, _ in _parts(entry) if key} for _, entry in _link_entries(joined)}
+
+
+def link_lines(joined: Lowered, quote: Quote, kinds: Mapping[str, str]) -> list[str]:
+    """Return the long form of each link. If its id is in `kinds`, that ``kind`` replaces ``unguarded``."""
+    lines = []
+    for source, entry in _link_entries(joined):
+        kind, fields = kinds.get(_id_of(entry)), []
+        for key, value in _parts(entry):
+            if not (kind and key == "unguarded"):
+                fields.append(f"{key}: {_flow(value, quote)}")
+            if kind and key == "to":
+                fields.append(f"kind: {kind}")
+        lines.append(_item_line(source, entry, f"{{{', '.join(fields)}}}"))
+    return lines
+
+
+def _link_entries(joined: Lowered) -> Iterator[tuple[Source, Node]]:
+    for source in joined.sources:
+        links = source.documents[0].find(("links",))
+        if links is not None:
+            yield from ((source, entry) for _, entry in _parts(links))
+
+
+def _item_line(source: Source, item: Node, written: str) -> str:
+    return f"  - {written}  # {_where(source, item)}{',' if source.suppressions else ''}\n"
+
+
 def _silenced(joined: Lowered, codes: Mapping[str, str]) -> Iterator[tuple[str, str]]:
     """Yield each suppressed code with a text that identifies the generated line."""
     for source in joined.sources:
@@ -127,7 +157,7 @@ def _section(joined: Lowered, section: str, quote: Quote) -> Iterator[str]:
             written = _flow(child, quote)
             if key is None:
                 written = written.removesuffix("}") + further.get(_id_of(child), "") + "}"
-                yield f"  - {written}  # {_where(source, child)}{',' if source.suppressions else ''}\n"
+                yield _item_line(source, child, written)
             else:
                 yield f"  {quote(key)}: {written}\n" if written != "{}" else f"  {quote(key)}:\n"
     if section == "brokers" and not begun:

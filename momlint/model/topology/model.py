@@ -163,6 +163,9 @@ class TopicEntry(Model):
     durable: Flag | None = Field(
         None, description="Bridged topologies: if true, a message that is published while a link is down arrives later."
     )
+    duplicates: Annotated[Literal["allow"], Takes("allow")] | None = Field(
+        None, description="Bridged topologies: with allow, the subscribers accept several copies of a message."
+    )
     message: Message | None = Field(
         None,
         description="Amazon SNS, SQS and EventBridge: the message that must arrive, or with `never` must not. Write "

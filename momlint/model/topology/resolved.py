@@ -21,6 +21,7 @@ from momlint.model.facts.stores import Cluster
 from momlint.model.facts.wiring import UNWIRED, Wiring
 from momlint.model.topology.forbidden import NO_BROKERS, ForbiddenBrokers
 from momlint.model.topology.guards import Guard
+from momlint.model.topology.interests import Interest as Interest  # noqa: PLC0414 - a part of each `Topology`
 from momlint.model.topology.sharing import Sharing
 from momlint.model.topology.syntaxes import KeySyntax, Syntax
 from momlint.model.topology.takeover import Takeovers
@@ -56,21 +57,6 @@ class LinkFilter(NamedTuple):
     syntax: Syntax | None = None
     to: str | None = None
     to_syntax: Syntax | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class Interest:
-    """A subscription or publication at a broker.
-
-    If `syntax` is set, the broker's prefix is not added. With `local`, local publishers satisfy the subscription if no
-    publications are declared.
-    """
-
-    place: Place
-    broker: int
-    filter: str
-    syntax: Syntax | None = None
-    local: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,6 +205,7 @@ class Topic:
     #: The virtual hosts and accounts that are in `never` only through their broker, each with all nodes of that broker.
     never_hosted: tuple[tuple[int, tuple[int, ...]], ...] = ()
     durable: bool = False
+    allows_duplicates: bool = False
     queues: tuple[QueueSubscriber, ...] = ()
     #: The brokers and queues of these clients are also in `publishers`, `subscribers` and `queues`, but not in `never`.
     clients: tuple[ClientEnd, ...] = ()

@@ -87,6 +87,8 @@ def on_topic(topology: Topology, name: str) -> str:
         budgets.append(f"at most {topic.normal_latency_ms:g} ms in normal operation")
     if topic.max_latency_ms is not None:
         budgets.append(f"at most {topic.max_latency_ms:g} ms")
+    if topic.allows_duplicates:
+        budgets.append("duplicates allowed")
     return "\n\n".join([*parts, *([", ".join(budgets)] if budgets else [])])
 
 

@@ -33,6 +33,7 @@ def link_attributes(link: Link, brokers: Sequence[str]) -> Attributes:
         "cost": per_direction(link.cost, link.cost_back, 1.0, tail, head),
         "latency_ms": per_direction(link.latency_ms, link.latency_ms_back, 0.0, tail, head),
         "availability": figure(link.availability, None),
+        "kind": link.kind,
         "connection": quoted(link.connection or ""),
         "max_hops": figure(link.max_hops, None),
         "topics": None if filters is None else list_of(filters),
@@ -40,8 +41,12 @@ def link_attributes(link: Link, brokers: Sequence[str]) -> Attributes:
 
 
 def topic_attributes(topic: Topic) -> Attributes:
-    """Return the latency and hop limits of a topic."""
-    return {"max_latency_ms": figure(topic.max_latency_ms, None), "max_hops": figure(topic.max_hops, None)}
+    """Return the editable requirements of a topic."""
+    return {
+        "max_latency_ms": figure(topic.max_latency_ms, None),
+        "max_hops": figure(topic.max_hops, None),
+        "duplicates": "allow" if topic.allows_duplicates else None,
+    }
 
 
 def filter_of(pattern: str, strip: str, add: str, *, deny: bool, to: str = "", to_syntax: str = "") -> Attributes:

@@ -50,6 +50,7 @@ def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[
                 "subscribers": [topology.brokers[broker].id for broker in topic.subscribers],
                 "max_latency_ms": _shown(topic.max_latency_ms, None),
                 "max_hops": _shown(topic.max_hops, None),
+                "duplicates": topic.allows_duplicates,
             }
             for topic in topology.topics
         ],
@@ -117,6 +118,7 @@ def _link_form(loaded: LoadedTopology, link: Link) -> dict[str, Any]:
         for entry in link.filters or ()
     ]
     return form | {
+        "kind": link.kind or "",
         "connection": link.connection or "",
         "max_hops": _shown(link.max_hops, None),
         "filters": None if link.filters is None else filters,

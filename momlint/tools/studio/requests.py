@@ -146,6 +146,8 @@ def _link_from_request(request: Mapping[str, Any], tail: str, head: str) -> Attr
         attributes["connection"] = quoted(connection)
         attributes["max_hops"] = figure(_number(request, "max_hops", None), None)
         attributes["topics"] = None if filters is None else list_of(filters)
+    if "kind" in request:
+        attributes["kind"] = quoted(word(request, "kind"))
     return attributes
 
 
@@ -201,8 +203,12 @@ def _change_topic(request: Mapping[str, Any]) -> EditRequest:
 
 
 def _topic_from_request(request: Mapping[str, Any]) -> Attributes:
-    """Read the latency and hop limits that a request contains."""
-    return {key: figure(_number(request, key, None), None) for key in ("max_latency_ms", "max_hops") if key in request}
+    """Read the requirements that a request contains. Only bridged topologies send ``duplicates``."""
+    limits = (key for key in ("max_latency_ms", "max_hops") if key in request)
+    attributes = {key: figure(_number(request, key, None), None) for key in limits}
+    if "duplicates" in request:
+        attributes["duplicates"] = "allow" if request["duplicates"] is True else None
+    return attributes
 
 
 def _interest(request: Mapping[str, Any]) -> tuple[str, str, str]:

@@ -18,6 +18,7 @@ from momlint.base.rendering import template
 from momlint.findings import Span
 from momlint.findings.masking import mask, mask_lines
 from momlint.findings.masking.variables import excerpt
+from momlint.model.facts.forwarding import LINK_KINDS
 from momlint.report.causes import by_cause, summary_by_cause
 from momlint.report.requirements import worst_first
 from momlint.report.wording import verdict_lines
@@ -79,7 +80,12 @@ def studio_page(data: dict[str, Any]) -> tuple[str, str]:
     styles = "\n".join(resources.read_text("templates", name) for name in (*_SHEETS, "studio.css"))
     script = _script(_SCRIPTS) + resources.read_text("templates", "studio.js")
     text = template("studio.html.j2").render(
-        title=printable(data["title"]), version=__version__, styles=styles, script=script, data=in_script(data)
+        title=printable(data["title"]),
+        version=__version__,
+        styles=styles,
+        script=script,
+        data=in_script(data),
+        link_kinds=LINK_KINDS,
     )
     policy = (
         f"default-src 'none'; style-src '{_hash(styles)}'; script-src '{_hash(script)}'; connect-src 'self'; "

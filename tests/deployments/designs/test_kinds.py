@@ -10,19 +10,14 @@ import yaml
 from momlint.model.topology.foreign_filters import fitting_forms
 from momlint.model.topology.validation.other_words import ROUTING_OF_OTHERS
 from momlint.readers.products.registry import PRODUCTS
+from tests.deployments.designs.small_designs import A_TO_B, A_TO_C, FEDERATION, SHOVEL, checked, design, rabbitmq
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, codes, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 
-A_TO_C = "topics: {x.y: {publishers: [a], subscribers: [c]}}\n"
 PREFIXED = "topics: {orders: {publishers: [a], subscribers: [c], arrives_as: a.orders}}\n"
 ROUTE, GATEWAY, LEAF = (f"{{between: [%s], kind: {kind}}}" for kind in ("route", "gateway", "leaf"))
-
-
-def design(routing, links, rest=A_TO_C, brokers="[a, b, c, d]"):
-    entries = "".join(f"  - {link}\n" for link in links)
-    return f"momlint: 1\nrouting: {{{routing}}}\nbrokers: {brokers}\nlinks:\n{entries}{rest}"
 
 
 def nats(*links, rest=A_TO_C):
@@ -31,11 +26,6 @@ def nats(*links, rest=A_TO_C):
 
 def kafka(*links, rest=PREFIXED):
     return design("product: kafka", links, rest)
-
-
-def checked(text):
-    write({"topology.yaml": text})
-    return check("topology.yaml")
 
 
 def faults(text, run):
@@ -81,6 +71,23 @@ MISTAKES = {
     "late denial": (kafka('{from: a, to: c, topics: ["*", {filter: x, deny: true}]}'), 5, "move this filter"),
     "hop limit": (kafka("{from: a, to: c, max_hops: 1}"), 5, "takes no `max_hops`"),
     "identity both ways": (kafka("{between: [a, c], kind: identity}", rest=A_TO_C), 5, "loop forever"),
+    "misspelt shovel": (rabbitmq(A_TO_B, "{from: b, to: c, kind: shovl}"), 6, "write `shovel`"),
+    "upstream": (rabbitmq(A_TO_B, "{from: b, to: c, kind: upstream}"), 6, "write `federation`"),
+    "type of a shovel": (rabbitmq(A_TO_B, "{from: b, to: c, type: shovel}"), 6, "mean `kind`"),
+    "shovel without product": (design("protocol: relay", [SHOVEL % ("a", "c", "")]), 5, "{product: rabbitmq}"),
+    "shovel of Kafka": (kafka(SHOVEL % ("a", "c", "")), 5, "belongs to `rabbitmq`"),
+    "leaf of RabbitMQ": (rabbitmq(A_TO_B, LEAF % "b, c"), 6, "`rabbitmq` has `shovel` and `federation`"),
+    "limited shovel": (rabbitmq(A_TO_B, SHOVEL % ("b", "c", ", max_hops: 2")), 6, "no loop prevention"),
+    "unguarded shovel": (rabbitmq(A_TO_B, SHOVEL % ("b", "c", ", unguarded: true")), 6, "implies it"),
+    "standby upstream": (rabbitmq(A_TO_B, FEDERATION % ("b", "c", ", alternatives: {b: [a]}")), 6, "at random"),
+    "shovels both ways": (rabbitmq(A_TO_B, "{between: [b, c], kind: shovel}"), 6, "loop forever"),
+    "second federation hop": (rabbitmq(FEDERATION % ("a", "b", ""), FEDERATION % ("b", "c", "")), 6, "limit is 1"),
+    "reversed upstream": (rabbitmq(A_TO_B, FEDERATION % ("c", "b", "")), 6, "swap `from` and `to`"),
+    "partly shared queue": (
+        rabbitmq(A_TO_B, FEDERATION % ("b", "c", ", id: all"), FEDERATION % ("b", "c", ', id: x, topics: ["x.#"]')),
+        7,
+        "share a queue",
+    ),
     "no syntax": (design("protocol: relay", ['{from: a, to: c, topics: ["x.*"]}']), 2, "add `syntax: kafka`"),
     "other product": (
         design("product: artemis", ["[a, c]"], brokers="[a, c]"),

@@ -155,6 +155,7 @@ CASES = {
     "topics.never": TOPIC[:-2] + ", <<never: [b]>>}}",
     "topics.never_others": TOPIC[:-2] + ", <<never_others: [b, c]>>}}",
     "topics.durable": TOPIC[:-2] + ", <<durable: true>>}}",
+    "topics.duplicates": TOPIC[:-2] + ", <<duplicates: allow>>}}",
     "topics.message": TOPIC[:-2] + ", <<message: {kind: sale}>>}}",
     "topics.topic": TOPIC[:-2] + ", <<topic: u>>}}",
     "topics.for_each": "topics: {t/x: {for_each: '<<{n}|a{n}>>', publishers: ['{n}'], subscribers: [c]}}",

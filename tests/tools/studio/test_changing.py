@@ -358,3 +358,30 @@ def test_a_broker_in_external_routing_tables_is_not_renamed(tmp_path: Path) -> N
     session = StudioSession(str(file), Options())
     with pytest.raises(RequestRefused, match=r"rows\.csv also contains broker names"):
         session.change({"estate": 0, "revision": 0, "do": "change-broker", **BROKER, "old": "a", "name": "z"})
+
+
+SHOVELLED = """\
+momlint: 1
+routing: {product: rabbitmq}
+brokers: [a, b]
+links:
+  - {from: a, to: b, kind: shovel}
+topics:
+  t: {publishers: [a], subscribers: [b]}
+"""
+
+
+@pytest.mark.slow
+def test_the_kind_of_a_link(tmp_path: Path) -> None:
+    fields = {"old": "a->b", "from": "a", "to": "b", "one_way": True, "filters": None}
+    _, federated = change(tmp_path, SHOVELLED, "change-link", **fields, kind="federation")
+    assert federated == SHOVELLED.replace("shovel", "federation")
+    assert change(tmp_path, federated, "change-link", **fields, kind="shovel")[1] == SHOVELLED
+
+
+@pytest.mark.slow
+def test_a_topic_allows_duplicates(tmp_path: Path) -> None:
+    fields = {"old": "t", "name": "t", "publishers": ["a"], "subscribers": ["b"]}
+    _, allowing = change(tmp_path, SHOVELLED, "change-topic", **fields, duplicates=True)
+    assert allowing == SHOVELLED.replace("[b]}", "[b], duplicates: allow}")
+    assert change(tmp_path, allowing, "change-topic", **fields, duplicates=False)[1] == SHOVELLED

@@ -10,6 +10,10 @@ from momlint.findings import Draft
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
-    """Yield the duplicates of the connections that do not loop."""
+    """Yield the duplicates of the connections that do not loop. The proof assumes a written ``deduplicated``."""
+    loaded = context.loaded
+    deduplicated = (link for link in context.topology.links if link.deduplicated)
+    if any(loaded.source_of(link.place).file not in loaded.kinds for link in deduplicated):
+        context.assumed.add("deduplication")
     drafts, context.duplicating = duplicates(context.outcomes, context.adviser, context.looping)
     return context.selected(drafts)

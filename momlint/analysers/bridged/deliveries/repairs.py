@@ -16,7 +16,8 @@ from functools import cached_property
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import Constraint, Pattern, Tokens, TooLarge, TopicSets, whole
-from momlint.analysers.bridged.model.form import NO_LINK, Arc, ArcFilter, Need, Relay, by_broker
+from momlint.analysers.bridged.model.form import NO_LINK, Arc, ArcFilter, Need, Relay
+from momlint.analysers.bridged.model.needs import by_broker
 from momlint.base.clock import with_timer_paused
 from momlint.base.steps import add_steps
 from momlint.findings import Place

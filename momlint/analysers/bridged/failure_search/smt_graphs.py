@@ -18,13 +18,14 @@ from typing import NamedTuple
 from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condition, FailureModel, negated
 from momlint.analysers.bridged.failure_search.smt_tolerance import ConditionalGraph, DuplicateGraph
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, TooLarge, whole
-from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.meshes import without_pendant_meshes
 from momlint.analysers.bridged.model.ports import Channel, families_of, is_tree_edge, topic_channels
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.search.classes import Classes, NarrowingSet, Passed, Rewritten, TopicClass
 from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.search.scope import FilterIndex
+from momlint.analysers.bridged.search.subscribers import repeated_example, shared_names
 from momlint.analysers.bridged.solver.smt_flow import Nodes, Place, UnrolledHop, unroll_hops
 
 #: A union may have far more names and visited sets than any failure. A query follows this many steps, and more for
@@ -148,7 +149,7 @@ class Graphs:
                 unrolled = self.unrolled(
                     relay, TopicClass(0, NarrowingSet(()), (), steps), dict.fromkeys(steps, ALWAYS)
                 )
-                copies += self._copies(unrolled, lambda _: True)
+                copies += self._copies(unrolled, lambda _: True, ())
         return [*dict.fromkeys(copies)]
 
     def _shares_connections(self, core: Sequence[Channel], channels: Sequence[Channel]) -> bool:
@@ -192,12 +193,11 @@ class Graphs:
     def copies_of_classes(self) -> list[DuplicateGraph]:
         """Return graphs of the published topic classes, in which a duplicate needs a subscription."""
         union = self.model.union
-        wanted = (
-            union.as_called(need, server)._replace(broker=server)
-            for need in union.wanted
-            for server in dict.fromkeys((need.broker, *self.model.servers(need.broker, "subscribers")))
+        relay = replace(
+            union,
+            wanted=tuple(self._at_all_servers(union.wanted)),
+            entry_subscribers=tuple(self._at_all_servers(union.entry_subscribers)),
         )
-        relay = replace(union, wanted=tuple(wanted))
         classes = Classes(relay, BoundedScope(relay))
         copies: list[DuplicateGraph] = []
         for topic_class, starts in self.published(classes):
@@ -206,12 +206,22 @@ class Graphs:
                 raise TooLarge
 
             def is_counted(place: Place, topic_class: TopicClass = topic_class) -> bool:
-                return relay.may_have_duplicates(place[0]) and classes.is_subscribed(topic_class, *place)
+                return repeated_example(classes, topic_class, *place) is not None
 
-            for graph in self._copies(unrolled, is_counted):
+            for graph in self._copies(unrolled, is_counted, [*_read_together(classes, topic_class, unrolled)]):
                 is_exact = not (unrolled.forgets or relay.asks or graph is _ALWAYS_DUPLICATES)
                 copies.append(graph._replace(stops=tuple(_stops(graph, unrolled))) if is_exact else graph)
         return [*dict.fromkeys(copies)]
+
+    def _at_all_servers(self, needs: Sequence[Need]) -> Iterator[Need]:
+        """Yield each subscription at every broker that may serve it."""
+        for need in needs:
+            yield need
+            for server in self.model.servers(need.broker, "subscribers"):
+                if server != need.broker:
+                    moved = self.model.union.as_called(need, server)._replace(broker=server)
+                    # It is there only in some failures, so it must not speak for that broker's own subscribers.
+                    yield moved._replace(allows_duplicates=False, is_implied=True) if need.allows_duplicates else moved
 
     def published(self, classes: Classes) -> Iterator[tuple[TopicClass, dict[Place, Condition]]]:
         """Yield the classes of the published topics, each with the places that may send it."""
@@ -245,19 +255,22 @@ class Graphs:
             return False
         return all(self._are_exclusive(first.arc, second.arc) for first, second in combinations(steps, 2))
 
-    def _copies(self, unrolled: Unrolled, is_counted: Callable[[Place], bool]) -> Iterator[DuplicateGraph]:
+    def _copies(
+        self, unrolled: Unrolled, is_counted: Callable[[Place], bool], further_sinks: Sequence[Nodes]
+    ) -> Iterator[DuplicateGraph]:
         """Yield a graph with a sink for each place that counts, unless no two paths meet in it."""
         graph = unrolled.graph
-        if all(len(nodes) < 2 for nodes in unrolled.nodes.values()):
+        if not further_sinks and all(len(nodes) < 2 for nodes in unrolled.nodes.values()):
             return
         droppable = {node for node, hop in unrolled.hops.items() if self.model.union.arcs[hop.step.arc].deduplicated}
-        if droppable and all(self._accepts_one_copy(unrolled, nodes) for nodes in unrolled.nodes.values()):
+        places = unrolled.nodes.values()
+        if droppable and not further_sinks and all(self._accepts_one_copy(unrolled, nodes) for nodes in places):
             return
         if droppable and not droppable.isdisjoint(graph.cyclic):
             # The query has no deduplication, so it would take long to find this cycle in nearly every failure.
             yield _ALWAYS_DUPLICATES
             return
-        sinks = tuple(nodes for place, nodes in unrolled.nodes.items() if is_counted(place))
+        sinks = (*(nodes for place, nodes in unrolled.nodes.items() if is_counted(place)), *further_sinks)
         crossing: dict[int, list[int]] = defaultdict(list)
         for node, hop in unrolled.hops.items():
             connection = self.model.union.arcs[hop.step.arc].connection
@@ -267,6 +280,18 @@ class Graphs:
             tuple(range(len(graph.sources), len(graph.sources) + len(sinks))),
             tuple((connection, tuple(nodes)) for connection, nodes in crossing.items()),
         )
+
+
+def _read_together(classes: Classes, topic_class: TopicClass, unrolled: Unrolled) -> Iterator[Nodes]:
+    """Yield the nodes of each set of names at one broker that one subscriber reads."""
+    if not classes.relay.joined_prefixes:
+        return
+    names_at: dict[int, list[Rewritten]] = defaultdict(list)
+    for broker, name in unrolled.nodes:
+        names_at[broker].append(name)
+    for broker, all_names in names_at.items():
+        for _, _, names in shared_names(classes, topic_class, broker, all_names):
+            yield tuple(node for name in names for node in unrolled.nodes[broker, name])
 
 
 def _stops(copies: DuplicateGraph, unrolled: Unrolled) -> Iterator[tuple[int, int]]:

@@ -204,6 +204,8 @@ class Failovers:
         normal, after = self._relay, scenario.relay
         if (after.published, after.wanted) != (normal.published, normal.wanted):
             return True
+        if after.entry_subscribers != normal.entry_subscribers:
+            return True
         moved = {number for number, arc in scenario.changed.items() if arc is not None}
         if scenario.enables_parallel_links:
             return True
@@ -214,7 +216,7 @@ class Failovers:
         core, numbers = self._pruner.keeping(scenario, ends)
         for region in Reduction(core, self._outcomes.cross_check, self._outcomes.applied).suspect_regions():
             # If every broker receives every topic, a tree adds nothing to the faults of its core.
-            is_core_enough = region.is_self_contained and not normal.wanted
+            is_core_enough = region.is_self_contained and not (normal.wanted or normal.entry_subscribers)
             channels = region.family.core if is_core_enough else region.family.channels
             if any(numbers[channel.arc] in moved for channel in channels):
                 return True

@@ -14,6 +14,7 @@ from momlint.analysers.bridged.loops.anchors import Duplicate
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
 from momlint.analysers.bridged.search.classes import Passed, Rewritten
+from momlint.analysers.bridged.search.subscribers import repeated_example
 
 
 def connections_of(relay: Relay, steps: Iterable[Passed]) -> list[str]:
@@ -47,16 +48,16 @@ def duplicate_paths(outcomes: Outcomes, connections: set[str], looping: Set[str]
 
 
 def duplicates_of(outcomes: Outcomes, analysed: AnalysedClass) -> Iterator[tuple[Duplicate, int, list[str]]]:
-    """Yield the duplicate deliveries of a set of topics.
+    """Yield the duplicate deliveries of a set of topics under one name.
 
     Each comes with its number of copies and the connections in which its paths differ.
     """
     relay, home = outcomes.relay, (analysed.topic_class.origin, Rewritten())
     for place, arriving in analysed.class_outcome.arrivals.items():
         copies = arriving + (place == home)
-        if copies < 2 or not relay.may_have_duplicates(place[0]):
+        if copies < 2:
             continue
-        example = outcomes.classes.subscribed_example(analysed.topic_class, *place)
+        example = repeated_example(outcomes.classes, analysed.topic_class, *place)
         if example is not None:
             shown = (
                 analysed
@@ -64,5 +65,10 @@ def duplicates_of(outcomes: Outcomes, analysed: AnalysedClass) -> Iterator[tuple
                 else analysed._replace(topic_class=replace(analysed.topic_class, example=example))
             )
             duplicate = Duplicate(shown, place)
-            first, second = (set(connections_of(relay, path)) for path in duplicate.ways)
-            yield duplicate, copies, sorted(first ^ second) or sorted(first)
+            yield duplicate, copies, differing_connections(relay, duplicate.ways)
+
+
+def differing_connections(relay: Relay, paths: Paths) -> list[str]:
+    """Return the connections that only one of two paths crosses, or all if the paths cross the same ones."""
+    first, second = (set(connections_of(relay, path)) for path in paths)
+    return sorted(first ^ second) or sorted(first)

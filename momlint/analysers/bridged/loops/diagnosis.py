@@ -21,6 +21,7 @@ from momlint.analysers.bridged.loops.causes import (
     loop_or_duplicate,
     with_substitutes,
 )
+from momlint.analysers.bridged.loops.renamed_duplicates import renamed_duplicates
 from momlint.analysers.bridged.model.finding_limits import within_limit
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.model.ports import broker_channels, may_loop
@@ -337,7 +338,7 @@ def _is_queue_federation(cycle: _Cycle) -> bool:
 
 
 def duplicates(outcomes: Outcomes, adviser: Adviser, looping: Set[str]) -> tuple[list[Draft], set[str]]:
-    """Return the MOM804 findings for duplicate delivery under one topic, and the connections involved.
+    """Return the MOM804 findings for duplicate delivery, and the connections involved.
 
     Paths that diverge over the same connections share a finding. Duplicates caused by a loop are skipped.
     """
@@ -367,7 +368,9 @@ def duplicates(outcomes: Outcomes, adviser: Adviser, looping: Set[str]) -> tuple
         )
         return draft if _is_same_path(copy_paths) else adviser.advise(draft, fault)
 
-    return [*within_limit(outcomes.relay, by_root, describe)], involved
+    drafts = [*within_limit(outcomes.relay, by_root, describe)]
+    renamed, renaming = renamed_duplicates(outcomes, {*looping, *involved})
+    return [*drafts, *renamed], involved | renaming
 
 
 def _is_forest(relay: Relay) -> bool:

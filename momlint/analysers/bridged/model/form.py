@@ -10,22 +10,25 @@ apply:
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence, Set
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.matching.automata import floating
-from momlint.analysers.bridged.matching.patterns import Language, Pattern, Tokens
-from momlint.analysers.bridged.matching.tokenising import has_dollar_topics, is_glued, unshared
+from momlint.analysers.bridged.matching.patterns import Language, Tokens
+from momlint.analysers.bridged.matching.tokenising import has_dollar_topics, is_glued
 from momlint.analysers.bridged.model.arc_filters import ArcFilter as ArcFilter  # noqa: PLC0414 - a part of each `Arc`
 from momlint.analysers.bridged.model.arc_filters import entries_of
 from momlint.analysers.bridged.model.forks import Forks
+from momlint.analysers.bridged.model.needs import Need as Need  # noqa: PLC0414 - a part of each `Relay`
+from momlint.analysers.bridged.model.needs import by_broker, declared_topics, entry_subscribers, needs_of
+from momlint.analysers.bridged.model.wide_subscriptions import joined_prefixes
 from momlint.findings import Place
 from momlint.model.facts.choices import Choice
 from momlint.model.topology.guards import Guard
 from momlint.model.topology.membership import ClusterMembership
-from momlint.model.topology.resolved import Broker, Link, Topic, Topology
+from momlint.model.topology.resolved import Broker, Link, Topology
 
 _NO_GUARD: Final = Guard()
 
@@ -110,25 +113,6 @@ class Guarded(NamedTuple):
     once: bool = False
 
 
-class Need(NamedTuple):
-    """A publication or subscription at a broker.
-
-    `name` is the filter as written, and a `pattern` of None matches all topics. `elsewhere` gives the pattern for each
-    broker prefix. With `local`, local publishers satisfy the subscription if no publications are declared. If
-    `required`, it is a subscriber of an entry of ``topics`` that has publishers. `entry` is the key of the entry that
-    lists its broker.
-    """
-
-    broker: int
-    pattern: Pattern | None
-    name: str
-    place: Place
-    elsewhere: tuple[tuple[str, Pattern], ...] = ()
-    local: bool = False
-    required: bool = False
-    entry: str | None = None
-
-
 class _Varying(NamedTuple):
     """The fields of an arc that may depend on the broker at one of its ends."""
 
@@ -150,6 +134,8 @@ class Relay:
     - `variants`: the variants of each link that has some, by the link's index. None stands for any other broker.
     - `homes`: each floating node that a failure has moved, with the broker that it is now part of.
     - `has_failure`: whether anything has failed, which decides the latency budget that applies.
+    - `entry_subscribers`: the further subscribers whose copies are counted (see `needs.entry_subscribers`).
+    - `joined_prefixes`: see `wide_subscriptions`. It is empty if no subscriber can read a message under two names.
     """
 
     topology: Topology
@@ -168,6 +154,8 @@ class Relay:
     has_deduplication: bool = False
     has_failure: bool = False
     variants: Mapping[int, Mapping[int | None, _Varying]] = field(default_factory=dict)
+    entry_subscribers: tuple[Need, ...] = ()
+    joined_prefixes: tuple[tuple[int, Tokens], ...] = ()
 
     def with_arcs(self, arcs: Sequence[Arc]) -> Relay:
         """Return the same brokers with other arcs, all of which work."""
@@ -305,6 +293,11 @@ class Relay:
         return by_broker(self.wanted)
 
     @cached_property
+    def entry_subscribers_at(self) -> dict[int, list[Need]]:
+        """Return the `entry_subscribers` of each broker that has any."""
+        return by_broker(self.entry_subscribers)
+
+    @cached_property
     def publishes_anything(self) -> bool:
         """Return whether no publications are declared, so that every broker may publish every topic."""
         return bool(self.published) and all(need.pattern is None for need in self.published)
@@ -344,7 +337,7 @@ class Relay:
         if not (self.wanted and all(need.local for need in self.wanted)):
             return False
         # A failure removes the subscribers of an entry from `wanted`, but they are still declared.
-        return not any(topic.subscribers or topic.queues for topic in _declared_topics(self.topology))
+        return not any(topic.subscribers or topic.queues for topic in declared_topics(self.topology))
 
     @cached_property
     def asks(self) -> bool:
@@ -372,14 +365,6 @@ class Relay:
         return any(identity is not None for identity in self.identity)
 
 
-def by_broker(needs: Sequence[Need]) -> dict[int, list[Need]]:
-    """Group publications or subscriptions by their broker."""
-    grouped: dict[int, list[Need]] = {}
-    for need in needs:
-        grouped.setdefault(need.broker, []).append(need)
-    return grouped
-
-
 def relay_of(topology: Topology, *, glued: bool = False, dollars: bool = False) -> Relay:
     """Build the `Relay` of a topology. `glued` and `dollars` force the `Language` options of the same names."""
     language = Language(
@@ -397,9 +382,11 @@ def relay_of(topology: Topology, *, glued: bool = False, dollars: bool = False) 
     outs: list[list[int]] = [[] for _ in topology.brokers]
     for number, arc in enumerate(arcs):
         outs[arc.tail].append(number)
-    published, wanted = _needs(topology, language)
+    published, wanted = needs_of(topology, language)
+    further = tuple(entry_subscribers(topology, language))
+    filters = [(arc.tail, arc.head, arc.entries) for arc in arcs]
     is_declared = (
-        topology.publications is not None or topology.subscriptions is not None or bool(_declared_topics(topology))
+        topology.publications is not None or topology.subscriptions is not None or bool(declared_topics(topology))
     )
     return Relay(
         topology=topology,
@@ -416,6 +403,8 @@ def relay_of(topology: Topology, *, glued: bool = False, dollars: bool = False) 
         has_choices=topology.has_choices,
         has_deduplication=any(arc.deduplicated for arc in arcs),
         variants=variants,
+        entry_subscribers=further,
+        joined_prefixes=joined_prefixes(topology, filters, wanted + further),
     )
 
 
@@ -515,62 +504,6 @@ def _identity(broker: Broker, attribute: str | None) -> str | None:
         return None
     value = getattr(broker, attribute, None) if attribute in ("address", "site") else None
     return str(value) if value is not None else broker.id
-
-
-def _declared_topics(topology: Topology) -> Sequence[Topic]:
-    """Return the entries of ``topics`` that limit what clients publish and subscribe to."""
-    return () if topology.partial_topics else topology.topics
-
-
-def overlapping_filter(topology: Topology, key: str) -> str | None:
-    """Return the filter of the written entry, if resolution has made the entry `key` for one of its overlaps."""
-    sharing = topology.sharing.get(key)
-    return None if sharing is None or sharing.source is None else sharing.subscribed
-
-
-def _needs(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tuple[Need, ...]]:
-    """Return the publications and the subscriptions, from ``topics``, ``publications`` and ``subscriptions``."""
-    published, wanted = [], []
-    prefixes = list(dict.fromkeys(broker.prefix for broker in topology.brokers))
-
-    def need(broker: int, name: str, place: Place, read: Callable[[str], Pattern], *, publishes: bool = False) -> Need:
-        join = language.published if publishes else str.__add__
-        pattern = read(join(topology.brokers[broker].prefix, name))
-        others = tuple((prefix, read(join(prefix, name))) for prefix in prefixes) if len(prefixes) > 1 else ()
-        return Need(broker, pattern, name, place, others)
-
-    topics = _declared_topics(topology)
-    # An entry for an overlap has only a part of its subscribers' filter. The rest can also create demand, or get copies
-    # of an entry that shares no publishers.
-    needs_whole_filters = any(link.demand_hops is not None for link in topology.links)
-    needs_whole_filters |= any(topic.arrives_as for topic in topics)
-    for topic in topics:
-        read: Callable[[str], Pattern] = language.filter if topic.is_filter else language.topic
-        for broker in topic.publishers:
-            publication = need(broker, topic.filter, topic.place, read, publishes=True)
-            published.append(publication._replace(name=topic.name, entry=topic.name))
-        other_filter = topic.arrives_as or (needs_whole_filters and overlapping_filter(topology, topic.name))
-        for broker, place in topic.subscriber_places():
-            text = other_filter or topic.filter
-            new_need = need(broker, text, place, language.filter if other_filter else read)
-            name = topic.name if topic.publishers else text
-            wanted.append(new_need._replace(name=name, required=bool(topic.publishers), entry=topic.name))
-        for queue in topic.queues:
-            patterns = (language.filter(text, queue.inlet.syntax) for text, denies in queue.inlet.filters if not denies)
-            wanted += [Need(queue.node, pattern, topic.name, queue.place, required=True) for pattern in patterns]
-    for interests, needs in ((topology.publications, published), (topology.subscriptions, wanted)):
-        for interest in interests or ():
-            if interest.syntax is None:
-                text = unshared(interest.filter, topology.syntax)
-                new_need = need(interest.broker, text, interest.place, language.filter, publishes=needs is published)
-                needs.append(new_need._replace(local=interest.local))
-            else:
-                pattern = language.filter(unshared(interest.filter, interest.syntax), interest.syntax)
-                needs.append(Need(interest.broker, pattern, interest.filter, interest.place, local=interest.local))
-    if not published and (wanted or not (topics or topology.publications is not None)):
-        # No publications are declared, so any broker may publish any topic.
-        published = [Need(index, None, "", topology.place) for index, _ in enumerate(topology.brokers)]
-    return tuple(published), tuple(wanted)
 
 
 def ids_on_path(relay: Relay, walk: Sequence[int]) -> tuple[str, ...]:

@@ -85,6 +85,8 @@ def _ports(relay: Relay) -> list[dict[Tokens, int]]:
     for _, arc in _live_arcs(relay):
         for entry in arc.entries:
             ports[arc.tail][prefix_of(entry.pattern)] = ports[arc.head][prefix_after(entry)] = 0
+    for broker, prefix in relay.joined_prefixes:
+        ports[broker][prefix] = 0
     count = 0
     for prefixes in ports:
         root: Tokens | None = None

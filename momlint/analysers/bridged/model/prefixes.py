@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, subtree, whole
-from momlint.analysers.bridged.model.form import ArcFilter
+from momlint.analysers.bridged.model.arc_filters import ArcFilter
 
 
 @lru_cache(maxsize=100_000)

@@ -13,8 +13,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, TopicSets, whole
-from momlint.analysers.bridged.model.form import Need, Relay, overlapping_filter
+from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.moves import Moves
+from momlint.analysers.bridged.model.needs import overlapping_filter
 from momlint.analysers.bridged.model.parts import TopicPart
 from momlint.findings import Place
 from momlint.model.topology.forbidden import ForbiddenBrokers

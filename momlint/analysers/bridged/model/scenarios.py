@@ -178,7 +178,9 @@ class Scenario:
         if not self.moved.has_takeover:
             return relay
         published = self._taken_over(normal.published, "publishers")
-        return replace(relay, published=published, wanted=self._taken_over(normal.wanted, "subscribers"))
+        wanted = self._taken_over(normal.wanted, "subscribers")
+        further = self._taken_over(normal.entry_subscribers, "subscribers")
+        return replace(relay, published=published, wanted=wanted, entry_subscribers=further)
 
     @cached_property
     def working(self) -> Relay:

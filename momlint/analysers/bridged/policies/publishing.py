@@ -6,7 +6,8 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TopicSets, begins, whole
-from momlint.analysers.bridged.model.form import Need, Relay, overlapping_filter
+from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.needs import overlapping_filter
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.propagation.outcomes import Outcomes

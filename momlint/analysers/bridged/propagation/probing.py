@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator
 from momlint.analysers.bridged.propagation.reduction import SuspectRegion
 from momlint.analysers.bridged.propagation.shards import AnalysedClass, Searcher, Shard, ShardResult
 from momlint.analysers.bridged.search.classes import Rewritten
+from momlint.analysers.bridged.search.subscribers import repeated_example
 
 #: A region is probed if its number of origins times its number of channels exceeds this.
 PROBE_FROM = 100_000
@@ -78,13 +79,14 @@ class OriginProbe:
             looping = {arcs[arc].connection for arc in (*outcome.looping, *(step.arc for step in outcome.growth))}
             self._looping |= looping
             self._faulty |= looping
+            duplicates = [renamed.ways for renamed in outcome.renamed_copies]
             for place, ways in outcome.ways.items():
                 paths = [(), ways[0]] if place == (topic_class.origin, Rewritten()) else ways
-                if len(paths) < 2 or not self._relay.may_have_duplicates(place[0]):
-                    continue
-                if self._searcher.classes.is_subscribed(topic_class, *place):
-                    first, second = ({arcs[step.arc].connection for step in path} for path in paths)
-                    self._faulty |= first ^ second
+                if len(paths) > 1 and repeated_example(self._searcher.classes, topic_class, *place) is not None:
+                    duplicates.append(paths)
+            for paths in duplicates:
+                first, second = ({arcs[step.arc].connection for step in path} for path in paths)
+                self._faulty |= first ^ second
 
 
 def _drop_known(connections: set[str], known: set[str]) -> set[str]:

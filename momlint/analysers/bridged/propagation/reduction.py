@@ -198,7 +198,8 @@ def _core_represents_trees(relay: Relay, family: TopicFamily, roots: set[int]) -
     """Return whether each fault of a message from a tree also affects a message published at the tree's root.
 
     A new message passes all loop prevention that an older one passes. There are two exceptions. With `once`, it may
-    take another of two parallel links. And a remapped message may regain its topic only on the way back into its tree.
+    take another of two parallel links. And a remapped message may regain its topic only on the way back into its tree,
+    or match the same subscription there.
     """
     if not relay.publishes_anything or any(relay.topology.brokers[broker].external for broker in roots):
         return False
@@ -209,4 +210,5 @@ def _core_represents_trees(relay: Relay, family: TopicFamily, roots: set[int]) -
         return False
     trees = {(channel.tail, channel.head): channel for channel in (*family.inward, *family.outward)}
     two_way = [channel for channel in trees.values() if (channel.head, channel.tail) in trees]
-    return not (renames(relay, two_way) and renames(relay, family.core))
+    may_match_again = renames(relay, two_way) or bool(two_way and relay.joined_prefixes)
+    return not (may_match_again and renames(relay, family.core))

@@ -18,9 +18,11 @@ from momlint.analysers.bridged.matching.patterns import TooLarge, TopicSets
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.ports import TopicFamily, renames
 from momlint.analysers.bridged.propagation.coverage import CoverageSpread
+from momlint.analysers.bridged.propagation.renamed_copies import renamed_copies
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TooManyRounds, TopicClass
 from momlint.analysers.bridged.search.graph import MAX_STATES, ClassOutcome, Guards, compute_outcome
 from momlint.analysers.bridged.search.scope import FilterIndex
+from momlint.analysers.bridged.search.subscribers import repeated_example
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
 from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import phrase
@@ -110,7 +112,7 @@ class Searcher:
                 stops = result.stopped_at_loops
                 classes = Classes(self.relay, stops_at_loops=True, may_merge=True) if stops else self.classes
                 for topic_class in classes.of(shard.origin):
-                    result.analysed.append(self._analyse(topic_class))
+                    result.analysed.append(self._analyse(topic_class, classes))
                     yield
             else:
                 yield from self._find_faults(shard.origin, shard.family, result)
@@ -121,9 +123,11 @@ class Searcher:
             else:
                 result.unfinished = TOO_MANY
 
-    def _analyse(self, topic_class: TopicClass) -> AnalysedClass:
+    def _analyse(self, topic_class: TopicClass, classes: Classes) -> AnalysedClass:
         outcome = compute_outcome(self.relay, topic_class, Guards(), MAX_STATES + len(self.relay.arcs))
         self._cross_check.outcome(self.relay, topic_class, outcome)
+        if self.relay.joined_prefixes:
+            outcome.renamed_copies = [*renamed_copies(classes, topic_class, outcome, self._cross_check)]
         return AnalysedClass(topic_class, outcome)
 
     def _find_faults(self, origin: int, family: int, result: ShardResult) -> Iterator[None]:
@@ -134,10 +138,11 @@ class Searcher:
         for topic_class in search.narrow.of(origin):
             if not topic_class.steps[origin, Rewritten()]:
                 continue
-            analysed = [self._analyse(topic_class)]
+            analysed = [self._analyse(topic_class, search.narrow)]
             if search.may_duplicate_in_trees(analysed[0]):
                 result.widened += 1
-                analysed = [*map(self._analyse, search.wide.split(origin, [topic_class.topics.rest()]))]
+                parts = search.wide.split(origin, [topic_class.topics.rest()])
+                analysed = [self._analyse(part, search.wide) for part in parts]
             result.analysed += filter(_has_fault, analysed)
             yield
 
@@ -150,7 +155,8 @@ def _copies(analysed: AnalysedClass) -> Counter[tuple[int, Rewritten]]:
 
 def _has_fault(analysed: AnalysedClass) -> bool:
     outcome = analysed.class_outcome
-    return bool(outcome.cycles or outcome.ended_cycles or outcome.growth) or max(_copies(analysed).values()) > 1
+    has_cycle = bool(outcome.cycles or outcome.ended_cycles or outcome.growth)
+    return has_cycle or bool(outcome.renamed_copies) or max(_copies(analysed).values()) > 1
 
 
 class _FamilySearch:
@@ -188,7 +194,7 @@ class _FamilySearch:
     def may_duplicate_in_trees(self, analysed: AnalysedClass) -> bool:
         """Return whether the trees may have a duplicate that the narrow search does not report.
 
-        That needs two copies at a tree's root, which either has no subscriber or has them under different topics.
+        That needs two copies at a tree's root, which either has no duplicate or has them under different topics.
         """
         if self._relay.asks or not self._exits:
             return False
@@ -196,7 +202,11 @@ class _FamilySearch:
         for (broker, topic), count in _copies(analysed).items():
             if broker in self._exits:
                 names[broker] += 1
-                may_be_unheard = not self._relay.may_have_duplicates(broker) or self.narrow.merges
-                if count > 1 and (may_be_unheard or not self.narrow.is_subscribed(analysed.topic_class, broker, topic)):
+                if count > 1 and not self._has_duplicate(analysed.topic_class, broker, topic):
                     return True
-        return self._trees_rename and any(count > 1 for count in names.values())
+        may_merge_names = self._trees_rename or bool(self._relay.joined_prefixes)
+        return may_merge_names and any(count > 1 for count in names.values())
+
+    def _has_duplicate(self, topic_class: TopicClass, broker: int, topic: Rewritten) -> bool:
+        """Return whether a second copy under one name is certainly reported for a class at a broker."""
+        return not self.narrow.merges and repeated_example(self.narrow, topic_class, broker, topic) is not None

@@ -211,16 +211,9 @@ class Classes:
 
     def is_subscribed(self, found: TopicClass, broker: int, topic: Rewritten) -> bool:
         """Return whether `broker` subscribes to the topic. Assume that it does if its subscriptions are undeclared."""
-        return self.subscribed_example(found, broker, topic) is not None
-
-    def subscribed_example(self, found: TopicClass, broker: int, topic: Rewritten) -> Tokens | None:
-        """Return a topic of the class that `broker` subscribes to after a rewrite, or None."""
         if self.relay.subscriptions_unknown(broker):
-            return found.example
-        need = next((need for need in self.subscriptions(found, broker, topic) if self.meets(found, topic, need)), None)
-        if need is None or need.pattern is None or self.sets.matches(whole(need.pattern), found.called(topic)):
-            return None if need is None else found.example
-        return self.sets.example(found.topics.part(self.carried(need.pattern, topic, found)))
+            return True
+        return any(self.meets(found, topic, need) for need in self.subscriptions(found, broker, topic))
 
     def meets(self, found: TopicClass, topic: Rewritten, need: Need) -> bool:
         """Return whether a topic class matches a subscription after remapping. With `merges`, a part is enough."""

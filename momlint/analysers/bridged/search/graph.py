@@ -10,18 +10,18 @@ memory, and `orders` adds it. They ignore choices too, and `rivals` corrects the
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Literal, NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.form import NO_LINK, UNTRACKED_LINK, Relay
+from momlint.analysers.bridged.matching.patterns import Tokens, TooLarge
+from momlint.analysers.bridged.model.form import NO_LINK, UNTRACKED_LINK, Need, Relay
 from momlint.analysers.bridged.search.copy_counts import CopyCounts, WorstOrders
 from momlint.analysers.bridged.search.orders import Orders
 from momlint.analysers.bridged.search.races import meets_deduplication
 from momlint.analysers.bridged.search.rivals import drop_rivals
-from momlint.analysers.bridged.search.states import Junction, Move, Spot, StateGraph
+from momlint.analysers.bridged.search.states import Junction, Move, Path, Spot, StateGraph
 from momlint.analysers.bridged.search.topic_class import Passed, Rewritten, TopicClass
 from momlint.base.steps import add_steps
 
@@ -66,6 +66,15 @@ class Guards(NamedTuple):
     visited: bool = True
 
 
+class RenamedCopies(NamedTuple):
+    """The `copies` that one subscriber gets of a message on the topic `example`, and the paths of two."""
+
+    subscriber: Need
+    example: Tokens
+    copies: int
+    ways: list[Path]
+
+
 @dataclass
 class ClassOutcome(CopyCounts):
     """Where the messages of a topic class arrive in any order of arrival, and whether they loop.
@@ -74,11 +83,13 @@ class ClassOutcome(CopyCounts):
       fields are then incomplete.
     - `ended_cycles`: the cycles that end because a ``deduplicated`` link drops the returning copy.
     - `cut_off`: the spots to which links lead, but only for a copy that is dropped in every order.
+    - `renamed_copies`: at most one such duplicate for each broker. Only the search for faults fills it in.
     """
 
     growth: tuple[Passed, ...] = ()
     cut_off: Collection[Spot] = ()
     ended_cycles: list[tuple[Passed, ...]] = field(default_factory=list)
+    renamed_copies: Sequence[RenamedCopies] = ()
     #: The number of states searched.
     states: int = 0
 

@@ -26,6 +26,7 @@ from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.search.classes import Classes
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
 from momlint.analysers.bridged.search.scope import FilterIndex
+from momlint.analysers.bridged.search.subscribers import is_duplicate
 from momlint.analysers.bridged.specifications.paths import PathModel, SpecMessage, filters_in
 from momlint.analysers.temporal.formula import BooleanOperation, Formula, Same, TopicMatches
 from momlint.base.phrasing import counted
@@ -153,11 +154,7 @@ class Export:
         """Return the condition that a copy is at a broker where a second one would be a duplicate."""
         rows = set()
         for colour, broker, name in {(start.colour, *place) for start in self.checked for place in self._places(start)}:
-            relay = self.scenarios[colour].relay
-            is_subscribed = relay.subscriptions_unknown(broker) or self._matches_any(
-                relay.wanted_at.get(broker, ()), self.tokens[name]
-            )
-            if is_subscribed and relay.may_have_duplicates(broker):
+            if is_duplicate(self.scenarios[colour].relay, self.model.sets, broker, self.tokens[name]):
                 rows.add((colour, broker, name))
         return self.table(("colour", "node", "name"), rows)
 

@@ -20,10 +20,13 @@ if TYPE_CHECKING:
 Filter = TypeVar("Filter", LinkFilter, Interest)
 
 
-def resolve_bridged(context: ResolutionContext, brokers: BrokerResolver, topology: Topology, designed: int) -> None:
+def resolve_bridged(
+    context: ResolutionContext, brokers: BrokerResolver, topology: Topology, *, written: int, designed: int
+) -> None:
     """Add ``routing.syntax``, ``routing.guard``, subscriptions and publications to the topology.
 
-    The first `designed` documents are a design, whose ``guard`` is only compared with that of the brokers.
+    The documents from number `written` on come from broker configuration. The first `designed` documents are a design,
+    whose ``guard`` is only compared with that of the brokers.
     """
     first: dict[str, Place] = {}
     for number, model in context.models:
@@ -41,6 +44,8 @@ def resolve_bridged(context: ResolutionContext, brokers: BrokerResolver, topolog
                 topology.guard = guard_of(model.routing.guard)
         if model.subscriptions is not None:
             interests = _interests(context, brokers, number, "subscriptions", model.subscriptions)
+            if number >= written:
+                interests = [replace(interest, is_implied=True) for interest in interests]
             topology.subscriptions = [*(topology.subscriptions or ()), *interests]
         if model.publications is not None:
             interests = _interests(context, brokers, number, "publications", model.publications)

@@ -110,6 +110,8 @@ def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bo
         advice = "and keep the topic away from these brokers with the custom rule `stays-within`"
         is_routed = has_routers or _states(context, "product") or _routed_fields(context)
         return advice if is_routed else f"{advice}; or set `routing: {{protocol: relay}}`"
+    if field_name == "duplicates of topics":
+        return "because routers send each subscriber one copy, over one path"
     if has_routers:
         return "and declare the routers' clients under `topics`"
     if field_name in _NEED_FILES:

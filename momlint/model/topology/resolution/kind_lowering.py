@@ -25,6 +25,7 @@ from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.kinds import KindCheck
 from momlint.model.topology.resolution.links import LinkFacts, Links
+from momlint.model.topology.resolution.shared_queues import share_queues
 from momlint.model.topology.resolved import NOWHERE, Broker, Link, LinkFilter
 from momlint.model.topology.syntaxes import Syntax
 from momlint.model.topology.validation.validate import changed, check_document
@@ -97,6 +98,9 @@ class KindLowering:
         links, entries = self._links, self._check.entries
         written = links.take()
         lowered = self.lower(written, is_compared=False)
+        parts = [part.links for part in lowered.values()]
+        if not share_queues(self._context, parts, self._syntax, self._brokers.declared):
+            self._lose_links()
         indices: dict[Place, list[int]] = {}
         for link in written:
             if link.place in lowered:
@@ -142,9 +146,11 @@ class KindLowering:
         for end, standbys in link.alternatives:
             if stated := tuple(standby for standby in standbys if standby in listed):
                 alternatives.append((end, stated))
-        durable = self._check.entries[link.place].durable
+        entry = self._check.entries[link.place]
         kind = None if is_implied(route.at) else link.kind
-        return replace(link, kind=kind, max_hops=None, durable=durable, alternatives=tuple(alternatives))
+        return replace(
+            link, kind=kind, max_hops=entry.max_hops, durable=entry.durable, alternatives=tuple(alternatives)
+        )
 
     def _lose_links(self) -> None:
         self.has_mistakes = True
@@ -175,7 +181,14 @@ class KindLowering:
             standbys=tuple(brokers[standby].id for standby in dict(link.alternatives).get(link.head, ())),
             allowed=None if link.filters is None else tuple(allowed),
             denied=tuple(denied),
+            max_hops=self._hop_limit(link),
         )
+
+    def _hop_limit(self, link: Link) -> int | None:
+        """Return the hop limit that a written link states, itself or through the ``guard`` of the topology."""
+        guards = (model.routing.guard for _, model in self._context.models if model.routing is not None)
+        limits = [link.max_hops, *(guard.hops for guard in guards if guard is not None)]
+        return next((limit for limit in limits if limit is not None), None)
 
     def _links_of(self, lowered: Lowered) -> Iterator[tuple[Route, Link]]:
         """Yield each route of a network with its link."""
@@ -218,6 +231,10 @@ class KindLowering:
         choice = link.choice and link.choice._replace(causes=tuple(map(self._cause, link.choice.causes)))
         if link.connection is None:  # No connection joins the directions, so each is a link like a written one.
             link = replace(link, id=written.id if written.one_way else route.id)
+        kind = self._check.kind_of(written)
+        if kind is not None and kind.keeps_filters:
+            lowered[written.place].links.append(self._with_written_keys(link, written))
+            return
         link = replace(
             link,
             filters=link.filters and tuple(_located(entry, written) for entry in link.filters),
@@ -225,6 +242,13 @@ class KindLowering:
             address_choices=tuple(pick._replace(cause=self._cause(pick.cause)) for pick in link.address_choices),
         )
         lowered[written.place].links.append(link)
+
+    def _with_written_keys(self, link: Link, written: Link) -> Link:
+        """Give a link the keys that its product leaves to the design. The sender's ``guard`` may limit its hops."""
+        guard = self._brokers.declared[link.tail].guard
+        if written.max_hops is None and link.max_hops is not None and guard is not None and guard.hops is not None:
+            link = replace(link, max_hops=guard.hops)
+        return replace(link, filters=written.filters, choice=written.choice, deduplicated=written.deduplicated)
 
     def _cause(self, cause: ChoiceCause) -> ChoiceCause:
         """Return the cause of a choice at its written link. The links of one connection share the result."""

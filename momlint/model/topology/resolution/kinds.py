@@ -19,6 +19,15 @@ if TYPE_CHECKING:
 
 #: What a link of any kind can use in place of a key that its kind does not take.
 _INSTEAD: Final = {"connection": "remove `connection`, and name the link with `id`"}
+_RANDOM_URIS: Final = "remove `alternatives`, and write a cluster as one broker: the link picks a URI at random"
+#: The same for single kinds.
+_INSTEAD_FOR_KIND: Final = {
+    ("shovel", "max_hops"): "remove `max_hops`, or write `kind: federation`: a shovel has no loop prevention",
+    ("shovel", "unguarded"): "remove `unguarded`, because `kind: shovel` implies it",
+    ("shovel", "alternatives"): _RANDOM_URIS,
+    ("federation", "unguarded"): "remove `unguarded`, or write `kind: shovel`",
+    ("federation", "alternatives"): _RANDOM_URIS,
+}
 
 
 class _Mistake(NamedTuple):
@@ -85,8 +94,9 @@ class KindCheck:
             is_stated = key in entry.model_fields_set and getattr(entry, key) is not None
             if is_stated and key != "kind" and key not in kind.keys:
                 message = phrase("kind-lacks-key", noun=kind.noun, key=key)
-                yield link.place.below(key).key, _Mistake("MOM102", message, _INSTEAD.get(key, f"remove `{key}`"))
-        if "topics" in kind.keys:
+                help_ = _INSTEAD_FOR_KIND.get((link.kind or "", key)) or _INSTEAD.get(key, f"remove `{key}`")
+                yield link.place.below(key).key, _Mistake("MOM102", message, help_)
+        if "topics" in kind.keys and not kind.keeps_filters:
             yield from _filter_mistakes(link, kind)
         if "alternatives" in kind.keys and link.tail in dict(link.alternatives):
             help_ = "give standbys to the second end, or swap the ends, because the first end dials"

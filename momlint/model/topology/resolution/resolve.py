@@ -256,7 +256,8 @@ class Resolver:
 
     def _resolve_bridged(self, brokers: BrokerResolver, topology: Topology) -> None:
         context = self._context
-        resolve_bridged(context, brokers, topology, self._completing if self.design and context.is_design else 0)
+        designed = self._completing if self.design and context.is_design else 0
+        resolve_bridged(context, brokers, topology, written=self._completing, designed=designed)
         if self._product_guard is not None:
             topology.guard = (topology.guard or Guard()).over(self._product_guard)
 

@@ -142,6 +142,7 @@ class TopicResolver:
             never=never,
             never_hosted=always.hosted + others.hosted,
             durable=bool(entry.durable),
+            allows_duplicates=entry.duplicates == "allow",
             queues=tuple(queue for queue in queues if not queue.inlet.unknown),
             clients=clients,
             message=self._context.documents[place.document].messages.get(name),
@@ -319,6 +320,8 @@ def _idle_key(topic: Topic, *, is_partial: bool) -> tuple[str, str] | None:
         **on_delivery,
         "subscribers": topic.queues or (is_partial and has_subscribers),
     }
+    if topic.allows_duplicates and not has_subscribers:
+        return "duplicates", "subscribers"
     if not topic.publishers:
         return next(((key, "publishers") for key, is_set in on_publishers.items() if is_set), None)
     if not has_subscribers:

@@ -232,10 +232,11 @@ class LinkEntry(Model):
     availability: Probability | None = Field(None, description="The probability that the link is up, by default 1.")
     assumed: Flag = Field(False, description="If true, the link is made at run time, so no config file needs it.")
 
-    kind: Annotated[KindName, Takes("route, gateway, leaf or identity")] | None = Field(
+    kind: Annotated[KindName, Takes("route, gateway, leaf, identity, shovel or federation")] | None = Field(
         None,
         description="Bridged topologies: the kind of connection. NATS has route (within a cluster), gateway (between "
-        "clusters) and leaf (the first end dials). Kafka has identity (MirrorMaker keeps the topic names).",
+        "clusters) and leaf (the first end dials). Kafka has identity (MirrorMaker keeps the topic names). "
+        "RabbitMQ has shovel and federation.",
     )
     connection: Id | None = Field(
         None, description="Bridged topologies: the connection that the link belongs to, for split horizon."

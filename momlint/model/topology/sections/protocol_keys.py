@@ -45,5 +45,5 @@ BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "routing": ("guard",),
     "tolerate": ("restarts", "machines", "zones", "drains"),
     "brokers": ("guard", "config", "prefix"),
-    "topics": ("arrives_as", "never", "never_others", "durable"),
+    "topics": ("arrives_as", "never", "never_others", "durable", "duplicates"),
 }

@@ -60,6 +60,7 @@ EXAMPLES: Final[dict[str, dict[str, str]]] = {
         "tags": "[pii]",
         "arrives_as": '"eu/sales/#"',
         "durable": "true",
+        "duplicates": "allow",
         "for_each": '"shop-{n}"',
         "max_latency_ms": "100",
         "max_hops": "3",

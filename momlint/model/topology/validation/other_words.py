@@ -16,6 +16,7 @@ _ANY_PRODUCT: Final = (
     "for another product, write `routing: {protocol: relay, syntax: mqtt}` with its own `syntax` and `guard` if its "
     "brokers bridge, or `routing: {protocol: shortest-path}` if they compute routes"
 )
+_DUPLICATES: Final = "write `allow` if the subscribers accept several copies; without the key, each must get one"
 _KIND_ADVICE: Final = {
     "write `route`, which joins the servers of a NATS cluster": "cluster mesh",
     "write `gateway`, which joins the clusters of a NATS supercluster": "supercluster",
@@ -23,6 +24,8 @@ _KIND_ADVICE: Final = {
     "remove `kind`: with `product: kafka`, a link is a flow that adds the name of its source": "default mirror mm2 "
     "mirrormaker prefix defaultreplicationpolicy",
     "write `identity`": "identityreplicationpolicy",
+    "write `federation`, from the upstream to the downstream": "upstream downstream federated federate",
+    "write `shovel`, from the source to the destination": "dynamicshovel staticshovel",
 }
 
 
@@ -36,4 +39,6 @@ def advice_for_word(path: tuple[str | int, ...], word: str, *, is_misspelt: bool
         return None if is_misspelt else _ANY_PRODUCT
     if path[0] == "links" and path[2:] == ("kind",):
         return next((advice for advice, words in _KIND_ADVICE.items() if plain in words.split()), None)
+    if path[0] == "topics" and path[2:] == ("duplicates",):
+        return _DUPLICATES
     return None

@@ -54,6 +54,11 @@ _DURABLE = MeantKey(
     "write `durable: true` if the messages of an outage must arrive later",
     if_routed="remove the field; a routed topology requires delivery after a failure with `failures.tolerate`",
 )
+_DUPLICATES = MeantKey(
+    "duplicates",
+    "write `duplicates: allow` if the subscribers accept several copies",
+    if_routed="remove the field; routers send each subscriber one copy, over one path",
+)
 _UNPROTECTED = MeantKey(
     "among",
     "list the brokers that a failure may cut off under `failures.unprotected`, or those that may fail under `among`",
@@ -106,6 +111,7 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _LABEL: _LABEL_WORDS,
         _ROWS: _ROW_WORDS,
         _DURABLE: _DURABLE_WORDS,
+        _DUPLICATES: "allow_duplicate duplicates_allowed dedup deduplicate deduplicated idempotent copie",
         MeantKey("publishers"): "producer sender from",
         MeantKey("subscribers"): "consumer receiver to",
         MeantKey("topic"): "filter subject",

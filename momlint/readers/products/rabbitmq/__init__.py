@@ -1,8 +1,8 @@
 """Reads RabbitMQ brokers and links them by federation and shovels.
 
 This module registers the product. Start with `reader`, which builds one broker from its definitions, and then `links`,
-which connects the brokers. `model` holds the records that both use. `launch` reads a node that runs in a container.
-From the lowest layer up:
+which connects the brokers. `model` holds the records that both use. `launch` reads a node that runs in a container,
+and `designs` builds the brokers of a topology file. From the lowest layer up:
 
 - `syntax` parses the files, `nodes` reads a node's settings, and `objects` describes what definitions declare.
 - `exchanges` follows messages inside a virtual host, and `access` decides what users may do.
@@ -73,6 +73,7 @@ RABBITMQ = Product(
     packaging=f"{__name__}.packaging:PACKAGING",
     managed_resources=f"{__name__}.packaging.operator_managed:describe",
     imports=f"{__name__}.imported:describe",
+    design=f"{__name__}.designs:brokers_of",
     writer=f"{__name__}.writer:RabbitMQWriter",
     switches=(
         SuggestedEdit(

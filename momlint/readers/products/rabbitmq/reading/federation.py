@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from momlint.model.facts.durability import worst
+from momlint.model.network.addresses import Address
 from momlint.model.network.model import End, Route
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.model import Federation, What, rabbit
@@ -98,7 +99,7 @@ def _link(
 
     `first` is the first policy that selects the upstream.
     """
-    server, address = rabbit(broker), first_address(broker, upstream.uris)
+    address = first_address(broker, upstream.uris)
     if address is None:
         return None
     check_vhost_path(broker, address)
@@ -106,8 +107,15 @@ def _link(
     for policy in vhost.policies:
         if policy.pattern is not None and upstream in policy.upstreams:
             guarantees |= policy_guarantees(policy.pattern.pattern)
+    route = upstream_route(broker, vhost, what, upstream, address)._replace(guarantees=guarantees)
+    return Federation(vhost.name, what, upstream, address, route, user=user_of(upstream.uris), policy=first)
+
+
+def upstream_route(broker: BrokerBuilder, vhost: Vhost, what: What, upstream: Upstream, address: Address) -> Route:
+    """Return the route of a federation link from the upstream at `address`. Linking adds its filters."""
+    server = rabbit(broker)
     acknowledgement = ack_durability(broker, upstream.ack_mode, publishes_locally=True)
-    route = Route(
+    return Route(
         server.unique_id(vhost.name, f"{upstream.name}.queues" if what == "queue" else upstream.name),
         upstream.at,
         outward=False,
@@ -116,9 +124,8 @@ def _link(
         local=End(key=server.keys[vhost.name]),
         max_hops=upstream.hops if what == "exchange" else None,
         durability=worst(acknowledgement, upstream.expiry) if what == "exchange" else acknowledgement,
-        guarantees=guarantees,
+        kind="federation",
     )
-    return Federation(vhost.name, what, upstream, address, route, user=user_of(upstream.uris), policy=first)
 
 
 def _upstreams(broker: BrokerBuilder, vhost: Vhost, policy: RabbitPolicy) -> Iterator[Upstream]:

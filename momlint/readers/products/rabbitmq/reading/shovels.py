@@ -41,24 +41,34 @@ def read_shovel(broker: BrokerBuilder, vhost: Vhost, shovel: Shovel) -> None:
     has_dead_letters = any(_dead_letters(shovel, side) for side in ("src", "dest") if not shovel.declares)
     source = _completed(shovel, "src", source, has_dead_letters)
     target = _completed(shovel, "dest", target, has_dead_letters)
-    route = Route(
-        server.unique_id(vhost.name, shovel.name),
-        value.uris("dest-uri")[0].at,
-        outward=True,
-        filters=(),
-        remote=End(addresses=target.addresses),
-        local=End(key=server.keys[vhost.name], addresses=source.addresses),
+    route = shovel_route(broker, vhost, Token(shovel.name, value.uris("dest-uri")[0].at), source, target)._replace(
         durability=worst(
             source_durability(broker, source),
             ack_durability(broker, value.unchecked("ack-mode"), publishes_locally=target.address is None),
             expiry_durability(value.child("src-queue-args"), "x-"),
         ),
-        unguarded=True,
         guarantees=link_guarantees(value.unchecked("ack-mode"), value.uris("src-uri"), value.uris("dest-uri")),
         unmodelled=f"consumes the queue `{source.name.text}`, which could fill up" if source.what == "queue" else "",
     )
     server.shovels.append(ShovelLink(source, target, route, republishes, shovel.name if shovel.declares else ""))
     broker.routes.append(route)
+
+
+def shovel_route(
+    broker: BrokerBuilder, vhost: Vhost, name: Token, source: RabbitTerminus, target: RabbitTerminus
+) -> Route:
+    """Return the route of a shovel that runs in a virtual host. Linking adds its filters."""
+    server = rabbit(broker)
+    return Route(
+        server.unique_id(vhost.name, name.text),
+        name.at,
+        outward=True,
+        filters=(),
+        remote=End(addresses=target.addresses),
+        local=End(key=server.keys[vhost.name], addresses=source.addresses),
+        kind="shovel",
+        unguarded=True,
+    )
 
 
 def _completed(shovel: Shovel, side: str, end: RabbitTerminus, has_dead_letters: bool) -> RabbitTerminus:

@@ -1,0 +1,77 @@
+"""Reports the subscribers that read one message under several names (MOM804).
+
+The links deliver each name once, and other subscribers may need those names. So the finding is at the subscriber, and
+it has no automatic fix.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Set
+from functools import partial
+from typing import NamedTuple
+
+from momlint.analysers.bridged.loops.causes import differing_connections
+from momlint.analysers.bridged.model.finding_limits import within_limit
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.search.graph import RenamedCopies
+from momlint.analysers.bridged.search.topic_class import Rewritten
+from momlint.base.phrasing import arrow, counted, listed, phrase
+from momlint.findings import Draft, RelatedDraft, Witness
+
+
+class _Duplicate(NamedTuple):
+    origin: int
+    renamed: RenamedCopies
+
+
+def renamed_duplicates(outcomes: Outcomes, reported: Set[str]) -> tuple[list[Draft], set[str]]:
+    """Return the findings, and the connections involved. Skip the paths that differ in a `reported` connection."""
+    relay = outcomes.relay
+    duplicates = []
+    for topic_class, outcome in outcomes.analysed:
+        duplicates += [_Duplicate(topic_class.origin, renamed) for renamed in outcome.renamed_copies]
+    shown, involved = [], set[str]()
+    for duplicate in sorted(duplicates, key=_rank):
+        differing = differing_connections(relay, duplicate.renamed.ways)
+        if reported.isdisjoint(differing):
+            if involved.isdisjoint(differing):
+                shown.append(duplicate)
+            involved.update(differing)
+    return [*within_limit(relay, shown, partial(_draft, relay))], involved
+
+
+def _rank(duplicate: _Duplicate) -> tuple[int, int, int]:
+    return sum(map(len, duplicate.renamed.ways)), duplicate.origin, duplicate.renamed.subscriber.broker
+
+
+def _draft(relay: Relay, duplicate: _Duplicate) -> Draft:
+    subscriber, example, copies, ways = duplicate.renamed
+    broker, source = relay.names[subscriber.broker], relay.names[duplicate.origin]
+    topic = relay.language.text(example)
+    names, paths, related = [], [], []
+    for path in ways:
+        cut, add = path[-1].topic if path else Rewritten()
+        names.append(relay.language.text((*add, *example[cut:])))
+        paths.append(arrow([source, *(relay.names[relay.arcs[step.arc].head] for step in path)]))
+        if path:
+            place = relay.arcs[path[-1].arc].entries[path[-1].entry].place
+            related.append(RelatedDraft(place, f"`{names[-1]}` arrives over this link"))
+    message = phrase(
+        "duplicate-under-other-names",
+        broker=broker,
+        copies=counted(copies, "copy", "copies"),
+        topic=topic,
+        source=phrase("own-publishers") if subscriber.broker == duplicate.origin else f"`{source}`",
+        names=listed(names),
+    )
+    return Draft(
+        "MOM804",
+        subscriber.place,
+        message,
+        help="narrow the subscription so that it matches one of these names, or a filter so that only one arrives",
+        witness=Witness(source=source, destination=broker, topic=topic, paths=tuple(paths)),
+        related=tuple(related),
+        label="reads each copy",
+        data={"topic": topic, "broker": broker, "copies": copies},
+    )
