@@ -12,4 +12,7 @@ links:
 topics:
   # The news takes both regions, and its readers discard the second copy.
   news.breaking: {publishers: [desk], subscribers: ["edge-*"], duplicates: allow}
-  mail.daily: {publishers: [desk], subscribers: ["edge-*"]}
+  # The mail takes one region, and may stop while that is down.
+  mail.daily: {publishers: [desk], subscribers: ["edge-*"], tolerate: none}
+failures:
+  tolerate: {brokers: 1, among: ["core-*"]}
