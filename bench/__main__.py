@@ -34,6 +34,7 @@ SMALL: dict[str, list[list[str]]] = {
     "edges": [["--edges", "100", "--exchanges", "20", "--files", "5000", "--runs", "1"]],
     "engines": [["--runs", "3", "--sizes", "50,192", "--colours"]],
     "estates": [["--sizes", "0.1"]],
+    "features": [["*/plain", "*/specification", "--brokers", "200", "--runs", "1"]],
     "fleet": [["memory"]],  # the others need Spark
     "irregular": [["budgets", "static", "bridged", "--brokers", "200"]],
     "leaf_clusters": [["--clusters", "4", "--runs", "1"]],

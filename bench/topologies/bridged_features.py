@@ -1,0 +1,269 @@
+"""The features of the bridged fleet. See `bench.topologies.fleets`."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from bench.topologies import fleets
+from bench.topologies.fleets import FIRST_SHOP, HUB, HUBS, SHOP, SHOPS, STANDBY, Fleet
+
+
+def _filter_uplinks(fleet: Fleet, up: list[Any], down: list[Any]) -> None:
+    """Give each bridge a filter for each direction."""
+    bridge = {"connection": "line-{r}-{n}", "alternatives": {HUB: [STANDBY]}}
+    fleet.file["links"][1:] = [
+        {"from": SHOP, "to": HUB, "topics": up, **bridge},
+        {"from": HUB, "to": SHOP, "topics": down, **bridge},
+    ]
+
+
+def _without_standbys(fleet: Fleet) -> None:
+    del fleet.uplink["alternatives"]
+    fleet.failures["tolerate"] = "none"
+
+
+def plain(fleet: Fleet) -> None:
+    """Change nothing. The mistake omits the standby address."""
+    if fleet.has_mistake:
+        del fleet.uplink["alternatives"]
+
+
+def filters(fleet: Fleet) -> None:
+    """Filter each direction, in the syntax of another protocol."""
+    _filter_uplinks(fleet, [fleet.either("sales.#", "sale.#")], ["prices/#"])
+    fleet.uplink["syntax"] = "amqp"
+
+
+def never(fleet: Fleet) -> None:
+    """Keep the sales of one region from the shops of the others."""
+    _filter_uplinks(fleet, ["sales/#"], [{"filter": fleet.either("sales/#", "sale/#"), "deny": True}, "#"])
+    fleet.sales.update(publishers=["shop-amer-*"], never=["shop-emea-*", "shop-apac-*"])
+
+
+def prefixes(fleet: Fleet) -> None:
+    """Add the name of each shop to its sales."""
+    _filter_uplinks(fleet, [{"filter": "sales/#", "add": fleet.either("{r}/{n}/", "{r}-{n}/")}], ["prices/#"])
+    fleet.sales["arrives_as"] = "+/+/sales/#"
+
+
+def fixed_topic(fleet: Fleet) -> None:
+    """Forward all sales under one topic, and strip the prefix of the prices."""
+    up = {"filter": "sales/#", "to": fleet.either("ledger.in", "ledger.out"), "to_syntax": "amqp"}
+    _filter_uplinks(fleet, [up], [{"filter": "prices/#", "strip": "prices/", "add": "till/"}])
+    fleet.sales["arrives_as"] = "ledger/in"
+    fleet.file["topics"]["prices/+"] = fleet.file["topics"].pop("prices/#") | {"arrives_as": "till/#"}
+
+
+def own_topics(fleet: Fleet) -> None:
+    """Give each shop but one a topic that no other shop may get."""
+    _filter_uplinks(fleet, ["sales/#"], ["prices/#", fleet.either("orders/{r}/{n}", "order/{r}/{n}")])
+    fleet.file["topics"]["orders of {r}-{n}"] = {
+        "for_each": SHOP,
+        "except": [FIRST_SHOP],
+        "topic": "orders/{r}/{n}",
+        "publishers": ["hq"],
+        "subscribers": [SHOP],
+        "never_others": ["shop-*"],
+    }
+
+
+def durable(fleet: Fleet) -> None:
+    """Require that the sales survive the outage of a link."""
+    _without_standbys(fleet)
+    fleet.backbone["durable"] = fleet.sales["durable"] = True
+    fleet.uplink["durable"] = not fleet.has_mistake
+
+
+def hop_limit(fleet: Fleet) -> None:
+    """Limit the hops of the bridges on a counter of their own."""
+    for link in fleet.file["links"]:
+        link.update(max_hops=2, counter="bridges")
+    fleet.backbone["max_hops"] = fleet.either(2, 1)
+
+
+def demand(fleet: Fleet) -> None:
+    """Forward only the topics that have a subscriber."""
+    fleet.file["routing"] = {"protocol": "relay", "guard": {"split_horizon": "connection"}}
+    fleet.backbone["demand_hops"] = fleet.either(2, 1)
+    fleet.uplink["demand_hops"] = 2
+
+
+def per_subscription(fleet: Fleet) -> None:
+    """Send one copy for each subscription. The mistake does so towards the shops."""
+    fleet.file["routing"] = {"protocol": "relay", "guard": {"split_horizon": "connection"}}
+    _filter_uplinks(fleet, ["sales/#"], ["prices/#"])
+    for link in fleet.file["links"]:
+        link["demand_hops"] = 2
+    fleet.either(fleet.uplink, fleet.backbone)["per_subscription"] = True
+
+
+def deduplicated(fleet: Fleet) -> None:
+    """Send each message over both hubs, and drop the second copy."""
+    fleet.file["routing"] = {"protocol": "relay"}
+    fleet.file["links"] = [
+        {"from": "hq", "to": "hub-*", "topics": ["prices/#"]},
+        {"from": "hub-*", "to": "hq", "topics": ["sales/#"], "deduplicated": True},
+        {"from": SHOPS, "to": HUBS, "topics": ["sales/#"]},
+        {"from": HUBS, "to": SHOPS, "topics": ["prices/#"], "deduplicated": not fleet.has_mistake},
+    ]
+
+
+def choice(fleet: Fleet) -> None:
+    """Send each sale to one of the two hubs. The mistake lets a shop pick neither."""
+    fleet.file["routing"] = {"protocol": "relay"}
+    pick = {"group": "hubs", "alternative": "{i}", "optional": fleet.has_mistake, "fallback": False}
+    fleet.file["links"] = [
+        {"from": "hq", "to": "hub-*", "topics": ["prices/#"]},
+        {"from": "hub-*", "to": "hq", "topics": ["sales/#"]},
+        {"from": SHOP, "to": "hub-{r}-{i}", "topics": ["sales/#"], "choice": pick},
+        {"from": HUB, "to": SHOP, "topics": ["prices/#"], "alternatives": {HUB: [STANDBY]}},
+    ]
+
+
+def deduplicated_links(fleet: Fleet) -> None:
+    """Tolerate the loss of any link, if each message takes both hubs. The mistake leaves a shop one uplink."""
+    deduplicated(replace(fleet, has_mistake=False))
+    fleet.file["links"][2]["to"] = fleet.either(HUBS, HUB)
+    fleet.failures["tolerate"] = {"links": 1}
+
+
+def choice_links(fleet: Fleet) -> None:
+    """Tolerate the loss of any link, if the shops pick among their hubs. The mistake leaves a shop one downlink."""
+    choice(replace(fleet, has_mistake=False))
+    fleet.file["links"][3] = {
+        "from": fleet.either(HUBS, HUB),
+        "to": SHOPS,
+        "topics": ["prices/#"],
+        "deduplicated": True,
+    }
+    fleet.failures["tolerate"] = {"links": 1}
+
+
+def _bypass_loop_prevention(fleet: Fleet, key: str) -> None:
+    """Set a key on the shops' links. The mistake lets the sales come down again, and they loop."""
+    fleet.file["routing"] = {"protocol": "relay", "guard": {"split_horizon": "connection"}}
+    _filter_uplinks(fleet, ["sales/#"], [fleet.either("prices/#", "#")])
+    for link in fleet.file["links"][1:]:
+        link[key] = True
+
+
+def echo(fleet: Fleet) -> None:
+    """Let the hubs send a message back."""
+    _bypass_loop_prevention(fleet, "echo")
+
+
+def unguarded(fleet: Fleet) -> None:
+    """Send the sales over a shovel."""
+    _bypass_loop_prevention(fleet, "unguarded")
+
+
+def forgets(fleet: Fleet) -> None:
+    """Send the sales over a protocol gateway, which resets their hops."""
+    fleet.file["routing"] = {"protocol": "relay", "guard": {"split_horizon": "connection", "hops": 2}}
+    _filter_uplinks(fleet, [fleet.either("sales/#", "sale/#")], ["prices/#"])
+    fleet.uplink["forgets"] = True
+
+
+def returns(fleet: Fleet) -> None:
+    """Keep each bridge at its standby after a repair. The mistake names a standby without a link to the office."""
+    fleet.uplink["returns"] = False
+    fleet.backbone["between"] = ["hq", fleet.either("hub-*", "hub-*-a")]
+
+
+def nats(fleet: Fleet) -> None:
+    """Make the shops leaf nodes of a supercluster. The mistake makes them members of their hubs' cluster."""
+    fleet.file["routing"] = {"product": "nats"}
+    fleet.file["links"] = [
+        {"between": ["hq", "hub-*-a"], "kind": "gateway"},
+        {"between": [SHOPS, HUBS], "kind": fleet.either("leaf", "route")},
+        {"between": [HUB, STANDBY], "kind": "route"},
+    ]
+    fleet.file["topics"] = {"sales.till": fleet.sales, "prices.list": fleet.prices}
+
+
+def kafka(fleet: Fleet) -> None:
+    """Mirror the topics under their own names."""
+    fleet.file["routing"] = {"product": "kafka"}
+    fleet.file["links"] = [
+        {"from": "hq", "to": "hub-*", "kind": "identity", "topics": ["prices"]},
+        {"from": "hub-*", "to": "hq", "kind": "identity", "topics": ["sales"]},
+        {"from": SHOPS, "to": HUB, "kind": "identity", "topics": ["sales"]},
+        {"from": HUB, "to": SHOPS, "kind": "identity", "topics": [fleet.either("prices", "price")]},
+    ]
+    fleet.file["topics"] = {"sales": fleet.sales, "prices": fleet.prices}
+    fleet.failures["tolerate"] = "none"
+
+
+def takeover(fleet: Fleet) -> None:
+    """Tolerate the loss of any broker. A reserve takes over the head office."""
+    fleet.file["brokers"]["reserve"] = {}
+    fleet.failures.update(tolerate="single-broker", takeover={"hq": "reserve"})
+    if not fleet.has_mistake:
+        fleet.backbone["alternatives"] = {"hq": ["reserve"]}
+
+
+def unprotected(fleet: Fleet) -> None:
+    """Tolerate the loss of any link, which may cut off a shop or a hub."""
+    fleet.failures.update(tolerate={"links": 1}, unprotected=["hub-*", fleet.either("shop-*", "shop-amer-*")])
+
+
+def two_failures(fleet: Fleet) -> None:
+    """Tolerate the loss of two of the three hubs in a region."""
+    fleet.file["brokers"]["hub-{r}-{i}"]["for_each"]["i"] = ["a", "b", "c"]
+    fleet.uplink["alternatives"] = {HUB: fleet.either([STANDBY, "hub-{r}-c"], [STANDBY])}
+    fleet.failures["tolerate"]["brokers"] = 2
+
+
+def linear_time(fleet: Fleet) -> None:
+    """Require in LTL that no price returns to the head office."""
+    formula = fleet.either("X G loc != hq", "G loc != shop-apac-0001")
+    fleet.file["specs"] = [{"name": "leaves", "ltl": f'topic = "prices/#" -> {formula}'}]
+
+
+def own_broker(fleet: Fleet) -> None:
+    """Require that no sale returns to its shop, if each shop adds its name to its sales."""
+    _filter_uplinks(fleet, [{"filter": "sales/#", "add": "{r}/{n}/"}], ["prices/#"])
+    fleet.sales["arrives_as"] = "+/+/sales/#"
+    formula = fleet.either("AX AG loc != src", "AG loc != hub-apac-a")
+    fleet.file["specs"] = [{"name": "leaves", "ctl": f'topic = "sales/#" -> {formula}'}]
+
+
+def stays_within(fleet: Fleet) -> None:
+    """Keep a topic of one region inside it with a custom rule."""
+    fleet.file["links"][:1] = [
+        {"from": "hub-*", "to": "hq", "connection": "trunk", "topics": ["sales/#", "staff"]},
+        {"from": "hq", "to": "hub-*", "connection": "trunk", "topics": ["prices/#"]},
+    ]
+    fleets.stays_within(fleet)
+
+
+FEATURES = (
+    plain,
+    *fleets.SHARED_FEATURES,
+    linear_time,
+    own_broker,
+    stays_within,
+    filters,
+    never,
+    prefixes,
+    fixed_topic,
+    own_topics,
+    durable,
+    hop_limit,
+    demand,
+    per_subscription,
+    deduplicated,
+    choice,
+    deduplicated_links,
+    choice_links,
+    echo,
+    unguarded,
+    forgets,
+    returns,
+    nats,
+    kafka,
+    takeover,
+    unprotected,
+    two_failures,
+)
