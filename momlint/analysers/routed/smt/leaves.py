@@ -1,7 +1,8 @@
 """Derive the disconnected pairs of an overlay with non-transit brokers from the connected parts of its core.
 
-The transit brokers form the *core*, whose parts the solver checks. Each other broker is a *leaf*, and belongs to every
-part to which it has a working link. Two brokers are connected if they share a part or a link. All links are two-way.
+The transit brokers form the *core*, whose parts the solver checks. Its links are two-way. Each other broker is a
+*leaf*. A leaf sends into each part to which it has a working link, and receives from each part that has one to it. A
+source is connected to a destination if it has a link to it, or sends into a part from which the destination receives.
 This module shares no code with the graph engine, whose answers it confirms.
 """
 
@@ -27,15 +28,16 @@ class LeafAttachments:
         self._transit = overlay.transit
         self._is_core: list[bool] = overlay.transit.tolist()
         self._normal = normal
-        #: The links from each broker to a leaf, or from a leaf to any broker, as (neighbour, link).
-        self._links_of: dict[int, list[tuple[int, int]]] = defaultdict(list)
+        #: The links with a leaf that leave each broker, and those that enter it, as (neighbour, link).
+        self._leaving: dict[int, list[tuple[int, int]]] = defaultdict(list)
+        self._entering: dict[int, list[tuple[int, int]]] = defaultdict(list)
         self._leaves_of_link: dict[int, list[int]] = defaultdict(list)
         arcs = zip(overlay.arc_tail.tolist(), overlay.arc_head.tolist(), overlay.arc_link.tolist(), strict=True)
         for tail, head, link in arcs:
             if not (self._is_core[tail] and self._is_core[head]):
-                self._links_of[tail].append((head, link))
-            if not self._is_core[tail]:
-                self._leaves_of_link[link].append(tail)
+                self._leaving[tail].append((head, link))
+                self._entering[head].append((tail, link))
+                self._leaves_of_link[link] += [end for end in (tail, head) if not self._is_core[end]]
         self._pairs_of: dict[int, list[tuple[int, int]]] = defaultdict(list)
         #: The pairs that have no path even without a failure.
         self.never_connected: set[tuple[int, int]] = set()
@@ -56,18 +58,19 @@ class LeafAttachments:
         # Every other broker keeps all its parts and links, so two of those stay connected.
         affected = {*moved, *(leaf for link in links for leaf in self._leaves_of_link.get(link, ()))}
         for broker in (*moved, *brokers):
-            affected.update(other for other, _ in self._links_of[broker] if not self._is_core[other])
+            neighbours = (*self._leaving[broker], *self._entering[broker])
+            affected.update(other for other, _ in neighbours if not self._is_core[other])
         candidates = {pair for broker in affected for pair in self._pairs_of[broker] if brokers.isdisjoint(pair)}
         return {pair for pair in candidates if not self._is_connected(pair, part, links, brokers)}
 
     def _is_connected(self, pair: tuple[int, int], part: NDArray[np.int64], links: Set[int], brokers: Set[int]) -> bool:
         source, dest = pair
         parts: list[set[int]] = []
-        for end in pair:
+        for end, links_of in ((source, self._leaving), (dest, self._entering)):
             if self._is_core[end]:
                 parts.append({part.item(end)})
                 continue
-            neighbours = [other for other, link in self._links_of[end] if link not in links and other not in brokers]
+            neighbours = [other for other, link in links_of[end] if link not in links and other not in brokers]
             if source in neighbours or dest in neighbours:
                 return True
             parts.append({part.item(other) for other in neighbours if self._is_core[other]})

@@ -7,8 +7,8 @@ and the verdict follows from them.
 The solver searches by itself unless the sizes of a query predict that this would more than double the run. Each hop
 count must follow from the next entry's. No live link may join two parts, and no closed set may split one. A wrong
 witness cannot pass, but the encoder is trusted. The solver always searches under `--engine smt`, for combinations of
-failures, and for connectivity with one-way links. `leaves` extends the parts to non-transit brokers, and the witness of
-the budgets comes from `LongestPaths`.
+failures, and for connectivity with one-way links between transit brokers. `leaves` extends the parts to the other
+brokers, and the witness of the budgets comes from `LongestPaths`.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ _Witness: TypeAlias = Literal["hops", "parts", "leaves"]
 class WitnessedEngine(SmtEngine):
     """An `SmtEngine` that asks for witnesses. Its methods raise `WrongWitness` if the solver refuses one.
 
-    The witness of connectivity covers only two-way links.
+    The witness of connectivity covers one-way links only at non-transit brokers.
     """
 
     def __init__(
@@ -265,15 +265,18 @@ def _connectivity_witness(overlay: Overlay, colours: int, pairs: int) -> _Witnes
 
 def _uses_witnesses(overlay: Overlay, colours: int) -> bool:
     """Return whether a connectivity query should use witnesses: it is large, and all links are two-way."""
-    size = max(colours * (overlay.n + overlay.links) * _PER_ELEMENT, overlay.keys.cells * _PER_CELL)
-    return size > SEARCH_UP_TO and is_two_way(overlay)
+    return _is_large(overlay, colours) and is_two_way(overlay)
+
+
+def _is_large(overlay: Overlay, colours: int) -> bool:
+    return max(colours * (overlay.n + overlay.links) * _PER_ELEMENT, overlay.keys.cells * _PER_CELL) > SEARCH_UP_TO
 
 
 def _uses_leaf_witnesses(overlay: Overlay, colours: int, pairs: int) -> bool:
     """Like `_uses_witnesses`, with non-transit brokers. Their witness reads the pairs one by one."""
     if overlay.transit is None or pairs > _PAIRS_PER_BROKER * overlay.n:
         return False
-    return _uses_witnesses(replace(overlay, transit=None), colours + _SEARCH_WITH_LEAVES)
+    return _is_large(overlay, colours + _SEARCH_WITH_LEAVES) and is_two_way(replace(_core(overlay), transit=None))
 
 
 def _core(overlay: Overlay) -> Overlay:
