@@ -23,6 +23,7 @@ from momlint.model.topology.guards import Guard
 from momlint.model.topology.resolution.bridged import with_valid_filters
 from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
 from momlint.model.topology.resolution.context import ResolutionContext
+from momlint.model.topology.resolution.discovered_meshes import oversized_mesh
 from momlint.model.topology.resolution.kinds import KindCheck
 from momlint.model.topology.resolution.links import LinkFacts, Links
 from momlint.model.topology.resolution.shared_queues import share_queues
@@ -125,6 +126,9 @@ class KindLowering:
             kind = self._check.kind_of(link)
             assert kind is not None
             by_product.setdefault(kind.product, []).append(link)
+        if (oversized := oversized_mesh(by_product.get("nats", ()))) is not None:
+            self._context.drafts.append(oversized)
+            del by_product["nats"]
         if sum(map(len, by_product.values())) < len(with_kind):
             self._lose_links()
         for product, links in by_product.items():

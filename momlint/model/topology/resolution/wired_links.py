@@ -42,22 +42,26 @@ def _through_entries(topology: Topology, links: Sequence[Link]) -> list[Link]:
     direct = {(link.tail, link.head): link for link in reversed(links) if link.wiring.noun and not link.wiring.needs}
     result = []
     for link in links:
-        worst = link
+        paths = []
         for name in link.wiring.entries:
             entry = numbers.get(name, -1)
             first, second = direct.get((link.tail, entry)), direct.get((entry, link.head))
             if first is not None and second is not None:
-                worst = _with_path(topology, worst, first, second)
-        result.append(worst)
+                paths.append((first, second))
+        result.append(_with_paths(topology, link, paths) if paths else link)
     return result
 
 
-def _with_path(topology: Topology, link: Link, first: Link, second: Link) -> Link:
-    """Return a link that may also take the path over the links `first` and `second`."""
-    entry, wiring = topology.brokers[first.head], link.wiring
-    wiring = wiring._replace(needs=(*wiring.needs, WireNeed(second.wire or second.id, via=entry.id)))
-    for part in (first, second):
-        if not (part.has_latency or part.latency_ms or wiring.latency_gap == "discovered"):
-            wiring = wiring._replace(latency_gap="discovered" if part.wiring.is_discovered else "unstated")
-    latency = float(sum(map(decimal_of, (first.latency_ms, entry.processing_ms, second.latency_ms))))
+def _with_paths(topology: Topology, link: Link, paths: Sequence[tuple[Link, Link]]) -> Link:
+    """Return a link that may also take some paths of two links."""
+    needs, gap, delays = [*link.wiring.needs], link.wiring.latency_gap, set()
+    for first, second in paths:
+        entry = topology.brokers[first.head]
+        needs.append(WireNeed(second.wire or second.id, via=entry.id))
+        delays.add((first.latency_ms, entry.processing_ms, second.latency_ms))
+        for part in (first, second):
+            if not (part.has_latency or part.latency_ms or gap == "discovered"):
+                gap = "discovered" if part.wiring.is_discovered else "unstated"
+    latency = max(float(sum(map(decimal_of, parts))) for parts in delays)
+    wiring = link.wiring._replace(needs=tuple(needs), latency_gap=gap)
     return replace(link, wiring=wiring, latency_ms=max(link.latency_ms, latency))
