@@ -506,7 +506,7 @@ RENAMED_IN = {
     "momlint.model.topology.resolution.recovery": {"Recovery": "RecoveryResolver"},
     "momlint.model.topology.resolution.topics": {"Topics": "TopicResolver"},
     "momlint.model.topology.validation.validate": {"Checked": "ValidatedDocument", "Rows": "CachedModels"},
-    "momlint.analysers.bridged.answers.footprints": {"Leaf": "LeafArcs"},
+    "momlint.analysers.bridged.answers.footprints": {"Leaf": "Spoke"},
     "momlint.tools.view.form": {
         "Box": "DrawnBox",
         "Connector": "DrawnConnector",

@@ -124,10 +124,10 @@ def _twins(document, rng):
     with_clients = sorted({client.home for client in reference.publishers + reference.subscribers}.intersection(edges))
     edge = rng.choice(with_clients or edges)
     for twin in TWINS if TWINS[0] not in edges else ():
-        _add_twin(document, edge, twin)
+        add_twin(document, edge, twin)
 
 
-def _add_twin(document, edge, twin):
+def add_twin(document, edge, twin):
     def for_twin(item):
         return json.loads(json.dumps(item).replace(edge, twin))
 

@@ -19,6 +19,12 @@ BODIES = {
     "AX loc != {}": lambda paths, broker: all(path[1] != broker for path in paths),
     "EX loc = {}": lambda paths, broker: any(path[1] == broker for path in paths),
 }
+#: Further bodies, for fleets. They tell a return to the publisher from its publication, and the second hop from others.
+FLEET_BODIES = {
+    "AX AG loc != {}": lambda paths, broker: all(broker not in path[1:] for path in paths),
+    "EX EX loc = {}": lambda paths, broker: any(path[:3][-1] == broker for path in paths),
+    "X X loc != {}": lambda paths, broker: all(path[:3][-1] != broker for path in paths),
+}
 
 
 class Specification:
@@ -27,7 +33,7 @@ class Specification:
     def __init__(self, item):
         premise, body = (item.get("ctl") or item["ltl"]).split(" -> ")
         operators, self._broker = body.rsplit(" ", 1)
-        self._body = BODIES[operators + " {}"]
+        self._body = (BODIES | FLEET_BODIES)[operators + " {}"]
         self.source = re.search(r"src = (\w+)", premise)[1]
         topic = re.search(r'topic = "(.*)"', premise)
         self.filter = topic and topic[1]

@@ -4,6 +4,8 @@ import pytest
 
 from tests.reference.bridged import faults_of
 from tests.reference.bridged_comparison import check, disagreements
+from tests.reference.bridged_twins import series
+from tests.support.budget import examples
 
 EDGES = ["edge1", "edge2", "edge3"]
 #: The keys that the link and the broker of the last edge get. Each breaks delivery or a budget in both directions.
@@ -46,3 +48,19 @@ def test_the_reductions_keep_a_leaf_that_differs(name, role):
 
 def test_the_reductions_keep_a_leaf_with_another_hop_limit():
     assert_found(fleet("subscribers", {"max_hops": 1}, {}))
+
+
+@pytest.mark.parametrize("level", ["third", "$third"])
+def test_the_reductions_keep_a_leaf_whose_own_level_a_filter_tells_apart(level):
+    document = fleet("publishers", {}, {})
+    for link, own in zip(document["links"], ["first", "second", level], strict=False):
+        link["topics"] = [{"filter": "line/#", "add": f"{own}/"}]
+    document["links"][-1]["topics"] = [{"filter": "third/#", "deny": True}, {"filter": "#"}]
+    document["topics"]["line/#"]["arrives_as"] = "+/line/#"
+    assert_found(document)
+
+
+@pytest.mark.slow
+def test_a_specification_holds_for_alike_edges_only_if_it_holds_for_each():
+    outcomes = series(range(examples(300)))
+    assert outcomes.keys() == {"holds", "fails", "odd"}

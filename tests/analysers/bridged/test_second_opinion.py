@@ -10,6 +10,7 @@ from momlint.analysers.bridged.fault_tolerance import failures
 from momlint.analysers.bridged.fault_tolerance.branches import TreeBranches
 from momlint.analysers.bridged.fault_tolerance.outages import Outages
 from momlint.analysers.bridged.fault_tolerance.sampling import Sampler
+from momlint.analysers.bridged.model.leaves import Leaves
 from momlint.analysers.bridged.propagation import reduction
 from momlint.analysers.bridged.propagation.outlines import Outline, Outlines
 from momlint.analysers.bridged.propagation.probing import OriginProbe
@@ -81,7 +82,7 @@ CAUGHT = {
     "filter index": (LEAKING, False, (FilterIndex, "arcs", first_arc)),
     "filter index in a fleet": (LEAKING, True, (FilterIndex, "arcs", first_arc)),
     "skipped failure": (SHARED_SITE, False, (failures, "_is_leaf", lambda *_: True)),
-    "twins": (SHARED_SITE, True, (Pruner, "twins", all_twins)),
+    "twins": (SHARED_SITE, True, (Leaves, "twins", all_twins)),
     "affected brokers": (SHARED_SITE, True, (Pruner, "affected", lambda *_: set())),
     "subscription": (CHAIN + SUBSCRIBED + ANY_LINK, False, (failures, "_is_leaf", lambda *_: True)),
     "lost race": (RACE, False, (Orders, "missing", lambda *_: None)),
@@ -92,7 +93,7 @@ CAUGHT = {
     ),
 }
 NAMED = {
-    "twins": (IN_A_COLOUR, (Pruner, "twins", all_twins)),
+    "twins": (IN_A_COLOUR, (Leaves, "twins", all_twins)),
     "affected brokers": (IN_A_COLOUR, (Pruner, "affected", lambda *_: set())),
     "samples": (IN_A_COLOUR, (Sampler, "_samples", lambda *_, **__: ())),
     "outlines": (LEAKING, (Outlines, "of", lambda *_: Outline(0, (), ()))),

@@ -1,28 +1,28 @@
 """Find the *footprint* of each topic pattern: the links and brokers that its messages reach.
 
 A diagram shows the footprints from every broker. A fleet has thousands of edge brokers, so this module avoids a search
-for each. A *leaf* has one link to its hub and at most one back, and neither end returns a message to the other. If two
-leaves pass the same topics to their hub, those topics go to the same places, except at the two leaves themselves. One
-search therefore serves all leaves of a hub.
+for each. A *leaf* here is one of `Leaves.spokes`. If two leaves pass the same topics to their hub, those topics go to
+the same places, except at the two leaves themselves. One search therefore serves all leaves of a hub.
 
 An *arc* is one direction of a link. A *class* is a set of topics that all brokers forward alike.
 """
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import UNTRACKED_LINK
+from momlint.analysers.bridged.model.leaves import Leaves, Spoke
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass
 from momlint.analysers.bridged.search.classes import Classes, Passed, Rewritten
 from momlint.analysers.bridged.search.graph import MAX_STATES, Copy, Guards, compute_outcome, sends
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.model.form import Arc, Relay
+    from momlint.analysers.bridged.model.form import Relay
     from momlint.analysers.bridged.propagation.outcomes import Outcomes
     from momlint.analysers.bridged.search.classes import TopicClass
 
@@ -44,13 +44,6 @@ class Footprint(NamedTuple):
     duplicated: int
     receivers: dict[Rewritten, int]
     first_step: Passed | None = None
-
-
-class LeafArcs(NamedTuple):
-    """The arc from a leaf to its hub, and the one back if there is one."""
-
-    up: Arc
-    down: Arc | None
 
 
 def footprint_of(relay: Relay, searched: AnalysedClass) -> Footprint:
@@ -75,44 +68,17 @@ def analyse(relay: Relay, found: TopicClass) -> AnalysedClass:
     return AnalysedClass(found, compute_outcome(relay, found, Guards(), MAX_STATES + len(relay.arcs)))
 
 
-def leaves_of(relay: Relay) -> dict[int, LeafArcs]:
+def leaves_of(relay: Relay) -> dict[int, Spoke]:
     """Return the arcs of each leaf that shares its hub with another leaf, by broker index."""
     # Demand, and a filter that gives every topic one name, make the classes depend on their origin.
     if relay.asks or any(entry.whole for arc in relay.arcs for entry in arc.entries):
         return {}
-    ingoing: dict[int, list[Arc]] = defaultdict(list)
-    for arc in relay.arcs:
-        ingoing[arc.head].append(arc)
-    sharing = Counter((arc.tail, arc.connection) for arc in relay.arcs)
-
-    def barred(incoming: Arc) -> int:
-        """Return how many arcs split horizon closes to a message that came over an arc."""
-        return sharing[incoming.head, incoming.came[0]] if relay.guards[incoming.head].split == "connection" else 0
-
-    def bars(incoming: Arc, back: Arc) -> bool:
-        """Return whether split horizon closes the arc `back`, and no other, to a message that came over `incoming`."""
-        connection, link = incoming.came
-        if relay.guards[incoming.head].split == "link":
-            return link == back.link
-        return connection == back.connection and barred(incoming) == 1
-
-    def is_leaf(up: Arc, down: Arc | None) -> bool:
-        """Return whether split horizon stops a message from returning over these arcs, and closes no other arc."""
-        if down is None:
-            return not barred(up)
-        return down.tail == up.head and bars(up, down) and bars(down, up)
-
-    leaves = {}
-    for broker, outs in enumerate(relay.outs):
-        if len(outs) == 1 and len(ingoing[broker]) <= 1:
-            up, down = relay.arcs[outs[0]], next(iter(ingoing[broker]), None)
-            if is_leaf(up, down):
-                leaves[broker] = LeafArcs(up, down)
+    leaves = Leaves(relay).spokes
     hubs = Counter(leaf.up.head for leaf in leaves.values())
     return {broker: leaf for broker, leaf in leaves.items() if hubs[leaf.up.head] > 1 and leaf.up.head not in leaves}
 
 
-def search(outcomes: Outcomes, leaves: dict[int, LeafArcs], footprints: list[Footprint]) -> bool:
+def search(outcomes: Outcomes, leaves: dict[int, Spoke], footprints: list[Footprint]) -> bool:
     """Add the footprints from `leaves` to `footprints`, and compute the outcomes of the other origins.
 
     The caller keeps the partial list after a timeout. The result is always True, since a timeout gives None.
@@ -129,7 +95,7 @@ def search(outcomes: Outcomes, leaves: dict[int, LeafArcs], footprints: list[Foo
     return True
 
 
-def _from_leaves(relay: Relay, leaves: dict[int, LeafArcs], origins: Iterable[int]) -> Iterator[Footprint]:
+def _from_leaves(relay: Relay, leaves: dict[int, Spoke], origins: Iterable[int]) -> Iterator[Footprint]:
     """Yield the footprints from the leaves in `origins`. Reuse a search if the hub gets the same messages."""
     # In this copy of the topology only the leaves forward, so a search ends at the hub.
     leaf_outs = tuple(outs if broker in leaves else () for broker, outs in enumerate(relay.outs))
@@ -169,7 +135,7 @@ class _Shared:
         #: The topic under which the hub forwards that first copy to each neighbour, unless it came from there.
         self._forwarded = {after.broker: after.topic for _, after in unbarred}
 
-    def moved_to(self, origin: int, step: Passed, leaves: dict[int, LeafArcs]) -> Footprint:
+    def moved_to(self, origin: int, step: Passed, leaves: dict[int, Spoke]) -> Footprint:
         """Return the footprint from another leaf, which loses the hub's first copy. The former origin gains it."""
         former, searched, links, looping, duplicated, receivers, _ = self._footprint
         outcome, receivers = searched.class_outcome, {**receivers}

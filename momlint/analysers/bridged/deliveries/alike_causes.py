@@ -16,6 +16,7 @@ from typing import NamedTuple
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, RepairSearch
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import Arc, Need
+from momlint.analysers.bridged.model.leaves import Numbering, settings_of
 from momlint.findings import Place
 
 #: With more distinct filters in the core, a shape may cost more than a search.
@@ -88,10 +89,7 @@ class AlikeCauses:
     def _shape(self, origin: int, message: _Message, positions: Sequence[int]) -> Hashable:
         """Return the shape of a message. Whatever is not in the core is numbered in order of appearance."""
         relay, matches = self._relay, self._search.matches
-        numbers: dict[Hashable, int] = {}
-
-        def numbered(value: Hashable) -> int:
-            return numbers.setdefault(value, len(numbers))
+        numbered = Numbering[Hashable]().__getitem__
 
         def broker(number: int) -> Hashable:
             return (numbered(number), number in message.leaves) if number in self._search.leaves else number
@@ -105,10 +103,9 @@ class AlikeCauses:
         for position, arc in zip(positions, message.arcs, strict=True):
             order = bisect_left(self._core, position), (arc.link, arc.head) in self._directions
             ends = broker(arc.tail), broker(arc.head), *map(name, _names(arc))
-            settings = arc.max_hops, arc.counter, arc.echoes, arc.unguarded, arc.forgets, arc.is_client
             filters = tuple([(entry.deny, matches(entry.pattern, message.topic)) for entry in arc.entries])
             places = relay.topology.links[arc.link].selector is None, *map(numbered, self._places(arc))
-            rows.append((order, ends, settings, filters, places))
+            rows.append((order, ends, settings_of(arc), filters, places))
         return tuple(rows)
 
     def _places(self, arc: Arc) -> list[Place]:

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Hashable, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterator, Sequence
 
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.search.arrivals import Leaves, members_of
+from momlint.analysers.bridged.model.leaves import Leaves
+from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.bridged.search.graph import Copy
 from momlint.analysers.bridged.search.states import Spot
+from momlint.analysers.bridged.search.topic_class import Rewritten, TopicClass
 from momlint.analysers.bridged.solver.cross_check import OF_REQUIREMENTS, CrossCheck
 from momlint.analysers.bridged.solver.smt_filters import Border, is_covered
 from momlint.findings.verdict import Property, Trusted
@@ -33,14 +35,32 @@ class SolverShare:
     def publishers(
         self, followed: Followed, origins: int, targets: Sequence[Sequence[Spot]], *, is_timed: bool = False
     ) -> tuple[int, ...]:
-        """Return the publishers that the solver must check. Among many, two leaves stand for all that are alike."""
+        """Return the publishers that the solver must check. Among many, two edges stand for all that are alike."""
         if self._cross_check is None or origins.bit_count() <= FEW_PUBLISHERS:
             return tuple(members_of(origins))
-        target_spots = (spot for spots in targets for spot in spots)
-        distinct = tuple(self._leaves.distinct(followed.found, origins, target_spots, is_timed=is_timed))
+        distinct = tuple(self._distinct(followed.found, origins, targets, is_timed=is_timed))
         if len(distinct) < origins.bit_count():
             self._cross_check.relies_on(Trusted.REDUCED_NETWORK, OF_REQUIREMENTS)
         return distinct
+
+    def _distinct(
+        self, topic_class: TopicClass, origins: int, targets: Sequence[Sequence[Spot]], *, is_timed: bool
+    ) -> Iterator[int]:
+        """Yield the origins of a claim, but only two of the twins that forward a class under the same names.
+
+        Their messages are in the same states at the hubs, except that each cannot return to its own edge.
+        """
+        relay, leaves, seen = self._relay, self._leaves, Counter[Hashable]()
+        returning = {broker for spots in targets for broker, topic in spots if topic != Rewritten()}
+        for origin in members_of(origins):
+            steps = topic_class.steps[origin, Rewritten()]
+            key: Hashable = origin
+            if steps and origin not in returning and leaves.is_edge(origin) and relay.identity[origin] is None:
+                sent = tuple([(relay.arcs[step.arc].head, step.topic) for step in steps])
+                key = leaves.role(origin, lambda arc: ()), sent, is_timed and leaves.times(origin)
+            seen[key] += 1
+            if seen[key] <= 2:
+                yield origin
 
     def confirm_filters(self, followed: Followed) -> None:
         """Confirm that link filters keep a class from the brokers that it does not reach. Raises `ReplayError`."""

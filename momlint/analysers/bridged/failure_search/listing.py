@@ -1,7 +1,8 @@
-"""Lists the tolerated failures of a fleet whose leaves pick their hubs, in place of a solver's search among them.
+"""Lists the tolerated failures of a fleet whose leaves pick their hubs or are unprotected, in place of a solver.
 
-Each pick is a free variable of the solver's query, so a fleet makes that query hard. Its failures that matter are few,
-however. A failed leaf only exempts its own routes, and so does the failed connection of an unprotected leaf.
+Each pick is a free variable of the solver's query, and so is each link of a chain to an unprotected broker. A fleet
+therefore makes that query hard. Its failures that matter are few, however. A failed leaf only exempts its own routes,
+and so does the failed connection of an unprotected leaf.
 """
 
 from __future__ import annotations
@@ -14,14 +15,14 @@ from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, FailureUnit,
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.model.topology.resolved import Tolerate
 
-#: The solver selects the failures of a topology with at most this many address choices.
+#: The solver selects the failures of a topology with at most this many address choices and unprotected brokers.
 LIST_FROM = 16
 
 
 def listed_failures(outcomes: Outcomes, criteria: SuspectCriteria) -> Iterator[Scenario] | None:
     """Return the failures that can meet some criteria, or None if a solver should select among them."""
     relay, topology = outcomes.relay, outcomes.relay.topology
-    if outcomes.engine == "smt" or len(outcomes.ways.choices) <= LIST_FROM:
+    if outcomes.engine == "smt" or max(len(outcomes.ways.choices), len(topology.unprotected)) <= LIST_FROM:
         return None
     # A client may move to a leaf, and its routes are then no longer those of the leaf.
     has_clients = any(topic.clients for topic in topology.topics)

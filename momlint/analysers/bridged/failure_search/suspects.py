@@ -43,6 +43,8 @@ FEW_FAILURES = 12
 _MAX_LOOPING_SIZE = 50_000
 #: The solver gives a second opinion on a topology with at most this many address choices. Each is a free variable.
 MAX_CONFIRMED_CHOICES = 500
+#: The same for the arcs that forward on demand. The solver must rule out a detour through each of their brokers.
+_MAX_CONFIRMED_DEMAND = 200
 #: The rules whose finding about a failure also covers its combinations.
 LOSS_CODES = "MOM502", "MOM510"
 
@@ -116,6 +118,8 @@ class Suspects:
         Raises `ReplayError` if the solver finds a violation in an exact graph.
         """
         if len(self._outcomes.ways.choices) > MAX_CONFIRMED_CHOICES:
+            return False
+        if sum(arc.demand_hops is not None for arc in self._outcomes.relay.arcs) > _MAX_CONFIRMED_DEMAND:
             return False
         try:
             self._query = self._open()
@@ -219,6 +223,9 @@ class Suspects:
             self.open_keys = {entry.topic.name for entry in at_risk} | {goal.key for goal in goals.names}
         if risks.has_given_up:
             raise TooLarge
+        # The query follows each requirement through the whole network, and a replay only those that it must.
+        if outcomes.engine == "auto" and not are_few(outcomes) and tolerance_of(relay).failures < len(at_risk):
+            return None
         if at_risk and question.normal is not None:
             goals.add_requirements(at_risk, question.normal)
         query = self._with_goals(model, goals, has_faults="faults" in risks.kinds)

@@ -1,6 +1,6 @@
 """Checks once what the colours of a large topology have in common.
 
-The *base* of a colour is its failures without those of the leaves that nothing takes over (see `pruning`). No other
+The *base* of a colour is its failures without those of the leaves that nothing takes over (see `leaves`). No other
 broker's message depends on such a leaf, and its failure only removes links and required routes. So a colour has no
 loop, duplicate or violation that its base lacks. The colours of a fleet have few bases, such as one for each hub.
 """

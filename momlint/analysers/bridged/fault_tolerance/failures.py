@@ -20,6 +20,7 @@ from momlint.analysers.bridged.failure_search.queries import Faults, SuspectCrit
 from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
 from momlint.analysers.bridged.failure_search.smt_goals import ViolationGoal, Violations, violations_of
 from momlint.analysers.bridged.failure_search.suspects import LOSS_CODES, Suspects, are_few
+from momlint.analysers.bridged.failure_search.twin_failures import TwinFailures
 from momlint.analysers.bridged.fault_tolerance.bases import Bases
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
 from momlint.analysers.bridged.fault_tolerance.previews import FaultPreview, ScenarioPreview, counting_apart
@@ -302,6 +303,7 @@ class Failures:
         has_parallels, movable = any(guard.once for guard in relay.guards), movable_brokers(relay)
         losses, cuts = _Reporting(relay, "MOM502", suspects), _Reporting(relay, "MOM510", suspects)
         searched: set[tuple[FailureUnit, ...]] = set()
+        twins = TwinFailures(self._outcomes, self._open_requirements)
 
         def can_lose(scenario: Scenario) -> bool:
             return bool(self._open_requirements) and losses.is_open(scenario)
@@ -311,14 +313,21 @@ class Failures:
             may_add_faults = has_parallels or scenario.moved.has_takeover or not movable.isdisjoint(scenario.down)
             if not ((may_add_faults and self._finds_faults) or can_lose(scenario)):
                 return False
-            return scenario.units not in self._decided and not _is_leaf(scenario, self._pruner)
+            if scenario.units in self._decided or _is_leaf(scenario, self._pruner):
+                return False
+            return not twins.is_harmless(scenario)
+
+        def is_known(scenario: Scenario) -> bool:
+            return scenario.failed in searched or scenario.units in self._decided or twins.is_harmless(scenario)
 
         for scenario, preview in self._with_previews(suspects, is_needed, spread):
             may_lose = can_lose(scenario)
             searched.add(scenario.failed)
             if len(searched) > MAX_FAILURES:
                 raise TooLarge
-            drafts = self._check_suspect(scenario, preview, suspects)
+            drafts, violations = self._check_suspect(scenario, preview, suspects)
+            if not (drafts or violations or survival.undecided):
+                twins.add_harmless(scenario)
             if not may_lose:
                 drafts = [draft for draft in drafts if draft.code not in LOSS_CODES]
             self.drafts += losses.filtered(cuts.filtered(drafts, scenario), scenario)
@@ -328,7 +337,7 @@ class Failures:
             record_tolerated(
                 self._outcomes,
                 survival,
-                is_known=lambda scenario: scenario.failed in searched or scenario.units in self._decided,
+                is_known=is_known,
                 spread=spread,
             )
 
@@ -402,8 +411,10 @@ class Failures:
         verdict = survival.after_tolerated(scenario, self._open_requirements)
         return survival.tolerating(scenario, verdict), violations_of(verdict)
 
-    def _check_suspect(self, scenario: Scenario, preview: ScenarioPreview | None, suspects: Suspects) -> list[Draft]:
-        """Check the latest of the `suspects`, narrow the remaining search, and return the findings about delivery."""
+    def _check_suspect(
+        self, scenario: Scenario, preview: ScenarioPreview | None, suspects: Suspects
+    ) -> tuple[list[Draft], Violations]:
+        """Check the latest of the `suspects`, narrow the remaining search, and return the result of `_replay`."""
         survival = self._survival
         if self._finds_faults and suspects.may_have_faults:
             self._add_faults(scenario, preview)
@@ -417,7 +428,7 @@ class Failures:
             return (goal.code, goal.subject, goal.key, None) in survival.causes or suspects.is_shown(goal, violations)
 
         suspects.settle(is_settled)
-        return drafts
+        return drafts, violations
 
     def first_checks(self) -> Iterator[tuple[str, Callable[[], bool]]]:
         """Like `checks`, for the loops and duplicates that need no failure but only another pick of an address."""

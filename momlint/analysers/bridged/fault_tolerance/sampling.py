@@ -1,6 +1,6 @@
 """Chooses the clients of a requirement that stand for all in a scenario, and the part of the topology that they need.
 
-*Twins* are leaf brokers that send or receive a topic alike (see `pruning`), so two of them stand for all. `number` is
+*Twins* are leaf brokers that send or receive a topic alike (see `leaves`), so two of them stand for all. `number` is
 the position of a requirement, and `affected` is the result of `Pruner.affected`.
 """
 
@@ -148,7 +148,7 @@ class Sampler:
             brokers = (
                 requirement.publishers if publishing else [subscriber.broker for subscriber in requirement.subscribers]
             )
-            self._twins[number, publishing] = self._pruner.twins(
+            self._twins[number, publishing] = self._pruner.rim.twins(
                 brokers, prefix_at, publishing=publishing, is_timed=is_timed(self._relay, topic)
             )
         # A failed broker cannot stand for others, and nor can a publisher that `never` exempts.

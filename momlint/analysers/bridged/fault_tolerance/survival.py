@@ -84,12 +84,12 @@ class Survival:
         self._open_subscriptions = OpenSubscriptions(outcomes)
         self._outcomes = outcomes
         self._relay = outcomes.relay
-        self._pruner = pruner
+        self._pruner = pruner.for_delivery
         #: The violations of normal operation.
         self.normal = verdict or DeliveryVerdict(outcomes.relay)
         #: The causes of the findings that are already reported.
         self.causes = frozenset(_cause(draft) for draft in reported if not draft.warned)
-        self._sampler = Sampler(outcomes.relay, pruner, self.requirements)
+        self._sampler = Sampler(outcomes.relay, self._pruner, self.requirements)
 
     def normally(self, into: DeliveryVerdict | None = None) -> DeliveryVerdict:
         """Return the verdict of normal operation. Raises `TooLarge` or `ReplayError`.

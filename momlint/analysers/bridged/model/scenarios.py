@@ -194,6 +194,16 @@ class Scenario:
         arcs = (arcs[number] for arcs in (self.normal.arcs, self.relay.arcs) for number in self.changed)
         return {end for arc in arcs for end in (arc.tail, arc.head)} | self.down
 
+    @cached_property
+    def gained(self) -> dict[int, list[int]]:
+        """Return the moved arcs at each of their new ends."""
+        gained: dict[int, list[int]] = {}
+        for number, arc in self.changed.items():
+            if arc is not None:
+                gained.setdefault(arc.tail, []).append(number)
+                gained.setdefault(arc.head, []).append(number)
+        return gained
+
     @property
     def units(self) -> frozenset[str | int]:
         """Return the failed connections and brokers."""

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import filterfalse
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
 from momlint.analysers.bridged.failure_search.smt_goals import violations_of
 from momlint.analysers.bridged.failure_search.suspects import Suspects
+from momlint.analysers.bridged.failure_search.twin_failures import TwinFailures
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.lowering.listing import RequirementList
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -55,11 +57,14 @@ class RuleSearch:
                 yield scenario, survival.after_tolerated(scenario, self.requirements)
         if relay.topology.tolerate is not None:
             suspects = Suspects(self.outcomes, SuspectCriteria(self.requirements, self.normal, with_cuts=False))
-            for number, scenario in enumerate(suspects):
+            twins = TwinFailures(self.outcomes, self.requirements)
+            for number, scenario in enumerate(filterfalse(twins.is_harmless, suspects)):
                 if number >= MAX_FAILURES:
                     raise TooLarge
                 verdict = survival.after_tolerated(scenario, self.requirements)
                 suspects.confirm(scenario, violations_of(verdict), self.undecided)
+                if not (verdict.violated or self.undecided or scenario.moved.has_takeover):
+                    twins.add_harmless(scenario)
                 yield scenario, verdict
         if self.undecided:
             raise TooLarge

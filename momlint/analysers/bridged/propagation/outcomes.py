@@ -7,8 +7,8 @@ duplicate.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -18,6 +18,7 @@ from momlint.analysers.bridged.lowering.listing import RequirementList, list_req
 from momlint.analysers.bridged.matching.automata import FEW_FLOATING, floating
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Arc, Need, Relay
+from momlint.analysers.bridged.model.leaves import Leaves
 from momlint.analysers.bridged.model.time_limits import RequirementLimits
 from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
 from momlint.analysers.bridged.propagation.outlines import Outlines
@@ -187,8 +188,23 @@ class Outcomes:
         probe = OriginProbe(searcher)
         shards = [shard for number, region in enumerate(regions) for shard in probe.remaining(number, region)]
         self.applied["skipped origins"] += probe.skipped
-        results = probe.results | dict(zip(shards, searcher.run_all(shards, self.spread), strict=True))
-        return self._in_order(results.items())
+        return self._in_order((probe.results | self._run_unless_twins(searcher, shards)).items())
+
+    def _run_unless_twins(self, searcher: Searcher, shards: Sequence[Shard]) -> dict[Shard, ShardResult]:
+        """Search some shards. Skip those from the twins of an origin whose messages have no fault in the family."""
+        leaves, twins = Leaves(searcher.relay), defaultdict[Hashable, list[Shard]](list)
+        for shard in shards:
+            twins[shard.family, leaves.role_with_clients(shard.origin)].append(shard)
+        firsts = [group[0] for group in twins.values()]
+        results = dict(zip(firsts, searcher.run_all(firsts, self.spread), strict=True))
+        others = []
+        for first, *rest in twins.values():
+            if results[first].analysed or results[first].unfinished:
+                others += rest
+            else:
+                self.applied["twin origins"] += len(rest)
+        results.update(zip(others, searcher.run_all(others, self.spread), strict=True))
+        return {shard: results[shard] for shard in shards if shard in results}
 
     def _in_order(self, results: Iterable[tuple[Shard, ShardResult]]) -> list[tuple[Shard, ShardResult]]:
         """Sort shards as an unreduced search finds their classes: by origin, and then from its last filter."""

@@ -18,11 +18,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable
 from functools import cached_property
-from typing import NamedTuple, TypeAlias, TypeVar
+from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TooLarge
 from momlint.analysers.bridged.model.delays import is_timed, processing_time
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, Relay
+from momlint.analysers.bridged.model.leaves import Numbering, settings_of
 from momlint.analysers.bridged.model.picks import preferred
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, is_subtree, overlap, prefix_of
 from momlint.analysers.bridged.model.requirements import Binding, Requirement
@@ -31,7 +32,6 @@ from momlint.model.facts.choices import AddressChoice
 
 #: A requirement has no outline if it has more routes than this, or if its topics meet more filters.
 MAX_ROUTES, MAX_FILTERS = 100, 400
-_Key = TypeVar("_Key", bound=Hashable)
 #: Some filters, each with the number of its arc.
 _Filters: TypeAlias = list[tuple[int, ArcFilter]]
 
@@ -48,7 +48,7 @@ class Outline(NamedTuple):
 
 
 class Outlines:
-    """The outlines of the requirements of one topology. `leaves` are brokers that forward nothing (see `pruning`)."""
+    """The outlines of the requirements of one topology. `leaves` are brokers that forward nothing (see `leaves`)."""
 
     def __init__(self, relay: Relay, leaves: Collection[int] = ()) -> None:
         self._relay = relay
@@ -103,8 +103,8 @@ class Outlines:
         start, separator = prefix_of(published), relay.language.separator
         if not start or "" in start:
             raise TooLarge
-        parts, prefixes, others = _Numbering[int | str](), _Numbering[Tokens](), _Numbering[Hashable]()
-        choices = _Numbering[str]()
+        parts, prefixes, others = Numbering[int | str](), Numbering[Tokens](), Numbering[Hashable]()
+        choices = Numbering[str]()
         rows: list[Hashable] = [_rest(published, start, separator), requirement.topic.max_hops]
         has_times = is_timed(relay, requirement.topic)
         rows.append((requirement.topic.max_latency_ms, requirement.topic.normal_latency_ms))
@@ -166,7 +166,7 @@ class Outlines:
                     rows.append(processing_time(relay, part))
         return Outline(self._numbers.setdefault(tuple(rows), len(self._numbers)), tuple(parts), tuple(choices))
 
-    def _broker_row(self, broker: int, requirement: Requirement, identities: _Numbering[Hashable]) -> Hashable:
+    def _broker_row(self, broker: int, requirement: Requirement, identities: Numbering[Hashable]) -> Hashable:
         """Return what decides how a broker treats the topics. Raises `TooLarge` for an internal step or a prefix."""
         relay = self._relay
         if relay.owners[broker] != broker or relay.prefixes[broker]:
@@ -182,8 +182,7 @@ class Outlines:
         for arc in relay.arcs:
             link = relay.topology.links[arc.link]
             tails, heads = preferred(relay, link, arc.tail, {}), preferred(relay, link, arc.head, {})
-            guards = arc.max_hops, arc.counter, arc.echoes, arc.unguarded, arc.forgets, link.deduplicated
-            arcs.append((tails, heads, (len(tails), *guards)))
+            arcs.append((tails, heads, (len(tails), settings_of(arc))))
         return arcs
 
     @cached_property
@@ -253,14 +252,6 @@ def _positions(relay: Relay, arc: Arc, choice: AddressChoice, ends: list[int]) -
     is_forward = arc.head == relay.topology.links[arc.link].head
     positions = {relay.names[broker]: position for position, broker in enumerate(ends)}
     return choice.at_head == is_forward, *map(positions.get, choice.brokers)
-
-
-class _Numbering(dict[_Key, int]):
-    """Numbers its keys in the order in which they are first read."""
-
-    def __missing__(self, key: _Key) -> int:
-        self[key] = number = len(self)
-        return number
 
 
 def _rest(pattern: Pattern, prefix: Tokens, separator: str) -> Hashable:

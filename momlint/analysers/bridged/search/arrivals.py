@@ -8,14 +8,12 @@ All origins share one graph of message states. Each state stores the set of orig
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict, deque
+from collections import defaultdict, deque
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 
-from momlint.analysers.bridged.model.delays import path_time
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.model.ports import may_follow
-from momlint.analysers.bridged.search.classes import Passed, Rewritten, TopicClass
+from momlint.analysers.bridged.search.classes import Passed, TopicClass
 from momlint.analysers.bridged.search.cycles import components
 from momlint.analysers.bridged.search.graph import MAX_STATES, Guards, StateSearch
 from momlint.analysers.bridged.search.orders import Orders
@@ -209,45 +207,3 @@ class FewestLinkPaths:
     def to_nearest(self, spots: Iterable[Spot]) -> Path:
         """Return the path to the nearest of some spots. The messages must reach one of them."""
         return self.to_state(min(self._nearest[spot] for spot in spots if spot in self._nearest)[1])
-
-
-class Leaves:
-    """Finds the leaf brokers that behave alike, so that the solver checks only two of them.
-
-    A leaf has one outgoing arc. It shares that connection with no third broker, and forwards nothing that it receives.
-    """
-
-    def __init__(self, relay: Relay) -> None:
-        self._relay = relay
-
-    def distinct(
-        self, found: TopicClass, origins: int, spots: Iterable[Spot], *, is_timed: bool = False
-    ) -> Iterator[int]:
-        """Yield the origins of a claim about `spots`, but only two of the leaves that forward a class in the same way.
-
-        Their messages are in the same state at the hub, except that each cannot return to its own leaf.
-        If the claim `is_timed`, they also get there at the same time.
-        """
-        seen: Counter[object] = Counter()
-        returning = {broker for broker, topic in spots if topic != Rewritten()}
-        for origin in members_of(origins):
-            steps = found.steps[origin, Rewritten()]
-            key: object = origin
-            if steps and origin in self._brokers and origin not in returning:
-                arc = self._relay.arcs[steps[0].arc]
-                time = path_time(self._relay, origin, [arc]) if is_timed else None
-                key = steps[0].topic, arc.head, arc.counter, arc.unguarded, time
-            seen[key] += 1
-            if seen[key] <= 2:
-                yield origin
-
-    @cached_property
-    def _brokers(self) -> set[int]:
-        relay = self._relay
-        ends: dict[str, set[int]] = defaultdict(set)
-        for arc in relay.arcs:
-            ends[arc.connection].update((arc.tail, arc.head))
-        single = (relay.arcs[outs[0]] for outs in relay.outs if len(outs) == 1)
-        leaves = {arc.tail for arc in single if len(ends[arc.connection]) == 2 and relay.identity[arc.tail] is None}
-        entering = (arc for arc in relay.arcs if arc.head in leaves)
-        return leaves - {arc.head for arc in entering if may_follow(relay, arc, relay.arcs[relay.outs[arc.head][0]])}

@@ -15,6 +15,7 @@ from momlint.analysers.bridged.matching.patterns import (
     TooLarge,
 )
 from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.search.states import Spot
 from momlint.analysers.bridged.search.topic_class import (
     Passed,
     Rewritten,
@@ -23,6 +24,8 @@ from momlint.analysers.bridged.search.topic_class import (
 
 #: Limits on the subscription look-ups for one class, and on the copies counted for one arc.
 _MAX_LOOKUPS, _MAX_COPIES = 20_000, 50
+#: A class gets this many further look-ups for each place that it reaches.
+_LOOKUPS_PER_PLACE = 10
 
 
 class SubscriptionMatcher(Protocol):
@@ -65,21 +68,16 @@ def keep_demanded(
                 predecessors.setdefault((relay.arcs[passed.arc].head, passed.topic), []).append((place, limit))
         if has_demand:
             subscribed.append(place)
-    # Keep each hop that has demand within its range. The distances are computed once for each sending broker.
-    distances: dict[int, dict[tuple[int, Rewritten], int]] = {}
+    # Keep each hop that has demand within its range.
+    ranges = _SubscriptionRanges(subscribed, predecessors)
     for place, outgoing in found.steps.items():
         if all(relay.arcs[passed.arc].demand_hops is None for passed in outgoing):
             continue
-        in_range = distances.get(place[0])
-        if in_range is None:
-            in_range = distances[place[0]] = _subscription_distances(subscribed, predecessors, without=place[0])
         demanded: list[Passed] = []
         unasked: list[Passed] = []
         for passed in outgoing:
             arc = relay.arcs[passed.arc]
-            distance = in_range.get((arc.head, passed.topic))
-            is_demanded = arc.demand_hops is None or (distance is not None and distance + 1 <= arc.demand_hops)
-            if not is_demanded:
+            if arc.demand_hops is not None and not ranges.asks(place[0], (arc.head, passed.topic), arc.demand_hops):
                 unasked.append(passed)
                 continue
             demanded.append(passed)
@@ -90,25 +88,48 @@ def keep_demanded(
         found.steps[place] = tuple(demanded)
 
 
-def _subscription_distances(
-    subscribed: Sequence[tuple[int, Rewritten]],
-    into: Mapping[tuple[int, Rewritten], Sequence[tuple[tuple[int, Rewritten], int]]],
-    without: int,
-) -> dict[tuple[int, Rewritten], int]:
-    """Return the distance in links from each (broker, topic) to the nearest subscription that propagates to it.
+class _SubscriptionRanges:
+    """Finds the nearest subscription that propagates to each place.
 
-    Subscriptions do not propagate through the broker `without`. `into` maps each (broker, topic) to its predecessors,
-    each with the subscription range of the link.
+    `into` maps each place to its predecessors, each with the subscription range of the link.
     """
-    distances = {place: 0 for place in subscribed if place[0] != without}
-    waiting = deque(distances)
-    while waiting:
-        place = waiting.popleft()
-        for before, limit in into.get(place, ()):
-            if before not in distances and before[0] != without and distances[place] + 1 <= limit:
-                distances[before] = distances[place] + 1
-                waiting.append(before)
-    return distances
+
+    def __init__(self, subscribed: Sequence[Spot], into: Mapping[Spot, Sequence[tuple[Spot, int]]]) -> None:
+        self._subscribed, self._into = subscribed, into
+        self._nearest = self._search(without=None)
+        self._detours: dict[int, dict[Spot, tuple[int, Spot | None]]] = {}
+
+    def asks(self, sender: int, place: Spot, limit: int) -> bool:
+        """Return whether a subscription is fewer than `limit` links from a place, on a path that avoids `sender`."""
+        if not _is_within(self._nearest, place, limit):
+            return False
+        step: Spot | None = place
+        while step is not None and step[0] != sender:
+            _, step = self._nearest[step]
+        if step is None:
+            return True
+        # Few senders lie on a shortest path, so few need a search of their own.
+        if sender not in self._detours:
+            self._detours[sender] = self._search(without=sender)
+        return _is_within(self._detours[sender], place, limit)
+
+    def _search(self, without: int | None) -> dict[Spot, tuple[int, Spot | None]]:
+        """Return the distance from each place and the next place, on paths that avoid the broker `without`."""
+        nearest: dict[Spot, tuple[int, Spot | None]]
+        nearest = {place: (0, None) for place in self._subscribed if place[0] != without}
+        waiting = deque(nearest)
+        while waiting:
+            place = waiting.popleft()
+            distance = nearest[place][0] + 1
+            for before, limit in self._into.get(place, ()):
+                if before not in nearest and before[0] != without and distance <= limit:
+                    nearest[before] = distance, place
+                    waiting.append(before)
+        return nearest
+
+
+def _is_within(nearest: Mapping[Spot, tuple[int, Spot | None]], place: Spot, limit: int) -> bool:
+    return place in nearest and nearest[place][0] < limit
 
 
 class SubscriptionCounter:
@@ -127,7 +148,7 @@ class SubscriptionCounter:
         self._relay = relay
         self._steps = steps
         self._meets = meets
-        self._left = _MAX_LOOKUPS
+        self._left = _MAX_LOOKUPS + _LOOKUPS_PER_PLACE * len(steps)
 
     def by(self, tail: int, passed: Passed) -> int:
         """Return the number of subscriptions that reach the broker `tail` over a directed link. Raises `TooLarge`."""

@@ -29,6 +29,7 @@ from momlint.analysers.bridged.model.scenarios import Scenario, scenario_in
 from momlint.analysers.bridged.search.classes import Classes, Passed, TopicClass
 from momlint.analysers.bridged.search.following import with_demand
 from momlint.analysers.bridged.search.graph import MAX_STATES, Copy, Guards, sends
+from momlint.analysers.bridged.specifications.stand_ins import StandIns
 from momlint.analysers.temporal.formula import (
     TRUE,
     Atom,
@@ -54,6 +55,8 @@ if TYPE_CHECKING:
 
 #: The maximum number of transitions of one message, and of topic sets that the filters of one formula distinguish.
 MAX_TRANSITIONS, MAX_TOPIC_SETS = 2_000_000, 10_000
+#: Edges stand in for each other in a topology with more brokers than this.
+STAND_IN_FROM = 50
 #: The condition that a client can publish the topic, because it begins with the broker's prefix.
 _HAS_PREFIX = TopicMatches("")
 _EVERY_TOPIC = Constrained((), ())
@@ -79,12 +82,16 @@ class SpecMessage(NamedTuple):
 
 
 class SpecCase(NamedTuple):
-    """The topics of one source in one scenario, with a formula that refers only to `loc`."""
+    """The topics of one source in one scenario, with a formula that refers only to `loc`.
+
+    `shortcut` follows them only to the `StandIns` of the edges.
+    """
 
     colour: int
     source: int
     topics: Constrained
     formula: Formula
+    shortcut: Classes | None = None
 
 
 class PathModel:
@@ -112,6 +119,8 @@ class PathModel:
                 self.formulas.append((spec, BooleanOperation("->", _HAS_PREFIX, formula)))
             else:
                 self.formulas.append((spec, formula))
+        #: Whether some edges have stood in for others.
+        self.is_reduced = False
         self._classes: dict[int, Classes] = {}
 
     @cached_property
@@ -138,34 +147,52 @@ class PathModel:
         is_about_paths = any(_is_location(atom) for atom in atoms(formula))
         return not is_about_paths or next(self.cases(formula, declared=True), None) is not None
 
-    def cases(self, formula: Formula, *, declared: bool) -> Iterator[SpecCase]:
-        """Yield the cases in which a formula is not trivially true, ordered by colour and then by source."""
+    def cases(self, formula: Formula, *, declared: bool, with_stand_ins: bool = False) -> Iterator[SpecCase]:
+        """Yield the cases in which a formula is not trivially true, ordered by colour and then by source.
+
+        In a large topology, `with_stand_ins` omits the twins of earlier sources, and gives each case its `shortcut`.
+        """
+        with_stand_ins &= len(self.relay.outs) > STAND_IN_FROM
         split: dict[object, list[tuple[Constrained, Formula]]] = {}
         for colour, scenario in enumerate(self.scenarios):
             publications = Classes(scenario.relay, sets=self.sets)
             in_colour = fold(formula, partial(_in_colour, colour=colour, down=scenario.down))
             if in_colour == TRUE:
                 continue
+            scope = shortcut = None
+            if with_stand_ins:
+                relay = self._classes_in(colour).relay
+                scope = StandIns(relay, in_colour)
+                shortcut = Classes(relay, scope, self.sets)
             for source in range(len(self.relay.outs)):
                 from_source = fold(in_colour, partial(_from_source, source=source))
                 if from_source == TRUE or source in self.names.internal:
                     continue
                 published = tuple(publications.published(source)) if declared else (_EVERY_TOPIC,)
+                if scope is not None and not scope.is_new(source, published):
+                    self.is_reduced = True
+                    continue
                 key = from_source, self.relay.prefixes[source], published
                 if key not in split:
                     split[key] = self._refined(from_source, source, published)
-                yield from (SpecCase(colour, source, *part) for part in split[key])
+                yield from (SpecCase(colour, source, *part, shortcut) for part in split[key])
 
     def messages(self, case: SpecCase) -> Iterator[SpecMessage]:
         """Yield the topic classes of a case."""
-        if case.colour not in self._classes:
-            scenario = self.scenarios[case.colour]
-            requirements = [requirement.moved(scenario.moved) for requirement in requirements_of(self.relay)]
-            relay = self.forwarding(with_demand(scenario.relay, requirements))
-            self._classes[case.colour] = Classes(relay, sets=self.sets)
-        classes = self._classes[case.colour]
+        classes = case.shortcut or self._classes_in(case.colour)
+        if isinstance(classes.scope, StandIns):
+            classes.scope.source = case.source
+            self.is_reduced |= classes.scope.is_thinned
         for topic_class in classes.split(case.source, [case.topics]):
             yield SpecMessage(case.colour, case.source, classes.relay, topic_class)
+
+    def _classes_in(self, colour: int) -> Classes:
+        if colour not in self._classes:
+            scenario = self.scenarios[colour]
+            requirements = requirements_of(self.relay) if self.relay.has_demand_links else []
+            moved = [requirement.moved(scenario.moved) for requirement in requirements]
+            self._classes[colour] = Classes(self.forwarding(with_demand(scenario.relay, moved)), sets=self.sets)
+        return self._classes[colour]
 
     @staticmethod
     def forwarding(relay: Relay) -> Relay:

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Protocol, TypeVar
 
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
-from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
+from momlint.analysers.bridged.solver.cross_check import CrossCheck, Queries
 from momlint.analysers.bridged.specifications import specs
 from momlint.analysers.bridged.specifications.paths import PathModel
 from momlint.analysers.interface import Request
@@ -47,9 +47,10 @@ class SpecificationChecks:
             subject = phrase("whether-holds", title=title(spec))
             # A specification counts as one query, which is confirmed if all its messages are.
             messages = Queries()
-            cross_check = CrossCheck(Engines(request.engine, request.solver, request.timeout), messages)
+            cross_check = CrossCheck(outcomes.cross_check.engines, messages)
             decide = partial(specs.decide_in_every_way, first, outcomes.ways, spec, formula, cross_check)
             model, result = self._ask(subject, decide) or (first, None)
+            outcomes.queries.trusted |= messages.trusted
             # The solver has already cross-checked each message. NuSMV repeats the whole specification.
             if request.engine in ("auto", "smt") and isinstance(result, SpecTrue | specs.SpecViolation):
                 if messages.confirmed == messages.asked:

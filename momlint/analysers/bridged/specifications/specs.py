@@ -13,7 +13,7 @@ from momlint.analysers.bridged.model.picks import picked_topology
 from momlint.analysers.bridged.model.scenarios import named
 from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.analysers.bridged.solver.smt_flow import unroll
-from momlint.analysers.bridged.specifications.paths import CopyStates, PathModel, SpecMessage
+from momlint.analysers.bridged.specifications.paths import CopyStates, PathModel, SpecCase, SpecMessage
 from momlint.analysers.bridged.specifications.spec_choices import resolved
 from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.temporal.ctl import refute_ctl
@@ -25,6 +25,7 @@ from momlint.analysers.temporal.system import SystemRun, shortened
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Witness
+from momlint.findings.verdict import Property, Trusted
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.solver.cross_check import CrossCheck
@@ -68,29 +69,50 @@ def decide(
     It must hold for every choice at run time.
     A message that cannot be decided leaves the specification undecided, unless another message violates it.
     """
-    is_ltl = spec.logic == "ltl"
+    result: SpecTrue | SpecUndecided = SpecTrue()
+    for case in model.cases(formula, declared=model.applies_to_publications(formula), with_stand_ins=True):
+        outcome = _decide_case(model, spec, case, cross_check)
+        if case.shortcut is not None and isinstance(outcome, SpecViolation):
+            # The example topic and the path of the finding must not depend on the stand-ins.
+            complete = _decide_case(model, spec, case._replace(shortcut=None), cross_check)
+            if isinstance(complete, SpecTrue):
+                source = model.relay.names[case.source]
+                raise ReplayError(phrase("spec-not-replayed", topic=outcome.message.topic, source=source))
+            return complete if isinstance(complete, SpecViolation) else outcome
+        if isinstance(outcome, SpecViolation):
+            return outcome
+        if isinstance(outcome, SpecUndecided):
+            result = outcome
+    if model.is_reduced:
+        cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.SPECIFICATIONS])
+    return result
+
+
+def _decide_case(
+    model: PathModel, spec: Spec, case: SpecCase, cross_check: CrossCheck
+) -> SpecTrue | SpecUndecided | SpecViolation:
+    """Like `decide`, for the topics of one source in one scenario."""
+    is_ltl, owners = spec.logic == "ltl", model.owners_in(case.colour)
     refute = refute_ltl if is_ltl else refute_ctl
     result: SpecTrue | SpecUndecided = SpecTrue()
-    for case in model.cases(formula, declared=model.applies_to_publications(formula)):
-        owners = model.owners_in(case.colour)
-        try:
-            ways = (resolved(plain, case.formula, owners, is_ltl=is_ltl) for plain in model.messages(case))
-            for message in chain.from_iterable(ways):
-                if message is None:
-                    cross_check.skip(phrase("whether-holds", title=title(spec)))
-                    continue
-                copies = CopyStates(message, owners)
-                if copies.grows and operators(case.formula):
-                    source = model.relay.names[case.source]
-                    result = SpecUndecided(phrase("spec-topic-grows", topic=message.topic, source=source))
-                    continue
-                run = refute(copies, case.formula)
-                cross_check.specification(message.relay, message.found, case.formula, is_ltl=is_ltl, holds=run is None)
-                if run is not None:
-                    _replay(message, copies)
-                    return SpecViolation(message, case.formula, copies, run)
-        except (TooLarge, TooManyStates):
-            result = SpecUndecided(phrase("search-too-large"))
+    try:
+        ways = (resolved(plain, case.formula, owners, is_ltl=is_ltl) for plain in model.messages(case))
+        for message in chain.from_iterable(ways):
+            if message is None:
+                cross_check.skip(phrase("whether-holds", title=title(spec)))
+                continue
+            copies = CopyStates(message, owners)
+            if copies.grows and operators(case.formula):
+                source = model.relay.names[case.source]
+                result = SpecUndecided(phrase("spec-topic-grows", topic=message.topic, source=source))
+                continue
+            run = refute(copies, case.formula)
+            cross_check.specification(message.relay, message.found, case.formula, is_ltl=is_ltl, holds=run is None)
+            if run is not None:
+                _replay(message, copies)
+                return SpecViolation(message, case.formula, copies, run)
+    except (TooLarge, TooManyStates):
+        return SpecUndecided(phrase("search-too-large"))
     return result
 
 

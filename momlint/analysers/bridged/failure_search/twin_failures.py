@@ -1,0 +1,126 @@
+"""Skips a tolerated failure if exchanging twins turns it into one that has violated no requirement.
+
+The loss of the first uplink of ``shop-1`` then stands for that of each shop with the same links and clients. Such a
+loss moves nothing, so it adds no loop or duplicate either.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
+from functools import cached_property
+
+from momlint.analysers.bridged.model.leaves import Numbering
+from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.findings.verdict import Property, Trusted
+
+#: Failures stand for each other in a topology whose `Outcomes.size` exceeds this.
+TWINS_FROM = 10_000
+#: With more requirements that have ``never``, comparing two edges would cost too much.
+_MAX_FORBIDDING = 64
+
+
+class TwinFailures:
+    """The failures of one search that have left some `requirements` as they are in normal operation."""
+
+    def __init__(self, outcomes: Outcomes, requirements: Sequence[Requirement]) -> None:
+        self._outcomes, self._relay, self._requirements = outcomes, outcomes.relay, requirements
+        self._leaves = outcomes.pruner.rim
+        self._forbidding = [requirement for requirement in requirements if requirement.never]
+        self._harmless: set[Hashable] = set()
+        self._kinds = Numbering[Hashable]()
+        self._kind_at: dict[int, int | None] = {}
+
+    def add_harmless(self, scenario: Scenario) -> None:
+        """Record a failure that has added no violation, and has left no requirement undecided."""
+        if (shape := self._shape(scenario)) is not None:
+            self._harmless.add(shape)
+
+    def is_harmless(self, scenario: Scenario) -> bool:
+        """Return whether a recorded failure stands for this one."""
+        if not self._harmless or self._shape(scenario) not in self._harmless:
+            return False
+        self._outcomes.applied["twin failures"] += 1
+        self._outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.FAULT_TOLERANCE])
+        return True
+
+    @cached_property
+    def _applies(self) -> bool:
+        relay = self._relay
+        if self._outcomes.size <= TWINS_FROM or len(self._forbidding) > _MAX_FORBIDDING:
+            return False
+        if relay.has_hosted or relay.membership.runners or relay.topology.has_address_choices or relay.variants:
+            return False
+        # With `once`, a failed link puts a parallel one to use.
+        if any(guard.once for guard in relay.guards) or any(arc.needs or arc.own_wire for arc in relay.arcs):
+            return False
+        return not any(required.topic.clients or required.topic.queues for required in self._requirements)
+
+    def _shape(self, scenario: Scenario) -> Hashable | None:
+        """Return a failure without the names of its edges, or None if it stands for no other."""
+        # A group may hold one of two twins.
+        if any(unit.kind == "group" for unit in scenario.failed) or not self._applies:
+            return None
+        edges, parts = Numbering[int](), list[Hashable]()
+        for unit in scenario.failed:
+            edge, position = self._owner(unit)
+            if edge is None or self._kind(edge) is None:
+                parts.append((unit.connections, unit.brokers))
+            else:
+                parts.append((edges[edge], self._kind(edge), position))
+        return tuple(parts) if edges else None
+
+    def _owner(self, unit: FailureUnit) -> tuple[int | None, int | None]:
+        """Return the edge that a unit is or belongs to, and the position of a connection among its arcs."""
+        if unit.kind == "broker":
+            return unit.brokers[0], None
+        return self._connections.get(unit.connections[0], (None, None))
+
+    @cached_property
+    def _connections(self) -> dict[str, tuple[int, int]]:
+        connections: dict[str, tuple[int, int]] = {}
+        for edge in filter(self._may_have_twins, sorted(self._leaves.edges)):
+            for position, arc in enumerate(self._leaves.arcs_of(edge)):
+                connections.setdefault(arc.wire, (edge, position))
+        return connections
+
+    def _may_have_twins(self, broker: int) -> bool:
+        """Return whether an edge shares its names and its connections with no other, and keeps them in any failure."""
+        leaves = self._leaves
+        if broker not in leaves.edges or broker in leaves.changing or broker in self._relay.topology.takeover:
+            return False
+        neighbours = {end for arc in leaves.arcs_of(broker) for end in (arc.tail, arc.head)} - {broker}
+        return leaves.has_own_names(broker) and leaves.edges.isdisjoint(neighbours)
+
+    def _kind(self, edge: int) -> int | None:
+        """Return a number that is equal for edges whose exchange changes no link, standby or requirement."""
+        if edge not in self._kind_at:
+            self._kind_at[edge] = self._kinds[self._described(edge)] if self._may_have_twins(edge) else None
+        return self._kind_at[edge]
+
+    def _described(self, edge: int) -> Hashable:
+        leaves, topology = self._leaves, self._relay.topology
+        standbys = tuple([topology.links[arc.link].alternatives for arc in leaves.arcs_of(edge)])
+        forbidden = tuple([edge in requirement.never for requirement in self._forbidding])
+        clients = tuple(self._clients.get(edge, ()))
+        return (
+            leaves.role_with_clients(edge),
+            leaves.times(edge),
+            standbys,
+            clients,
+            forbidden,
+            edge in topology.unprotected,
+        )
+
+    @cached_property
+    def _clients(self) -> dict[int, list[Hashable]]:
+        """Return the publishers and subscribers at each broker, by the positions of their requirements."""
+        clients: dict[int, list[Hashable]] = defaultdict(list)
+        for number, requirement in enumerate(self._requirements):
+            for publisher in requirement.publishers:
+                clients[publisher].append(number)
+            for subscriber in requirement.subscribers:
+                clients[subscriber.broker].append((number, type(subscriber)))
+        return clients

@@ -1,0 +1,321 @@
+"""Recognises the brokers at the rim of a fleet, and those among them that are alike. Every reduction asks here.
+
+An *edge* forwards nothing that it receives. A *leaf* is an edge in every failure, and exchanges each topic with at most
+one neighbour. No message between other brokers depends on a leaf.
+
+The *role* of an edge lists its settings and those of its arcs, without the names that only it uses. Exchanging two
+edges with one role leaves the topology as it is. Such edges are *twins*.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from functools import cached_property
+from itertools import chain
+from typing import NamedTuple, TypeAlias, TypeVar
+
+from momlint.analysers.bridged.matching.patterns import Tokens
+from momlint.analysers.bridged.model.delays import processing_time
+from momlint.analysers.bridged.model.form import Arc, ArcFilter, Relay
+from momlint.analysers.bridged.model.ports import (
+    Channel,
+    arrival_group,
+    departure_group,
+    is_tree_edge,
+    may_follow,
+    topic_channels,
+)
+from momlint.analysers.bridged.model.prefixes import overlap, prefix_after, prefix_of
+
+#: A broker with more arcs than this counts as no edge, because the test compares its arcs in pairs.
+_MAX_ARCS = 16
+_Key = TypeVar("_Key", bound=Hashable)
+#: Returns the filters of an arc that matter for a question.
+Relevant: TypeAlias = Callable[[Arc], Iterable[ArcFilter]]
+
+
+class Numbering(dict[_Key, int]):
+    """Numbers its keys in the order in which they are first read, so that their names do not count."""
+
+    def __missing__(self, key: _Key) -> int:
+        self[key] = number = len(self)
+        return number
+
+
+class Spoke(NamedTuple):
+    """The arc from an edge to its hub, and the one back if there is one."""
+
+    up: Arc
+    down: Arc | None
+
+
+def settings_of(arc: Arc) -> Hashable:
+    """Return all that decides whether an arc forwards a copy, apart from its ends, connection, choice and filters."""
+    demand = arc.demand_hops, arc.per_subscription
+    return arc.max_hops, arc.counter, arc.echoes, arc.unguarded, arc.forgets, arc.deduplicated, arc.is_client, demand
+
+
+def may_pass_on(relay: Relay, first: Arc, second: Arc) -> bool:
+    """Return False if no message can cross `second` directly after `first`."""
+    if not may_follow(relay, first, second):
+        return False
+    arriving = {prefix_after(entry) for entry in first.entries if not entry.deny}
+    leaving = {prefix_of(entry.pattern) for entry in second.entries if not entry.deny}
+    return any(overlap(received, sent) for received in arriving for sent in leaving)
+
+
+class Leaves:
+    """The edges, leaves and twins of one topology, by its working arcs."""
+
+    def __init__(self, relay: Relay) -> None:
+        self._relay = relay
+
+    @cached_property
+    def arcs_at(self) -> dict[int, list[int]]:
+        """Return the arcs that begin or end at each broker, in order."""
+        arcs_at: dict[int, list[int]] = defaultdict(list)
+        for number in sorted(chain.from_iterable(self._relay.outs)):
+            arc = self._relay.arcs[number]
+            arcs_at[arc.tail].append(number)
+            arcs_at[arc.head].append(number)
+        return arcs_at
+
+    def arcs_of(self, broker: int) -> list[Arc]:
+        """Return the arcs that `arcs_at` lists for a broker."""
+        return [self._relay.arcs[number] for number in self.arcs_at.get(broker, ())]
+
+    @cached_property
+    def edges(self) -> set[int]:
+        """Return the edges."""
+        return set(filter(self.is_edge, range(len(self._relay.outs))))
+
+    def is_edge(self, broker: int) -> bool:
+        """Return whether a broker is an edge. An internal step is none, and neither is its owner."""
+        relay, arcs = self._relay, self.arcs_of(broker)
+        if len(arcs) > _MAX_ARCS or broker in self._compound:
+            return False
+        arriving, leaving = [arc for arc in arcs if arc.head == broker], [arc for arc in arcs if arc.tail == broker]
+        return not any(may_pass_on(relay, first, second) for first in arriving for second in leaving)
+
+    @cached_property
+    def _compound(self) -> set[int]:
+        """Return the internal steps and their owners."""
+        return {broker for step, owner in enumerate(self._relay.owners) if step != owner for broker in (step, owner)}
+
+    @cached_property
+    def spokes(self) -> dict[int, Spoke]:
+        """Return the edges with one arc to a hub and at most one back, which split horizon keeps apart from all others.
+
+        A message from a spoke goes wherever it would go from its hub, except back to the spoke.
+        """
+        spokes = {}
+        for edge in filter(self.is_edge, self.arcs_at):
+            leaving = [arc for arc in self.arcs_of(edge) if arc.tail == edge]
+            arriving = [arc for arc in self.arcs_of(edge) if arc.head == edge]
+            if len(leaving) != 1 or len(arriving) > 1 or self._connection_ends[leaving[0].connection] > 2:
+                continue
+            up, down = leaving[0], next(iter(arriving), None)
+            if down is None or (down.tail == up.head and self._bars(up, down) and self._bars(down, up)):
+                spokes[edge] = Spoke(up, down)
+        return spokes
+
+    def _bars(self, first: Arc, back: Arc) -> bool:
+        return arrival_group(self._relay, first) == departure_group(self._relay, back)
+
+    @cached_property
+    def brokers(self) -> set[int]:
+        """Return the leaves.
+
+        Standby brokers, takeover targets, internal steps and the ends of choices are never leaves. Neither is a member
+        of a cluster, if clients or streams can move to it.
+        """
+        relay = self._relay
+        if relay.has_demand_links:
+            return set()  # a subscription at a leaf creates demand on other links
+        ports: dict[tuple[int, int], list[Channel]] = defaultdict(list)
+        for channel in topic_channels(relay):
+            ports[relay.arcs[channel.arc].tail, channel.tail].append(channel)
+            ports[relay.arcs[channel.arc].head, channel.head].append(channel)
+        inner = {broker for (broker, port), channels in ports.items() if not self._is_leaf_port(port, channels)}
+        # Without one of its alternatives, a choice would have fewer ways to lose a message.
+        inner.update(end for arc in relay.arcs if arc.choice for end in (arc.tail, arc.head))
+        return set(range(len(relay.outs))) - inner - self.changing
+
+    @cached_property
+    def passive(self) -> set[int]:
+        """Return the leaves, and the other edges on which no delivery between other brokers depends.
+
+        Such an edge may have several hubs, and pick among them. Unlike a leaf, it can be the cause of a duplicate.
+        """
+        relay = self._relay
+        if relay.has_demand_links or relay.variants or relay.topology.has_address_choices:
+            return self.brokers
+        others = set(filter(self.is_edge, set(range(len(relay.outs))) - self.brokers - self.changing))
+        return self.brokers | others - {arc.head for arc in relay.arcs if arc.choice}
+
+    @cached_property
+    def changing(self) -> set[int]:
+        """Return the internal steps, and the brokers to which a failure can bring other arcs, filters or clients."""
+        relay, changing = self._relay, set[int]()
+        for end, standbys in (pair for link in relay.topology.links for pair in link.alternatives):
+            changing.update((end, *standbys))
+        for link in map(relay.topology.links.__getitem__, relay.variants):
+            if any(variant.filters is not None for variant in link.wiring.variants):
+                changing.update((link.tail, link.head))
+        changing.update(number for number, owner in enumerate(relay.owners) if owner != number)
+        changing.update(target for targets in relay.topology.takeover.values() for target in targets.brokers)
+        changing.update(relay.membership.peers)
+        for node in relay.membership.floating.values():
+            changing.update(broker for name in node.members for broker in relay.membership.set_of[name].brokers)
+        return changing
+
+    def _is_leaf_port(self, port: int, channels: Sequence[Channel]) -> bool:
+        """Return whether a broker acts as a leaf at one port, given all the `channels` that touch the port.
+
+        At most one channel may arrive and one may leave. The arriving channel must not merge topics. If both exist,
+        they must connect to the same port, and no message may return.
+        """
+        relay = self._relay
+        arriving = [channel for channel in channels if channel.head == port]
+        leaving = [channel for channel in channels if channel.tail == port]
+        if len(arriving) > 1 or len(leaving) > 1:
+            return False
+        if not arriving:
+            return True
+        inward = relay.arcs[arriving[0].arc]
+        if _may_merge_topics([inward.entries[index] for index in arriving[0].entries]):
+            return False
+        return not leaving or (
+            leaving[0].head == arriving[0].tail
+            and not may_follow(relay, inward, relay.arcs[leaving[0].arc])
+            and is_tree_edge(relay, channels)
+        )
+
+    def has_own_names(self, edge: int) -> bool:
+        """Return whether split horizon and loop detection keep only its own messages from an edge."""
+        identity = self._relay.identity[edge]
+        is_unique = identity is None or self._holders[identity] == 1
+        return is_unique and all(self._connection_ends[arc.connection] == 2 for arc in self.arcs_of(edge))
+
+    def role(self, edge: int, relevant: Relevant = lambda arc: arc.entries, *, is_anonymous: bool = False) -> Hashable:
+        """Return the role of an edge, with only the `relevant` filters. It omits latencies and clients.
+
+        If it `is_anonymous`, it also omits the levels that the edge adds to its topics and that no filter mentions.
+        """
+        relay, own = self._relay, Numbering[Hashable]()
+        identity = relay.identity[edge]
+        # Loop detection treats all unique identities alike. A shared one blocks the messages of its other holders.
+        rows: list[Hashable] = [relay.guards[edge], relay.prefixes[edge], self._holders[identity] == 1 or identity]
+        for arc in self.arcs_of(edge):
+            is_outward = arc.tail == edge
+            connection = arc.connection if self._connection_ends[arc.connection] > 2 else own[arc.connection]
+            choice: Hashable = arc.choice
+            if arc.choice is not None and is_outward:
+                names = own["group", arc.choice.group], own["alternative", arc.choice.alternative]
+                choice = names, arc.choice.optional, arc.choice.fallback
+            entries = []
+            for entry in relevant(arc):
+                added: Hashable = entry.add
+                if is_anonymous and is_outward and entry.add and not entry.whole and self._mentioned is not None:
+                    added = tuple([level if level in self._mentioned else own["level", level] for level in entry.add])
+                entries.append((entry.pattern, entry.strip, added, entry.deny, entry.whole))
+            addresses = tuple([address.brokers for address in relay.topology.links[arc.link].address_choices])
+            ends = is_outward, arc.head if is_outward else arc.tail
+            rows.append((ends, connection, own[arc.link], choice, addresses, settings_of(arc), *entries))
+        return tuple(rows)
+
+    @cached_property
+    def _mentioned(self) -> set[str] | None:
+        """Return the levels that a filter or a client can tell from others, or None if those are not all known."""
+        relay, topology = self._relay, self._relay.topology
+        has_own_filters = any(topic.clients or topic.queues for topic in topology.topics)
+        if (
+            relay.language.glued
+            or topology.partial_topics
+            or has_own_filters
+            or any(guard.once for guard in relay.guards)
+        ):
+            return None
+        needs = (*relay.published, *relay.wanted)
+        patterns = {need.pattern for need in needs} | {pattern for need in needs for _, pattern in need.elsewhere}
+        levels = {"", *chain.from_iterable(relay.prefixes)}
+        for arc in relay.arcs:
+            for entry in arc.entries:
+                patterns.add(entry.pattern)
+                levels.update(entry.strip)
+                is_own = bool(entry.add) and not entry.whole and self.is_edge(arc.tail)
+                # A leading wildcard tells a level that starts with $ from others.
+                levels.update(level for level in entry.add if not is_own or level.startswith("$"))
+        items = [item for pattern in patterns if pattern is not None for item in pattern.items]
+        if relay.variants or any(item.kind in ("letter", "word", "table") for item in items):
+            return None
+        return levels | {item.token for item in items}
+
+    def role_with_clients(self, broker: int, *, is_anonymous: bool = False) -> Hashable:
+        """Return the role of an edge with its publications and subscriptions. Any other broker has its own."""
+        relay = self._relay
+        if not self.is_edge(broker):
+            return broker
+        published = tuple([need.pattern for need in relay.published_at.get(broker, ())])
+        places = Numbering[Hashable]()  # The needs with one place are one subscription.
+        wanted = tuple([(need.pattern, places[need.place]) for need in relay.wanted_at.get(broker, ())])
+        return self.role(broker, is_anonymous=is_anonymous), published, wanted, relay.topology.brokers[broker].external
+
+    def twins(
+        self, brokers: Iterable[int], prefix_at: Callable[[int], Tokens], *, publishing: bool, is_timed: bool = False
+    ) -> list[list[int]]:
+        """Group the `passive` edges that send, or receive, some topics alike. Other brokers stay alone.
+
+        `prefix_at` returns a prefix of those topics at a broker.
+        If the requirement `is_timed`, twins also have the same latencies.
+        """
+        groups: dict[Hashable, list[int]] = defaultdict(list)
+        for broker in brokers:
+            key: Hashable = broker
+            if broker in self.passive:
+                relevant = _meeting(broker, prefix_at(broker), publishing=publishing)
+                role = self.role(broker, relevant, is_anonymous=True)
+                key = role, broker in self._relay.topology.unprotected, is_timed and self.times(broker)
+            groups[key].append(broker)
+        return [*groups.values()]
+
+    def times(self, edge: int) -> Hashable:
+        """Return the latencies that `role` omits."""
+        relay, arcs = self._relay, self.arcs_of(edge)
+        variants = (relay.topology.links[arc.link].wiring.variants for arc in arcs)
+        return processing_time(relay, edge), *(arc.latency_ms for arc in arcs), *variants
+
+    @cached_property
+    def _holders(self) -> Counter[str | None]:
+        """Count the brokers that have each identity in loop detection."""
+        return Counter(identity for identity in self._relay.identity if identity is not None)
+
+    @cached_property
+    def _connection_ends(self) -> dict[str, int]:
+        ends: dict[str, set[int]] = defaultdict(set)
+        for arc in self._relay.arcs:
+            ends[arc.connection].update((arc.tail, arc.head))
+        return {connection: len(brokers) for connection, brokers in ends.items()}
+
+
+def _meeting(leaf: int, prefix: Tokens, *, publishing: bool) -> Relevant:
+    """Select the filters that decide how a leaf sends, or receives, the topics with a prefix."""
+
+    def relevant(arc: Arc) -> Iterable[ArcFilter]:
+        if (arc.tail == leaf) != publishing:
+            return ()
+        prefixes = [prefix]
+        if not publishing:
+            prefixes = [prefix_of(entry.pattern) for entry in arc.entries if overlap(prefix_after(entry), prefix)]
+        return [entry for entry in arc.entries if any(overlap(prefix_of(entry.pattern), other) for other in prefixes)]
+
+    return relevant
+
+
+def _may_merge_topics(entries: Sequence[ArcFilter]) -> bool:
+    """Return whether some filters may give the same name to topics that arrive from different families."""
+    if not any(entry.add or entry.strip for entry in entries):
+        return False
+    first = entries[0]
+    return len(entries) > 1 or first.whole or prefix_of(first.pattern)[: len(first.strip)] != first.strip

@@ -1,0 +1,103 @@
+"""Lets a few edges of a fleet stand in for all in a specification (see `momlint.analysers.bridged.model.leaves`).
+
+A formula sees only the *label* of a broker, which says whether each of its conditions on `src` and `loc` names that
+broker. Twins with one label therefore give it the same value as sources. As receivers, edges end every path that
+reaches them, so it does not matter how many edges with one label get a copy.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+
+from momlint.analysers.bridged.matching.patterns import Tokens
+from momlint.analysers.bridged.model.form import ArcFilter, Relay
+from momlint.analysers.bridged.model.leaves import Leaves, settings_of
+from momlint.analysers.bridged.search.scope import FilterIndex
+from momlint.analysers.temporal.formula import Formula, VariableIn, atoms
+
+
+class StandIns(FilterIndex):
+    """The filters that a formula needs in one scenario, for the messages of the broker `source`.
+
+    Of the filters that lead alike from one broker to edges with one label, it keeps those of two edges, because one of
+    them may be the source. It also keeps all filters that lead to the source.
+    """
+
+    def __init__(self, relay: Relay, formula: Formula) -> None:
+        super().__init__(relay)
+        self.source = -1
+        self._leaves = Leaves(relay)
+        conditions = (atom for atom in atoms(formula) if isinstance(atom, VariableIn))
+        self._named = [atom.values for atom in conditions if atom.variable in ("src", "loc")]
+        self._roles: set[Hashable] = set()
+        #: The arcs that have lost a filter, by their head and then their tail.
+        self._thinned: dict[int, dict[int, list[int]]] = {}
+        # The subscriptions of an edge create demand on other links.
+        if not relay.asks:
+            self._thin_out()
+
+    @property
+    def is_thinned(self) -> bool:
+        """Return whether any filter has been left out."""
+        return bool(self._thinned)
+
+    def _label(self, broker: int) -> tuple[bool, ...]:
+        return tuple([broker in brokers for brokers in self._named])
+
+    def is_new(self, source: int, topics: Hashable) -> bool:
+        """Return False if this method has been asked about a twin of a source with the same label and topics."""
+        key = self._leaves.role_with_clients(source, is_anonymous=True), self._label(source), topics
+        if key in self._roles:
+            return False
+        self._roles.add(key)
+        return True
+
+    def _thin_out(self) -> None:
+        relay, leaves = self._relay, self._leaves
+        receivers = {edge for edge in leaves.edges if leaves.has_own_names(edge)}
+        receivers -= {arc.head for arc in relay.arcs if arc.choice is not None}
+        holders: dict[Hashable, set[int]] = defaultdict(set)
+        self._outs = {}
+        for broker, numbers in enumerate(relay.outs):
+            self._outs[broker] = []
+            for number in numbers:
+                arc = relay.arcs[number]
+                kept = self._needed_filters(number, holders) if arc.head in receivers else range(len(arc.entries))
+                if len(kept) < len(arc.entries):
+                    self._thinned.setdefault(arc.head, {}).setdefault(broker, []).append(number)
+                    self._filters[number] = [*kept]
+                if any(not arc.entries[index].deny for index in kept):
+                    self._outs[broker].append(number)
+
+    def _needed_filters(self, number: int, holders: dict[Hashable, set[int]]) -> list[int]:
+        """Return the exclusions of an arc to an edge, and the filters that no two earlier edges have."""
+        arc, needed = self._relay.arcs[number], []
+        situation: tuple[Hashable, ...] = arc.tail, settings_of(arc), self._label(arc.head)
+        for index, entry in enumerate(arc.entries):
+            if entry.deny:
+                situation += (entry.pattern,)
+                needed.append(index)
+                continue
+            edges = holders[situation, entry.pattern]
+            if len(edges) < 2:
+                edges.add(arc.head)
+            if arc.head in edges:
+                needed.append(index)
+        return needed
+
+    def entries(self) -> Iterator[ArcFilter]:
+        """Yield all filters of the topology, so that a search keeps its limits."""
+        return (entry for arc in self._relay.arcs for entry in arc.entries)
+
+    def arcs(self, broker: int, prefix: Tokens) -> Sequence[int]:
+        """Return, in order, the outgoing arcs of a broker that may forward a topic with this prefix."""
+        arcs = super().arcs(broker, prefix)
+        to_source = self._thinned.get(self.source, {}).get(broker)
+        return arcs if to_source is None else sorted({*arcs, *to_source})
+
+    def filters(self, arc: int, prefix: Tokens) -> Sequence[int]:
+        """Return, in order, the filters of an arc that may match a topic with this prefix."""
+        if self._relay.arcs[arc].head == self.source:
+            return range(len(self._relay.arcs[arc].entries))
+        return super().filters(arc, prefix)
