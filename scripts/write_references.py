@@ -37,6 +37,7 @@ _MORE_EXAMPLES = {
     ("routing", "product"): "nats",
     ("links", "kind"): "leaf",
     ("topics", "tolerate"): "none",
+    ("topics", "duplicates"): "allow",
 }
 #: Model → the heading of its section in topology-keys.md.
 _TOPOLOGY_HEADINGS = {

@@ -10,7 +10,7 @@ CORE_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "routing": ("product",),
     "brokers": ("for_each", "site", "transit"),
     "links": ("between", "from", "to", "kind", "topics", "alternatives", "max_hops", "cost", "latency_ms"),
-    "topics": ("publishers", "subscribers", "arrives_as", "never", "max_latency_ms", "tolerate"),
+    "topics": ("publishers", "subscribers", "arrives_as", "never", "max_latency_ms", "tolerate", "duplicates"),
     "failures": ("tolerate", "takeover", "unprotected"),
 }
 #: Section → the keys of its entries that apply only to routed topologies.
