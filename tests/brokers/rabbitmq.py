@@ -69,9 +69,9 @@ class Rabbit:
         message = {"properties": {}, "routing_key": key, "payload": text, "payload_encoding": "string"}
         self.ask("POST", f"exchanges/{vhost}/{exchange}/publish", message)
 
-    def taken(self, vhost: str, queue: str) -> Counter[str]:
-        """Drain a queue and count its payloads."""
-        asked = {"count": 10_000, "ackmode": "ack_requeue_false", "encoding": "auto"}
+    def taken(self, vhost: str, queue: str, most: int = 10_000) -> Counter[str]:
+        """Take up to `most` messages from a queue, and count their payloads."""
+        asked = {"count": most, "ackmode": "ack_requeue_false", "encoding": "auto"}
         return Counter(message["payload"] for message in self.ask("POST", f"queues/{vhost}/{queue}/get", asked))
 
     def federated(self, vhosts: Sequence[str]) -> int:

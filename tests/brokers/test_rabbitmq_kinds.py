@@ -138,13 +138,13 @@ def circles(rabbit, design, topic):
     seen, pause = Counter(), stretched(0.1)
     for _ in range(200):
         time.sleep(pause)
-        seen.update({vhost: rabbit.taken(vhost, probe).total() for vhost in BROKERS})
+        seen.update({vhost: rabbit.taken(vhost, probe, CAPACITY).total() for vhost in BROKERS})
         if max(seen.values()) >= CAPACITY:
             return True
     return False
 
 
-@pytest.mark.parametrize("seed", range(20) if ALL else [0])
+@pytest.mark.parametrize("seed", range(20) if ALL else [3])
 def test_rabbitmq_agrees_with_a_design(seed, rabbit, record_property):
     design = Design(seed)
     predicted = {topic: design.predict(topic) for topic in design.routes}
