@@ -136,7 +136,10 @@ def test_the_topology_file_of_a_deployment_is_compared():
 def test_allowing_duplicates_is_a_weaker_promise():
     start(BRIDGED)
     edit("teams/staff.yaml", "[hq]", "[hq], duplicates: allow")
-    assert weaker_promises() == ["`staff` now allows duplicates for 1 route from `shop-1` to `hq`"]
+    assert weaker_promises() == ["`staff` now allows duplicates at `hq`"]
+    commit()
+    write({"teams/audit.yaml": 'momlint: 1\ntopics:\n  "sales/#": {subscribers: [hq], duplicates: allow}\n'})
+    assert weaker_promises() == ["`sales/#` now allows duplicates at `hq`"]
     commit()
     edit("teams/staff.yaml", ", duplicates: allow", "")
     assert weaker_promises() == []

@@ -160,20 +160,7 @@ class RouteComparison:
         if volatile:
             message = phrase("durable-dropped", key=key, routes=self._describe(volatile))
             yield Weakening("dropped-requirement", message, self._location(matches), key, _size(volatile))
-        yield from self._allowed_duplicates(key, kept)
         yield from self._other_arrivals(key, kept)
-
-    def _allowed_duplicates(self, key: str, kept: Sequence[tuple[_Requirement, list[_Block]]]) -> Iterator[Weakening]:
-        """Yield the routes on which a subscriber may now get several copies."""
-        repeating: list[_Block] = []
-        for old, blocks in kept:
-            if not old.topic.allows_duplicates:
-                as_strict = (new.required for new in self._covering(old) if not new.topic.allows_duplicates)
-                repeating += _without(blocks, as_strict)
-        if repeating:
-            message = phrase("duplicates-allowed", key=key, routes=self._describe(repeating))
-            location = self._location([old for old, _ in kept])
-            yield Weakening("new-exception", message, location, f"{key} duplicates", _size(repeating))
 
     def _other_arrivals(self, key: str, kept: Sequence[tuple[_Requirement, list[_Block]]]) -> Iterator[Weakening]:
         """Yield the routes on which a message may now arrive under a name that was wrong."""

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from momlint.analysers.catalogue import rule_names, selector_named
 from momlint.base.phrasing import listed, phrase
+from momlint.comparison.promises.duplicates import allowed_duplicates
 from momlint.comparison.promises.failures import FailureComparison
 from momlint.comparison.promises.records import Location, Weakening, location_of
 from momlint.comparison.promises.renames import Renames
@@ -33,6 +34,7 @@ def weaker_promises(old: LoadedTopology, successors: Sequence[LoadedTopology]) -
     old = renames.applied(old)
     if "topics" not in unreadable:
         yield from RouteComparison(old, successors).weakenings()
+        yield from allowed_duplicates(old, successors)
     for new in successors:
         if unreadable.isdisjoint(("failures", "groups")):
             yield from FailureComparison(old, new).weakenings()
