@@ -17,11 +17,9 @@ _OFFER: Final = "; if the subscribers discard repeats, give their entry of `topi
 def offer_allowing_duplicates(
     result: FileResult, opened: Opened, options: Options, services: FleetServices
 ) -> FileResult:
-    """Extend the help of each duplicate that links deliver, if the input has a topology file for the key."""
+    """Extend the help of each duplicate that links deliver, if the input has entries of ``topics``."""
     del options, services
-    if any(
-        loaded.configuration is None or (loaded.topology and loaded.topology.topics) for loaded in opened.topologies
-    ):
+    if any(loaded.topology is not None and loaded.topology.topics for loaded in opened.topologies):
         result.findings = [_with_offer(finding) if _counts_copies(finding) else finding for finding in result.findings]
     return result
 
