@@ -119,3 +119,94 @@ def test_the_reports_give_the_scope_of_each_group():
         {"topics": ["alarms"], "subscriptions": False, "survives": "the loss of any one link"},
         {"topics": ["logs"], "subscriptions": False, "survives": ""},
     ]
+
+
+#: While the cable is down, messages for `vault` circle between `north` and `south`. `logs` need not arrive then.
+LOOPING = """momlint: 1
+brokers: {hq: , east: , north: , south: , vault: , shop: {transit: false}}
+routing: {uplinks: one, tables: {north: {south: [vault]}}}
+groups: {cable: [south--vault]}
+topics:
+  alarms: {publishers: [east], subscribers: [vault], tolerate: {groups: 1}}
+  logs: {publishers: [hq], subscribers: [vault]}
+links:
+  - {between: [hq, east], cost: 2}
+  - [east, [vault, north, shop]]
+  - [south, [vault, north]]
+"""
+LOOPS = {
+    "MOM302": LOOPING.replace("publishers: [hq]", "publishers: [north]"),
+    "MOM307": LOOPING + "  - [hq, north]\n",
+    "MOM308": LOOPING.replace("publishers: [hq]", "publishers: [shop]") + "  - [shop, north]\n",
+    "MOM409": LOOPING.replace("[south--vault]", "[south--vault, hq]") + "failures: {takeover: {hq: north}}\n",
+}
+PLANNED = """momlint: 1
+brokers: [hq, oslo, bern]
+links: [[hq, oslo], [hq, bern], [oslo, bern]]
+groups: {cable: [hq--oslo]}
+topics:
+  alarms: {publishers: [hq], subscribers: [bern], tolerate: {groups: 1}}
+  logs: {publishers: [hq], subscribers: [oslo], max_hops: 1}
+failures:
+  colours: {green: [], cut: [hq--oslo]}
+  planned: {network: "0", added: [green, cut]}
+  recovery:
+    hq: [{to: bern, via: bern, except: []}, {to: oslo, via: oslo, colours: [green]}]
+"""
+
+
+def codes(report):
+    """Return the codes of the problems, except those about routes that no topic needs or that take a detour."""
+    return {code for code, _ in problems(report)} - {"MOM305", "MOM306"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("code", LOOPS)
+def test_a_message_must_not_loop_in_the_failure_of_another_entry(code):
+    report = check_text(LOOPS[code])
+    assert codes(report) == {code}
+    assert report.verdict.status is not Status.PROVED
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("code", LOOPS)
+def test_a_message_may_be_dropped_in_the_failure_of_another_entry(code):
+    dropping = LOOPS[code].replace("{north: {south: [vault]}}", "{north: {south: [vault]}, south: {vault: [vault]}}")
+    assert check_text(dropping).verdict.status is Status.PROVED
+
+
+@pytest.mark.slow
+def test_a_loop_that_breaks_a_level_gets_one_finding():
+    text = LOOPS["MOM308"].replace("subscribers: [vault]}", "subscribers: [vault], tolerate: {groups: 1}}")
+    assert [code for code, _ in problems(check_text(text))].count("MOM308") == 1
+
+
+def test_a_planned_colour_binds_only_the_entries_that_tolerate_it():
+    report = check_text(PLANNED)
+    assert report.verdict.status is Status.PROVED
+    assert report.proof.decided_twice
+    written = PLANNED.replace('  planned: {network: "0", added: [green, cut]}\n', "")
+    assert codes(check_text(written)) == {"MOM405"}
+
+
+def test_a_broker_needs_a_target_only_in_the_failures_of_its_own_entries():
+    alarms = "{brokers: 2, among: [lab, spare]}"
+    text = topology(ROUTED, alarms=alarms, more="colours: {red: [lab]}\nfailures: {takeover: {lab: spare}}")
+    text = text.replace("bern, lab]\nlinks: [", "bern, lab, spare]\nlinks: [[spare, hq], ")
+    assert check_text(text).verdict.status is Status.PROVED
+    assert "MOM409" in codes(check_text(text.replace("subscribers: [hq]", f"subscribers: [hq], tolerate: {alarms}")))
+
+
+def test_an_unprotected_broker_is_idle_only_if_no_level_needs_it():
+    text = """momlint: 1
+brokers: [hq, hub, shop, spare, lab]
+links: [[hq, [hub, shop, lab]], [hub, spare]]
+topics:
+  alarms: {publishers: [hq], subscribers: [hub], tolerate: none}
+  sales: {publishers: [shop], subscribers: [hq], tolerate: {brokers: 2, among: [shop, hub]}}
+failures:
+  takeover: {shop: spare}
+  unprotected: [shop, spare]
+"""
+    assert check_text(text).verdict.status is Status.PROVED
+    assert problems(check_text(text.replace("unprotected: [", "unprotected: [lab, "))) == [("MOM205", 9)]

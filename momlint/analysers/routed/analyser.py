@@ -146,7 +146,7 @@ class RoutedAnalysis:
         """Yield the findings of the selected built-in rules, custom rules and specification syntax checks."""
         from momlint.analysers.routed.accounting import confirm_budgets, record_findings
         from momlint.analysers.routed.diagnosis.default_routes import merge_by_route
-        from momlint.analysers.routed.levels import LEVEL_RULES
+        from momlint.analysers.routed.levels import LEVEL_RULES, LOOP_RULES, further_loops
 
         topology, selects = self.context.topology, self.request.selects
         about_budgets: list[list[Draft]] = [[] for _ in self._levels]
@@ -171,6 +171,8 @@ class RoutedAnalysis:
             else:
                 drafts = self._run_unrelated(name.code, find) if name.family == "spec" else self._run(name.code, find)
             record_findings(self._ledger, drafts)
+            if name.code in LOOP_RULES and self.context.checks_only_loops and self.context.has_rows:
+                drafts += further_loops(self._run(name.code, find), drafts)
             self._has_failed = self._has_failed or any(map(self.request.fails_run, drafts))
             if not drafts:
                 self._silent.add(name.code)
@@ -179,7 +181,8 @@ class RoutedAnalysis:
         if topology.unprotected and selects("MOM205"):
             from momlint.analysers.routed.diagnosis.idle_unprotected import idle_entries
 
-            yield from self._run_unrelated("MOM205", idle_entries)
+            levels = [context for _, context in self._levels]
+            yield from self._run_unrelated("MOM205", partial(idle_entries, levels))
         if self._checks_budgets():
             for (_, context), found in zip(self._levels, about_budgets, strict=True):
                 confirm_budgets(context, found)

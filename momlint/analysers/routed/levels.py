@@ -25,13 +25,17 @@ if TYPE_CHECKING:
     from momlint.analysers.interface import Request
     from momlint.analysers.routed.query_runner import QueryRunner
     from momlint.analysers.routed.recovery.colours import FailedElements
+    from momlint.findings import Draft
     from momlint.model.topology.resolved import Colour, Tolerate, Topic, Topology
 
 #: The rules about delivery and budgets after a failure. They run for each level, and the other rules run once.
 LEVEL_RULES: Final = frozenset(
-    {"MOM303", "MOM307", "MOM308", "MOM409", "MOM501", "MOM502", "MOM503", "MOM506", "MOM510"}
+    {"MOM303", "MOM307", "MOM308", "MOM405", "MOM409", "MOM501", "MOM502", "MOM503", "MOM506", "MOM510"}
     | {"MOM601", "MOM602", "MOM603", "MOM604"}
 )
+#: Those of them that report a loop after a tie, over an uplink or after a failover. They also search the whole topology
+#: for loops, because no message may circle in the failure of any level.
+LOOP_RULES: Final = frozenset({"MOM307", "MOM308", "MOM409"})
 
 
 def contexts_of(
@@ -47,14 +51,31 @@ def contexts_of(
     # The whole context looks for loops in the failures of all levels, and computed paths have none.
     may_loop = bool(topology.table_rows or hub_routed(topology))
     whole = _context(topology, ask, request, is_large=is_large, lists_failures=may_loop)
-    levels = []
+    whole.checks_only_loops = True
+    clients, levels = _clients_of(topology.topics), []
     for level in service_levels(topology):
         if level.topics:
             alone = level_topology(topology, level.topics, level.tolerate)
             has_tables = whole.rows_are_recovery
             context = _TableContext(alone, whole) if has_tables else _context(alone, ask, request, is_large=is_large)
+            context.other_clients = clients - _clients_of(level.topics)
             levels.append((level, context))
     return whole, levels
+
+
+def _clients_of(topics: Sequence[Topic]) -> set[int]:
+    return {broker for topic in topics for broker in (*topic.publishers, *topic.subscribers)}
+
+
+def further_loops(loops: Sequence[Draft], of_levels: Sequence[Draft]) -> list[Draft]:
+    """Return the findings about loops whose faulty route has no equally severe finding in a level."""
+    further = []
+    for loop in loops:
+        subjects = frozenset().union(*loop.about)
+        as_severe = (draft for draft in of_levels if loop.warned or not draft.warned)
+        if not any(draft.place == loop.place or not all(map(subjects.isdisjoint, draft.about)) for draft in as_severe):
+            further.append(loop)
+    return further
 
 
 def level_topology(topology: Topology, topics: Sequence[Topic], tolerate: Tolerate | None) -> Topology:

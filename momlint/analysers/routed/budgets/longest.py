@@ -85,13 +85,13 @@ class Choices:
         hops = sorted({arc.head for arc in self.steps[broker]})
         return [*hops, broker] if not hops or broker in self.dropping else hops
 
-    def lost_path(self) -> tuple[int, ...] | None:
-        """Return the brokers of a path that loops or ends early, or None if every choice arrives."""
+    def lost_path(self, *, only_loops: bool = False) -> tuple[int, ...] | None:
+        """Return the brokers of a path that loops or, unless `only_loops`, ends early. Return None without one."""
         safe = {self.dest}
         path = [] if self.source in safe else [self.source]
         while path:
             broker = path[-1]
-            if broker in self.dropping or not self.steps[broker]:
+            if not only_loops and (broker in self.dropping or not self.steps[broker]):
                 return tuple(path)
             onward = next((arc.head for arc in self.steps[broker] if arc.head not in safe), None)
             if onward is None:

@@ -15,7 +15,7 @@ import numpy as np
 
 from momlint.analysers.routed.budgets.longest import PathSearch, Towards, failed_in, first_colour
 from momlint.analysers.routed.budgets.model import BudgetModel, Server
-from momlint.analysers.routed.overlay.following import walk
+from momlint.analysers.routed.overlay.following import reached_from, walk
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -24,16 +24,17 @@ if TYPE_CHECKING:
 
 
 class LosingTie(NamedTuple):
-    """A `lost` path of a route in one colour, and the path that `arrives`. `home` holds its ends before failover.
+    """A `lost` path of a route in one colour, and momlint's `own` path. `home` holds its ends before failover.
 
     If the message loops, the last broker of `lost` occurs twice. `detours` lists the brokers on that path whose static
-    route leaves the shortest paths.
+    route leaves the shortest paths. The own path reaches `dest`, unless only loops count.
     """
 
     colour: int
     home: tuple[int, int]
+    dest: int
     lost: tuple[int, ...]
-    arrives: tuple[int, ...]
+    own: tuple[int, ...]
     detours: tuple[int, ...]
 
     @property
@@ -43,15 +44,18 @@ class LosingTie(NamedTuple):
 
 
 class TieSearch:
-    """The search over the given `colours` of an overlay."""
+    """The search over the given `colours` of an overlay. With `only_loops`, a dropped message is no loss."""
 
-    def __init__(self, model: BudgetModel, overlay: Overlay, colours: NDArray[np.int32]) -> None:
+    def __init__(
+        self, model: BudgetModel, overlay: Overlay, colours: NDArray[np.int32], *, only_loops: bool = False
+    ) -> None:
         self._model = model
+        self._only_loops = only_loops
         self._overlay = overlay
         self._paths = PathSearch(model, overlay, colours)
         #: The brokers whose fixed next hop may fail. One with a single neighbour has no choice and relays nothing.
         self._exposed: set[int] = set()
-        if not model.topology.heals:
+        if not model.topology.heals and not only_loops:
             may_fail = np.asarray(overlay.failed_link.any(axis=0))[overlay.arc_link]
             may_fail |= np.asarray(overlay.failed_broker.any(axis=0))[overlay.arc_head]
             for broker in overlay.arc_tail[may_fail].tolist():
@@ -97,7 +101,7 @@ class TieSearch:
         losing = 0
         for broker in brokers:
             for part, choices in self._paths.divided(towards, broker, colours & self._paths.working(broker) & ~losing):
-                if choices.lost_path() is not None:
+                if choices.lost_path(only_loops=self._only_loops) is not None:
                     losing |= part
         return losing
 
@@ -111,13 +115,25 @@ class TieSearch:
                 towards, publisher.broker, colours & self._paths.serving(publisher)
             ):
                 may_arrive = any(arc.head == towards.dest for arcs in choices.steps.values() for arc in arcs)
-                lost = choices.lost_path() if may_arrive else None
+                lost = choices.lost_path(only_loops=self._only_loops) if may_arrive or self._only_loops else None
                 if lost is None:
                     continue
-                colour = first_colour(part)
+                colour = first_colour(part) if may_arrive else self._first_joining(part, publisher.broker, towards.dest)
+                if colour is None:
+                    continue
                 own = walk(self._overlay, colour, publisher.broker, towards.dest)
                 # Other rules report the path that momlint itself chooses.
-                if own.end == "arrived":
+                if own.end == "arrived" or (self._only_loops and own.end != "looped"):
                     detours = towards.detours(lost, failed_in(self._overlay, colour))
-                    yield LosingTie(colour, (publisher.home, subscriber.home), lost, tuple(own.brokers), detours)
+                    home = publisher.home, subscriber.home
+                    yield LosingTie(colour, home, towards.dest, lost, tuple(own.brokers), detours)
                     break
+
+    def _first_joining(self, colours: int, source: int, dest: int) -> int | None:
+        """Return the first of some colours that leaves a path between two brokers."""
+        while colours:
+            colour = first_colour(colours)
+            if dest in reached_from(self._overlay, colour, source):
+                return colour
+            colours ^= 1 << colour
+        return None

@@ -39,9 +39,10 @@ def find(context: CheckContext) -> Iterator[Draft]:
     """
     if not context.topology.takeover:
         return
-    yield from _targets_itself(context)
-    yield from _fails_with_targets(context)
-    yield from _without_target(context)
+    if not context.checks_only_loops:
+        yield from _targets_itself(context)
+        yield from _fails_with_targets(context)
+        yield from _without_target(context)
     yield from _unreachable_after_failover(context)
 
 
@@ -74,7 +75,7 @@ def _fails_with_targets(context: CheckContext) -> Iterator[Draft]:
     """Report brokers that fail together with all their failover targets in some colour."""
     for failed, clients, named in _target_lists(context):
         targets = [target for target in named if target != failed]
-        if not targets:
+        if not targets or failed in context.other_clients:
             continue
         down = context.overlay.failed_broker[context.all_colours]
         colours = context.all_colours[down[:, [failed, *targets]].all(axis=1)]
@@ -184,11 +185,20 @@ def _unreachable_after_failover(context: CheckContext) -> Iterator[Draft]:
     takeover = context.topology.takeover
     by_entry: dict[tuple[int, str], list[_Lost]] = {}
     for lost in _lost(context):
+        if context.checks_only_loops and not _loops(context, lost):
+            continue
         end = _blamed_end(context, lost)
         by_entry.setdefault((lost.home[end], takeover[lost.home[end]].noun(ROLES[end])), []).append(lost)
     for culprit, noun, _ in _target_lists(context):
         if (culprit, noun) in by_entry:
             yield _draft(context, culprit, noun, by_entry[culprit, noun])
+
+
+def _loops(context: CheckContext, lost: _Lost) -> bool:
+    """Return whether the messages of a pair circle, although a path leads to their destination."""
+    if walk(context.overlay, lost.colour, *lost.now).end != "looped":
+        return False
+    return lost.now[1] in reached_from(context.overlay, lost.colour, lost.now[0])
 
 
 def _blamed_end(context: CheckContext, lost: _Lost) -> int:

@@ -32,9 +32,11 @@ def find(context: CheckContext) -> Iterator[Draft]:
         return
     from momlint.analysers.routed.budgets.ties import TieSearch
 
-    model = context.model
-    context = _with_tolerated_failures(context)
-    ties = TieSearch(model, context.overlay, context.all_colours).losing_ties(*_unrefuted_pairs(context))
+    model, only_loops = context.model, context.checks_only_loops
+    if not only_loops:
+        context = _with_tolerated_failures(context)
+    pairs = context.failover_pairs if only_loops else _unrefuted_pairs(context)
+    ties = TieSearch(model, context.overlay, context.all_colours, only_loops=only_loops).losing_ties(*pairs)
     by_row: dict[int, list[LosingTie]] = defaultdict(list)
     for tie in ties:
         by_row[_blamed_row(context, tie)].append(tie)
@@ -74,13 +76,13 @@ def _blamed_row(context: CheckContext, tie: LosingTie) -> int:
     """Return the static route that loses the message, or `NO_ROW` if fixed routes lead into a failure."""
     if context.keeps and not context.without_failure[tie.colour] and not tie.loops:
         return NO_ROW
-    return entry(context.overlay, tie.colour, tie.arrives[-1], tie.detours[-1])[1]
+    return entry(context.overlay, tie.colour, tie.dest, tie.detours[-1])[1]
 
 
 def _draft(context: CheckContext, row: int, ties: Sequence[LosingTie]) -> Draft:
     tie = min(ties, key=lambda tie: (not context.without_failure[tie.colour], tie.colour, len(tie.lost)))
-    lost, arrives = context.names(tie.lost), context.names(tie.arrives)
-    source, dest = arrives[0], arrives[-1]
+    lost, own = context.names(tie.lost), context.names(tie.own)
+    source, dest = own[0], context.name(tie.dest)
     fork = _fork(tie)
     witness = Witness(context.colour_name(tie.colour), source, dest, lost, cut=context.failed_names(tie.colour))
     related = context.colour_defined(witness)
@@ -91,6 +93,8 @@ def _draft(context: CheckContext, row: int, ties: Sequence[LosingTie]) -> Draft:
         place, subject = context.row_place(row), subjects.row(row)
         advice = "correct or remove this route"
         related.insert(0, RelatedDraft(context.broker_place(fork), "this broker has the choice"))
+    if own[-1] == dest:
+        advice += f", or set each link's `cost` so that messages take only {arrow(own)}"
     ends = "loops" if tie.loops else phrase("stops-at", broker=lost[-1])
     when = "" if context.without_failure[tie.colour] else f" {context.when(tie.colour)}"
     pairs = distinct(np.array([context.overlay.keys.pair(*other.home) for other in ties], np.int64))
@@ -99,7 +103,7 @@ def _draft(context: CheckContext, row: int, ties: Sequence[LosingTie]) -> Draft:
         place,
         phrase("tie-loses-message", source=source, dest=dest, ends=ends, broker=context.name(fork)),
         label=f"delivery depends on a tie{when}",
-        help=f"{advice}, or set each link's `cost` so that messages take only {arrow(arrives)}",
+        help=advice,
         data={"broker": context.name(fork), "destination": dest},
         witness=witness,
         affected=Affected(context.topics_of(pairs), len(pairs)),
@@ -109,10 +113,10 @@ def _draft(context: CheckContext, row: int, ties: Sequence[LosingTie]) -> Draft:
 
 
 def _fork(tie: LosingTie) -> int:
-    """Return the broker at which the lost message leaves the path that arrives."""
+    """Return the broker at which the lost message leaves momlint's own path."""
     fork = tie.lost[0]
-    for broker, arriving in zip(tie.lost, tie.arrives, strict=False):
-        if broker != arriving:
+    for broker, own in zip(tie.lost, tie.own, strict=False):
+        if broker != own:
             break
         fork = broker
     return fork

@@ -20,8 +20,9 @@ def find(context: CheckContext) -> Iterator[Draft]:
     if applies(context):
         from momlint.analysers.routed.diagnosis.uplinks import UplinkFindings
 
-        findings = UplinkFindings(context, context.model)
-        context.slowest_uplink_ms = findings.slowest_ms()
-        findings.record_queries()
+        findings = UplinkFindings(context, context.model, only_loops=context.checks_only_loops)
+        if not context.checks_only_loops:
+            context.slowest_uplink_ms = findings.slowest_ms()
+            findings.record_queries()
         yield from findings.losses()
         yield from findings.overruns()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -19,8 +19,16 @@ from momlint.findings import Draft
 _MAX_WORK = 3_000_000
 
 
-def idle_entries(context: CheckContext) -> Iterator[Draft]:
-    """Yield a finding for each such item. An item whose search is too large gets none."""
+def idle_entries(levels: Sequence[CheckContext], whole: CheckContext) -> Iterator[Draft]:
+    """Yield a finding for each item that no service level needs. An item whose search is too large gets none."""
+    first, *others = [level for level in levels if level.topology.unprotected] or [whole]
+    idle_elsewhere = [{draft.place for draft in _idle_in(level)} for level in others]
+    for draft in _idle_in(first):
+        if all(draft.place in places for places in idle_elsewhere):
+            yield draft
+
+
+def _idle_in(context: CheckContext) -> Iterator[Draft]:
     topology, overlay, cutting = context.topology, context.overlay, context.cutting
     tolerate = topology.tolerate
     if tolerate is None or topology.incomplete or context.ask.undecided:

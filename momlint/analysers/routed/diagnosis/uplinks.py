@@ -26,12 +26,13 @@ _KEEPS: Final = "an edge keeps any uplink that works"
 class UplinkFindings:
     """The faults of the uplinks of one topology. Creating it runs the search."""
 
-    def __init__(self, context: EngineResults, model: BudgetModel) -> None:
+    def __init__(self, context: EngineResults, model: BudgetModel, *, only_loops: bool = False) -> None:
         self._context = context
         self._topology = context.topology
         self._model = model
+        self._only_loops = only_loops
         self._network = UplinkNetwork(model)
-        self._results = UplinkSearch(self._network).run()
+        self._results = UplinkSearch(self._network, only_loops=only_loops).run()
         self._exceeded: dict[Budget, list[Record]] = defaultdict(list)
         for record, example in self._results.longest.items():
             if example.length > record.limit:
@@ -66,7 +67,8 @@ class UplinkFindings:
         misrouted: dict[tuple[Subject, bool], list[tuple[int, Example]]] = defaultdict(list)
         for topic, examples in self._results.lost.items():
             for example in examples:
-                if self._network.are_joined(example.path.first, example.path.last, example.scenario.failed):
+                ends = example.path.first, example.path.last
+                if self._only_loops or self._network.are_joined(*ends, example.scenario.failed):
                     misrouted[self._cause(example), example.needs_tie].append((topic, example))
                     continue
                 if not self._topology.topics and not any(example.scenario.failed):

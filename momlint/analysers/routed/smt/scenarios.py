@@ -26,6 +26,7 @@ class ScenarioChoice:
 
     - `causes`: for each of ``link_7`` and ``broker_3`` that can fail, the selectors and picks that fail it.
     - `cases`: the selectors of ``tolerate``.
+    - `excluded`: the selectors of the planned colours that only other service levels tolerate.
     - `failing`: the selectors and picks that fail anything.
     - `counters`: lists of symbols, each with the most that may be true.
     """
@@ -44,7 +45,7 @@ class ScenarioChoice:
         for index, colour in enumerate(topology.colours):
             self.selectors.append(f"colour_{index}")
             self._fail(f"colour_{index}", colour.failed_links, colour.failed_brokers)
-        self._limit([f"colour_{index}" for index, colour in enumerate(topology.colours) if not colour.is_binding], 0)
+        self.excluded = [f"colour_{index}" for index, colour in enumerate(topology.colours) if not colour.is_binding]
         if topology.tolerate is not None and not model.has_recovery:
             self._add_cases(model)
         self._limit(self.selectors, 1)

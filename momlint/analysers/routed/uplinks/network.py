@@ -222,9 +222,9 @@ def first_path(choices: Choices) -> tuple[Arc, ...] | None:
     return arcs if choices.dest == (arcs[-1].head if arcs else choices.source) else None
 
 
-def lost_arcs(choices: Choices) -> tuple[Arc, ...] | None:
-    """Return the arcs of a message that some way to break ties loses, or None if all arrive."""
-    brokers = None if choices.path is not None else choices.lost_path()
+def lost_arcs(choices: Choices, *, only_loops: bool = False) -> tuple[Arc, ...] | None:
+    """Return the arcs of a message that some way to break ties loses, or None. See `Choices.lost_path`."""
+    brokers = None if choices.path is not None else choices.lost_path(only_loops=only_loops)
     if brokers is None:
         return None
     return tuple(next(arc for arc in choices.steps[tail] if arc.head == head) for tail, head in pairwise(brokers))

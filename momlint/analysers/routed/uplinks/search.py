@@ -93,10 +93,11 @@ class _Crossing:
 
 
 class UplinkSearch:
-    """The search of one topology."""
+    """The search of one topology. With `only_loops`, it ignores dropped messages and budgets."""
 
-    def __init__(self, network: UplinkNetwork) -> None:
+    def __init__(self, network: UplinkNetwork, *, only_loops: bool = False) -> None:
         self._network = network
+        self._only_loops = only_loops
         self._model = model = network.model
         topology = model.topology
         # Recovery tables have routes only for the declared colours.
@@ -116,7 +117,7 @@ class UplinkSearch:
         topology = self._model.topology
         topics = required_topics(topology)
         budgets: dict[int, list[Budget]] = defaultdict(list)
-        for budget in self._model.budgets:
+        for budget in () if self._only_loops else self._model.budgets:
             budgets[budget.topic].append(budget)
         for index in topics_with_several_uplinks(topology):
             self._results.checked.append(index)
@@ -183,9 +184,12 @@ class UplinkSearch:
     ) -> Iterator[Example]:
         """Yield messages that are lost although their route has a path. With `by_tie`, they need another tie-break."""
         for crossing in crossings:
-            if (crossing.first is not None) != by_tie:
+            own = crossing.choices.own_path()
+            loops = bool(own) and any(arc.tail == own[-1].head for arc in own)
+            is_lost = loops if self._only_loops else crossing.first is None
+            if is_lost == by_tie:
                 continue
-            astray = lost_arcs(crossing.choices) if by_tie else crossing.choices.own_path()
+            astray = lost_arcs(crossing.choices, only_loops=self._only_loops) if by_tie else own
             if astray is None:
                 continue
             for scenario in crossing.scenarios:
