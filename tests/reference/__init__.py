@@ -9,12 +9,16 @@ Both kinds of topology:
   publisher has no path to the core, or an unprotected subscriber has none from it. A route that only passes through an
   unprotected broker stays required. `diff` does not count an exempt route as broken.
 - An ``external`` broker fails like any other, and two opposite one-way links count as two.
+- A broker's *own entries* list it, or require a route from it. Its failover targets must outlast their failures.
+  ``unprotected`` applies to a colour only for the entries that tolerate its failure.
 
 Routed topologies:
 
 - A wildcard of another syntax is plain text. ``processing_ms`` counts towards budgets, but not towards ``metric``.
 - A row names a neighbour and not a link, and cannot depend on the source of a message. Once it is withdrawn, the next
   wider row applies, or else the computed path. A next hop is a pattern only if that is also the row's one destination.
+- In a failure that only other entries tolerate, a message may be dropped or late, but must not loop. As in any other
+  failure, a route that has no path is not followed.
 
 Bridged topologies, in `bridged`:
 

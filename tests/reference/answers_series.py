@@ -218,7 +218,7 @@ def compare_bridged(document, seen):
     places = reference._places_after_repairs(frozenset().union(*(failed for failed, _ in scenarios)))
     for failed, asked in scenarios:
         # A route must hold wherever an earlier failure has left the links.
-        states = [bridged.Scenario(reference, failed, is_tolerated=failed in tolerated, placed=at) for at in places]
+        states = [bridged.Scenario(reference, failed, placed=at) for at in places]
         expected, statuses = defaultdict(set), defaultdict(set)
         for state in states:
             for key, in_state in bridged_statuses(reference, state).items():

@@ -22,6 +22,7 @@ from tests.reference.bridged_topics import (
 )
 
 ROLES = "publishers", "subscribers"
+SHORT_FORMS = {"none": {}, "single-link": {"links": 1}, "single-broker": {"brokers": 1}}
 #: The kinds of fault that are warnings. All kinds withhold the proof.
 WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut", "standby-leak", "standby-escape"})
 
@@ -40,6 +41,7 @@ class Fault(NamedTuple):
     | standby-leak | A copy reaches a forbidden broker if one connection moves, although no checked failure moves it |
     | escape, standby-escape | The same two for a broker that ``stays-within`` does not allow, or a client there |
     | detour | A copy that a subscriber may keep exceeds ``hops-within`` |
+    | interruption | A route of ``survives`` loses a message in normal operation, or in a failure of that rule |
     | specification | A specification is false in normal operation or in a colour |
     """
 
@@ -91,6 +93,7 @@ class Reference:
         self.entries = document.get("topics", {})
         self.failures = document.get("failures", {})
         self.rules = document.get("rules", {})
+        self._levels = {}
         self.specifications = [*map(Specification, document.get("specs", ()))]
         self.publishers = self._clients("publishers", "publications")
         self.subscribers = self._clients("subscribers", "subscriptions")
@@ -207,6 +210,7 @@ class Reference:
         other = self.entry_of(subscriber)
         # A route that the entry has itself counts only there, unless the other entry asks for more or has no route.
         asks_for_more = "publishers" not in other or "max_hops" in other or "max_latency_ms" in other
+        asks_for_more |= not self.level_of(other) <= self.level_of(entry)
         return "arrives_as" not in entry and (asks_for_more or subscriber.home not in entry.get("subscribers", ()))
 
     def _is_subscription(self, subscriber):
@@ -337,12 +341,8 @@ class Reference:
                 if client.key in keys and client.home in outside:
                     yield Fault("escape", broker=client.home)
 
-    @cached_property
-    def measured(self):
-        """Return the routes that ``hops-within`` limits. They have the subscribers or topics of its entries."""
-        rule = self.rules.get("hops-within")
-        if rule is None:
-            return []
+    def _routes_of(self, rule):
+        """Return the routes that a rule covers. They have the subscribers or topics of its entries."""
         keys = selected_keys(rule, self.entries)
         subscribers = [client for client in self.subscribers if "topics" not in rule or client.key in keys]
         filters, routes = [*map(self.filter_of, keys)], []
@@ -352,8 +352,21 @@ class Reference:
         if not self.declares_publishers:
             for publisher, subscriber in product(self.checked_publishers, subscribers):
                 routes += [Requirement(publisher, subscriber, topic) for topic in self.topics]
-        brokers = self.document["brokers"]
+        return routes
+
+    @cached_property
+    def measured(self):
+        """Return the routes that ``hops-within`` limits."""
+        rule, brokers = self.rules.get("hops-within"), self.document["brokers"]
+        routes = [] if rule is None else self._routes_of(rule)
         return [route for route in routes if is_measured(rule, brokers, route.publisher.home, route.subscriber.home)]
+
+    def _interruptions(self, failing):
+        """Yield the losses of ``survives``. Its failures can leave a link at a standby, as can the `failing` ones."""
+        rule = self.rules["survives"]
+        routes, failures = self._routes_of(rule), self.failures_within(rule)
+        for placed, failed in product(self._places_after_repairs(failing.union(*failures)), failures):
+            yield from Scenario(self, failed, placed=placed).interruptions(routes)
 
     # Specifications
 
@@ -379,14 +392,35 @@ class Reference:
         members = [member for name in names for member in self.document.get("groups", {}).get(name, [name])]
         return frozenset(connections.get(member, member) for member in members)
 
+    def level_of(self, entry):
+        """Return the failures that an entry tolerates. Its ``tolerate`` replaces the file's, which the lists follow."""
+        level = entry.get("tolerate", self.failures.get("tolerate", []))
+        if str(level) not in self._levels:
+            self._levels[str(level)] = frozenset(self.failures_within(level))
+        return self._levels[str(level)]
+
     def tolerated(self):
-        """Return every failure that ``tolerate`` covers."""
+        """Return every failure that the file or an entry tolerates."""
+        owners = [owner for owner in (self.failures, *self.entries.values()) if "tolerate" in owner]
+        return [*dict.fromkeys(failed for owner in owners for failed in self.failures_within(owner["tolerate"]))]
+
+    @cached_property
+    def colours(self):
+        return [self.stopped(names) for names in self.failures.get("colours", {}).values()]
+
+    def binds(self, failed, client):
+        """Return whether the entry of a client must deliver after a failure. A colour binds every entry."""
+        return not failed or failed in self.colours or failed in self.level_of(self.entry_of(client))
+
+    def failures_within(self, tolerate):
+        """Return every failure that a value of ``tolerate`` covers."""
         brokers = self.document["brokers"]
         connections = sorted({connection_of(link) for link in self.document["links"]})
         sites = sorted({broker["site"] for broker in brokers.values() if "site" in broker})
         # `tolerate` covers an external broker like any other.
         failures = {}
-        for case in as_list(self.failures.get("tolerate", [])):
+        for item in as_list(tolerate):
+            case = SHORT_FORMS[item] if isinstance(item, str) else item
             among = [name for name in brokers if name in as_list(case.get("among", [*brokers]))]
             units = {
                 "links": [{connection} for connection in connections],
@@ -403,14 +437,13 @@ class Reference:
         yield from self.normal.unserved_subscriptions()
         yield from self._clients_outside()
         yield from self._false_specifications() if self.specifications else ()
-        # A colour that stops exactly what a tolerated failure stops is judged as that failure.
-        tolerated = self.tolerated()
-        colours = [self.stopped(names) for names in self.failures.get("colours", {}).values()]
-        failures = [*dict.fromkeys([frozenset(), *colours, *tolerated])]
+        failures = [*dict.fromkeys([frozenset(), *self.colours, *self.tolerated()])]
+        # A link that stays at its standby does so for every entry, whichever of them tolerates the failure.
         places = self._places_after_repairs(frozenset().union(*failures))
         for placed, failed in product(places, failures):
             if failed or placed:
-                yield from Scenario(self, failed, is_tolerated=failed in tolerated, placed=placed).faults()
+                yield from Scenario(self, failed, placed=placed).faults()
+        yield from self._interruptions(frozenset().union(*failures)) if "survives" in self.rules else ()
         for placed in self._single_moves(places) if self.prohibitions or self.confined else ():
             for fault in Scenario(self, frozenset(), placed=placed).leaks():
                 yield fault._replace(kind=f"standby-{fault.kind}")
@@ -453,8 +486,8 @@ def _subsets(units, most):
 class Scenario:
     """The topology while some brokers and connections are down. `placed` is as in `Network`."""
 
-    def __init__(self, reference, failed, *, is_tolerated=False, placed=None):
-        self.reference, self.failed, self.is_tolerated = reference, failed, is_tolerated
+    def __init__(self, reference, failed, *, placed=None):
+        self.reference, self.failed = reference, failed
         self.brokers = reference.document["brokers"]
         self._servers = {
             (name, role): first_up([name, *self._targets(name, role)], failed)
@@ -552,8 +585,20 @@ class Scenario:
         # Each list of targets must outlast a broker with any client, even with only a `local` subscription.
         for client in self.reference.checked_publishers + self.reference.subscribers:
             for role in ROLES:
-                if self._targets(client.home, role) and not self._servers[client.home, role]:
+                if self._targets(client.home, role) and not self._servers[client.home, role] and self._needs(client):
                     yield self._fault("stranded", None, client, "", client.home)
+
+    def _needs(self, client):
+        """Return whether this failure binds the entry of a client, or one that requires its messages."""
+        readers = (route.subscriber for route in self.reference.requirements if route.publisher == client)
+        return any(self.reference.binds(self.failed, other) for other in (client, *readers))
+
+    def interruptions(self, routes):
+        """Yield a fault for each of some routes that loses a message. ``unprotected`` exempts none."""
+        for route in routes:
+            is_served = self.server(route.publisher, "publishers") and self.server(route.subscriber, "subscribers")
+            if is_served and not self._delivers(route):
+                yield self._fault("interruption", None, route.publisher, route.topic, route.subscriber.home)
 
     def leaks(self):
         for (publisher, topic, broker), keys in self.reference.prohibitions.items():
@@ -609,6 +654,8 @@ class Scenario:
         destination = self.server(requirement.subscriber, "subscribers")
         if not (source and destination) or (self.failed and requirement.loss == "partial-loss"):
             return
+        if not self.reference.binds(self.failed, requirement.subscriber):
+            return
         if self.failed and destination not in self.network.reachable(source):
             yield from self._cut(requirement, source, destination)
             return
@@ -630,7 +677,9 @@ class Scenario:
             reaches_core.append(bool(core & self.network.reachable(source, through_any=False)))
         if {requirement.subscriber.home, destination} <= listed:
             reaches_core.append(any(destination in self.network.reachable(name, through_any=False) for name in core))
-        if not (self.is_tolerated and reaches_core):
+        # A colour that stops exactly what a tolerated failure of the entry stops is judged as that failure.
+        is_tolerated = self.failed in self.reference.level_of(self.reference.entry_of(requirement.subscriber))
+        if not (is_tolerated and reaches_core):
             yield "cut"
         elif all(reaches_core):
             yield "core-cut"

@@ -11,6 +11,7 @@ import z3
 from tests.reference.bridged import Reference
 from tests.reference.bridged_comparison import check, is_undecided, reported_kinds, rule_files, text_of
 from tests.reference.bridged_generator import generate
+from tests.reference.bridged_levels import has_levels, with_levels
 from tests.support.repositories import run, write
 
 FILE = "topology.yaml"
@@ -57,6 +58,7 @@ def _follows_alike(command, document, seed, report):
         route = rng.choice(routes)
         ends = route.publisher.home, route.subscriber.home
         failures = [] if "unprotected" in reference.failures else reference.tolerated()
+        failures = [failed for failed in failures if reference.binds(failed, route.subscriber)]
         failed = rng.choice([(), *(sorted(failed) for failed in failures if failed.isdisjoint(ends))])
         code, answer = _follow(command, *ends, route.topic, failed)
         if code == UNDECIDED:
@@ -83,7 +85,8 @@ def _why(document, seed, report):
 
 def _diff(document, seed, report):
     """Compare a faulty file with the sound one that it came from, and a sound file with itself."""
-    old = generate(seed - 1) if seed % 2 else document
+    document_of = with_levels if has_levels(document) else generate
+    old = document_of(seed - 1) if seed % 2 else document
     if "rules" in document:
         return None  # `diff` does not check custom rules.
     if (check(old) if seed % 2 else report).verdict.status != "proved":

@@ -31,9 +31,10 @@ KINDS = {
     ("ACME1", "error"): {"escape"},
     ("ACME1", "warning"): {"standby-escape"},
     ("ACME2", "error"): {"detour"},
+    ("ACME3", "error"): {"interruption"},
 }
 #: The code of the custom rule with each check.
-RULE_CODES = {"stays-within": "ACME1", "hops-within": "ACME2"}
+RULE_CODES = {"stays-within": "ACME1", "hops-within": "ACME2", "survives": "ACME3"}
 #: Warnings that the reference does not define. They point out an unused part of a file, or a loop outside the
 #: declared failures, and may withhold the proof.
 ADVICE = {"MOM201", "MOM202", "MOM203", "MOM204", "MOM205", "MOM503", "MOM603", "MOM801", "MOM805", "MOM807", "MOM812"}

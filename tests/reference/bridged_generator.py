@@ -65,7 +65,7 @@ def _renamed(rng, text):
     return rng.choice([f"p/{text}", f"q/{text}", "p/#", "q/#", "b/#", "#", "#", text])
 
 
-def _entry(document, rng):
+def add_route(document, rng):
     text, publishers, subscribers = _route(document, rng)
     _add_entry(document, spelt(document, text), publishers=publishers, subscribers=subscribers)
 
@@ -169,7 +169,7 @@ def _local_subscription(document, rng):
 def _any_entry(document, rng):
     """Return an entry of ``topics`` that has publishers, after adding one if there is none."""
     if not any("publishers" in entry for entry in document.get("topics", {}).values()):
-        _entry(document, rng)
+        add_route(document, rng)
     return rng.choice([entry for entry in document["topics"].values() if "publishers" in entry])
 
 
@@ -218,7 +218,7 @@ def _latency_budget(document, rng):
 
 
 CLIENT_EDITS = [
-    (_entry, 0.35),
+    (add_route, 0.35),
     (_renamed_entry, 0.15),
     (_reserved_entry, 0.06),
     (_lists, 0.2),
@@ -248,7 +248,7 @@ def _elements(document, rng):
     return [*dict.fromkeys(rng.sample(names, rng.choice([1, 1, 2])))]
 
 
-def _group(document, rng):
+def add_group(document, rng):
     groups = document.setdefault("groups", {})
     groups[f"rack{len(groups)}"] = _elements(document, rng)
     return [*groups][-1]
@@ -256,7 +256,7 @@ def _group(document, rng):
 
 def _colour(document, rng):
     colours = _failures(document).setdefault("colours", {})
-    colours[f"colour{len(colours)}"] = [_group(document, rng)] if rng.random() < 0.25 else _elements(document, rng)
+    colours[f"colour{len(colours)}"] = [add_group(document, rng)] if rng.random() < 0.25 else _elements(document, rng)
 
 
 def _tolerate(document, rng):
@@ -269,7 +269,7 @@ def _tolerate(document, rng):
     if "brokers" in case and ("among" in case or rng.random() < 0.5):
         case["among"] = rng.sample(own_brokers, rng.randint(1, 2) if len(case) == 1 else 1)
     if "groups" in case and "groups" not in document:
-        _group(document, rng)
+        add_group(document, rng)
     if "sites" in case:
         document["brokers"][rng.choice(own_brokers)].setdefault("site", "north")
     failures = _failures(document)
@@ -331,7 +331,7 @@ def _specification(document, rng):
     document.setdefault("specs", []).append({logic: f"{' & '.join(conditions)} -> {body}"})
 
 
-def _selector(document, rng):
+def tag_entry(document, rng):
     """Tag an entry and return the parameter that selects it, or sometimes nothing."""
     if not document.get("topics") or rng.random() < 0.25:
         return {}
@@ -343,19 +343,19 @@ def _stays_within(document, rng):
     outside = any_broker(document, rng)
     for name, broker in document["brokers"].items():
         broker["tags"] = ["overseas" if name == outside else "home"]
-    document.setdefault("rules", {})["stays-within"] = _selector(document, rng) | {"brokers": {"tags": ["home"]}}
+    document.setdefault("rules", {})["stays-within"] = tag_entry(document, rng) | {"brokers": {"tags": ["home"]}}
 
 
 def _hops_within(document, rng):
     between = {"between": "sites"} if rng.random() < 0.3 else {}
     limit = {"at_most": rng.choice([1, 1, 2, 2, 3])}
-    document.setdefault("rules", {})["hops-within"] = _selector(document, rng) | limit | between
+    document.setdefault("rules", {})["hops-within"] = tag_entry(document, rng) | limit | between
 
 
 PROMISE_EDITS = [(_specification, 0.25), (_stays_within, 0.2), (_hops_within, 0.2)]
 
 
-def _edited(document, rng, edit, *, sound):
+def after_edit(document, rng, edit, *, sound):
     """Return a copy after an edit, if the edit can make it `sound` or faulty as asked. Otherwise return None."""
     for _ in range(TRIES if sound else 2):
         edited = copy.deepcopy(document)
@@ -370,7 +370,7 @@ def _edited(document, rng, edit, *, sound):
     return None
 
 
-def _switched_on(edits, rng):
+def switched_on(edits, rng):
     return [edit for edit, share in edits if rng.random() < share]
 
 
@@ -382,16 +382,16 @@ def is_reduced(seed):
 @lru_cache(maxsize=4)
 def _sound_file(number):
     rng = random.Random(f"sound {number}")
-    network_edits, later_edits = _switched_on(NETWORK_EDITS, rng), _switched_on(CLIENT_EDITS, rng)
+    network_edits, later_edits = switched_on(NETWORK_EDITS, rng), switched_on(CLIENT_EDITS, rng)
     syntax = rng.choice(["mqtt"] * 6 + [*SEPARATORS])
-    first_edit = rng.choice([_entry] * 10 + [_renamed_entry] * 2 + [_lists] * 7 + [_subscription])
+    first_edit = rng.choice([add_route] * 10 + [_renamed_entry] * 2 + [_lists] * 7 + [_subscription])
     if first_edit is _subscription and rng.random() < 0.7:
         # Only subscriptions: any broker may publish, and no failure can be checked.
         later_edits = [_subscription, _local_subscription]
     else:
         first_edit = _lists if first_edit is _subscription else first_edit
-        later_edits += _switched_on(FAILURE_EDITS, rng)
-    later_edits += _switched_on([*PROMISE_EDITS, (_twins, 0.7 if is_reduced(2 * number) else 0.03)], rng)
+        later_edits += switched_on(FAILURE_EDITS, rng)
+    later_edits += switched_on([*PROMISE_EDITS, (_twins, 0.7 if is_reduced(2 * number) else 0.03)], rng)
     document = None
     while document is None:
         network = skeleton(rng)
@@ -399,11 +399,11 @@ def _sound_file(number):
             network["routing"]["syntax"] = syntax
         for edit in network_edits:
             edit(network, rng)
-        document = _edited(network, rng, first_edit, sound=True)
+        document = after_edit(network, rng, first_edit, sound=True)
         if document is None and network_edits and rng.random() < 0.2:
             network_edits.remove(rng.choice(network_edits))
     for edit in later_edits:
-        document = _edited(document, rng, edit, sound=True) or document
+        document = after_edit(document, rng, edit, sound=True) or document
     return document
 
 
@@ -413,11 +413,11 @@ def generate(seed):
     Both may then get some `COPY_EDITS`, which leave a sound file sound and a faulty one faulty.
     """
     document, rng, is_sound = _first_file(seed), random.Random(f"copies {seed}"), seed % 2 == 0
-    for edit in _switched_on(COPY_EDITS, rng):
+    for edit in switched_on(COPY_EDITS, rng):
         # A fault of these edits would hide behind an earlier one, so half of them start from the sound file.
         is_only_fault = not is_sound and rng.random() < 0.5
         start = _sound_file(seed // 2) if is_only_fault else document
-        document = _edited(start, rng, edit, sound=is_sound) or document
+        document = after_edit(start, rng, edit, sound=is_sound) or document
     return document
 
 
@@ -438,7 +438,7 @@ def _first_file(seed):
     if TWINS[-1] in document["brokers"]:
         edits += [_odd_twin] * 10 * len(edits)
     while True:
-        if faulty := _edited(document, rng, rng.choice(edits), sound=False):
+        if faulty := after_edit(document, rng, rng.choice(edits), sound=False):
             return faulty
 
 

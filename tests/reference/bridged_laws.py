@@ -1,6 +1,6 @@
 """Tests the laws of the language on a series of random bridged files.
 
-    python -m tests.reference.bridged_laws FIRST COUNT [--law NAME] [--each COUNT] [--reference] [--shrink]
+    python -m tests.reference.bridged_laws FIRST COUNT [--law NAME] [--each COUNT] [--reference] [--levels] [--shrink]
 
 A law compares answers of momlint with each other, so it also catches a mistake that the reference shares. Each law is
 a function of a file, its seed and its report. It returns a line for each violation, or None if it says nothing about
@@ -24,8 +24,9 @@ from tests.reference.bridged_comparison import (
     reported_kinds,
 )
 from tests.reference.bridged_generator import is_reduced
+from tests.reference.bridged_levels import has_levels
 from tests.reference.bridged_networks import CLIENT_FILTERS, spelt
-from tests.reference.bridged_scope_laws import breaking_never_helps, exit_status, one_scope
+from tests.reference.bridged_scope_laws import alone, breaking_never_helps, exit_status, one_scope
 from tests.reference.bridged_series import parser_of, run
 
 #: The kinds of fault that no further requirement may remove. A loss may turn into another kind of loss.
@@ -36,6 +37,7 @@ LASTING = {
     "leak": {"leak"},
     "escape": {"escape"},
     "detour": {"detour"},
+    "interruption": {"interruption"},
     "specification": {"specification"},
 }
 #: Other names. The brokers change their alphabetical order.
@@ -159,7 +161,10 @@ def _with_more(document, rng):
             addition = "colour"
             failures.setdefault("colours", {})["further"] = [rng.choice([broker, rng.choice(more["links"])["id"]])]
         else:
-            failures["tolerate"] = [*as_list(failures.get("tolerate", [])), rng.choice([{"links": 1}, {"brokers": 1}])]
+            owner = failures
+            if has_levels(more):
+                owner = rng.choice([failures, *(entry for entry in more["topics"].values() if "tolerate" in entry)])
+            owner["tolerate"] = [*as_list(owner.get("tolerate", [])), rng.choice([{"links": 1}, {"brokers": 1}])]
     return more, addition
 
 
@@ -278,7 +283,7 @@ def no_silent_doubt(document, seed, report):
 #: The laws that seldom need a further check, and those that check a further file or run a further command.
 QUICK_LAWS = no_silent_doubt, exit_status, breaking_never_helps, allowing_copies
 COSTLY_LAWS = spelling, more_never_helps, irrelevance, size, agreement, one_scope
-LAWS = {law.__name__: law for law in (*QUICK_LAWS, *COSTLY_LAWS)}
+LAWS = {law.__name__: law for law in (*QUICK_LAWS, *COSTLY_LAWS, alone)}
 
 
 def main():

@@ -8,10 +8,11 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.cli.checking.check import exit_code
 from momlint.model.topology.load import load_source
 from momlint.source import read_source
-from tests.reference.bridged import WARNINGS, Reference
-from tests.reference.bridged_comparison import RULE_CODES, check, is_undecided, kinds_of, text_of
+from tests.reference.bridged import SHORT_FORMS, WARNINGS, Reference, as_list
+from tests.reference.bridged_comparison import RULE_CODES, check, entry_states, is_undecided, kinds_of, text_of
 from tests.reference.bridged_flow import TooLarge, ends_of
 from tests.reference.bridged_generator import is_reduced
+from tests.reference.bridged_levels import has_levels, subscribed_keys
 from tests.reference.bridged_networks import spelt
 from tests.reference.bridged_topics import Renaming, link_filters
 
@@ -96,6 +97,13 @@ def _arrivals(reference, source):
                 yield from (arrival for arrival in run.copies if arrival.path)
 
 
+def _case_of_rule(entry):
+    """Return the parameters of ``survives`` that state the ``tolerate`` of an entry, if there are any."""
+    case, *others = as_list(entry.get("tolerate", "none"))
+    case = SHORT_FORMS[case] if isinstance(case, str) else case
+    return {} if others or case.keys() - {"links", "brokers", "groups"} else case
+
+
 def _with_equivalents(document, rng):
     """Make one promise as keys of an entry, as custom rules and as a specification. Also declare a colour."""
     other = copy.deepcopy(document)
@@ -103,7 +111,7 @@ def _with_equivalents(document, rng):
     keys = [key for key, entry in entries.items() if "publishers" in entry]
     if not keys:
         return None, None
-    key = rng.choice(keys)
+    key = rng.choice([key for key in keys if _case_of_rule(entries[key])] or keys)
     entry, selector = entries[key], {"topics": {"tags": ["chosen"]}}
     for name in ("never", "never_others", "max_hops", "max_latency_ms"):
         entry.pop(name, None)
@@ -118,6 +126,8 @@ def _with_equivalents(document, rng):
         other["rules"]["stays-within"] = selector | {"brokers": {"names": allowed}}
         premise = f'src = {entry["publishers"][0]} & topic = "{entry.get("topic", key)}"'
         other["specs"].append({"ctl": f"{premise} -> AG loc != {entry['never'][0]}"})
+    if case := _case_of_rule(entry):
+        other["rules"]["survives"] = selector | case
     failing = rng.choice([*ends_of(rng.choice(other["links"])), rng.choice(other["links"])["id"]])
     other.setdefault("failures", {}).setdefault("colours", {})["further"] = [failing]
     return {section: value for section, value in other.items() if value}, key
@@ -138,6 +148,9 @@ def one_scope(document, seed, report):
             continue
         if finding.code == "MOM602" and (RULE_CODES["hops-within"], "error") not in found:
             lines.append("hops-within misses a fault of max_hops")
+        is_interrupted = finding.code in ("MOM502", "MOM510") and not (finding.witness and finding.witness.colour)
+        if is_interrupted and "survives" in other["rules"] and (RULE_CODES["survives"], "error") not in found:
+            lines.append("survives misses a fault of tolerate")
         if finding.code == "MOM819":
             if found.isdisjoint((RULE_CODES["stays-within"], level) for level in ("error", finding.severity.value)):
                 lines.append("stays-within misses a fault of never")
@@ -149,6 +162,69 @@ def one_scope(document, seed, report):
 
 def _is_specified(document, key, leak):
     return leak.data["source"] == document["topics"][key]["publishers"][0]
+
+
+def _with_one_level(document, key):
+    """Return a copy in which the ``tolerate`` of an entry is that of the file, and no other entry has one."""
+    single = {section: copy.deepcopy(value) for section, value in document.items() if section not in ("rules", "specs")}
+    failures = single.setdefault("failures", {})
+    failures["tolerate"] = single["topics"][key].get("tolerate", failures.get("tolerate", "none"))
+    for entry in single["topics"].values():
+        entry.pop("tolerate", None)
+    return single
+
+
+def _needs_other_clients(reference):
+    """Return whether the other clients decide which routes an entry has, or where its messages go."""
+    has_demand = any("demand_hops" in link for link in reference.document["links"])
+    return has_demand or any(map(reference.forbidden_by, reference.entries))
+
+
+def _only_entry(document, key):
+    """Return a copy with one level, in which only one entry has subscribers. The others keep their publishers."""
+    single = _with_one_level(document, key)
+    if _needs_other_clients(Reference(document)):
+        return single
+    single.pop("subscriptions", None)
+    for other, entry in [*single["topics"].items()]:
+        if other == key or "arrives_as" in entry:
+            continue  # Without `arrives_as`, an entry would share its publishers with more subscribers.
+        if "publishers" not in entry:
+            del single["topics"][other]
+        else:
+            single["topics"][other] = {name: entry[name] for name in ("topic", "publishers") if name in entry}
+    return single
+
+
+def alone(document, seed, report):
+    """An entry's delivery gets the result that it gets alone, with its ``tolerate`` as that of the file.
+
+    The law compares whether the entry fails. The contract implies these exceptions:
+
+    - Loops and duplicates are faults of the file. They cover the failures of all entries, so doubts may differ.
+    - ``never`` covers those failures too, so an entry that forbids may fail beside the others only.
+    - So may any entry if a link stays at its standby after the failure of another one.
+    - The other subscribers must stay if they create demand, or if ``never`` yields to them.
+    - A route that two entries list may count for only one of them, which must then fail.
+    """
+    if not has_levels(document) or is_undecided(report):
+        return None
+    reference, key = Reference(document), random.Random(seed).choice(subscribed_keys(document))
+    single = _only_entry(document, key)
+    after = check(single, reduced=is_reduced(seed))
+    # MOM503 replaces the findings of a colour that cuts every route, and other entries decide whether it does.
+    if is_undecided(after) or any(finding.code == "MOM503" for finding in (*report.findings, *after.findings)):
+        return None
+    states = entry_states(document, report)
+    fails_together, fails_alone = "fails" in states[key], "fails" in entry_states(single, after)[key]
+    if fails_alone and not fails_together:
+        subscribers = {*reference.entries[key]["subscribers"]}
+        sharing = [other for other, entry in reference.entries.items() if subscribers & {*entry.get("subscribers", ())}]
+        return [] if any("fails" in states[other] for other in sharing) else ["an entry fails only alone"]
+    may_stay = any(link.get("returns") is False for link in document["links"])
+    if fails_together and not (fails_alone or may_stay or reference.forbidden_by(key)):
+        return ["an entry fails only beside the others"]
+    return []
 
 
 def exit_status(document, seed, report):

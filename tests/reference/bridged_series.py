@@ -1,6 +1,6 @@
 """Compares ``check`` with the reference on a series of random bridged files.
 
-python -m tests.reference.bridged_series FIRST COUNT [--combined] [--shrink]
+python -m tests.reference.bridged_series FIRST COUNT [--combined | --levels] [--shrink]
 """
 
 import argparse
@@ -14,6 +14,8 @@ from tests.reference.bridged import faults_of
 from tests.reference.bridged_comparison import check, disagreements, is_undecided, text_of
 from tests.reference.bridged_flow import TooLarge
 from tests.reference.bridged_generator import combined, features_of, generate, is_reduced
+from tests.reference.bridged_levels import with_levels
+from tests.reference.confirmations import confirmation_of
 from tests.reference.shrinking import shrunk
 
 
@@ -59,7 +61,9 @@ def parser_of(description):
     parser.add_argument("first", type=int, help="the first seed")
     parser.add_argument("count", type=int, help="the number of files")
     parser.add_argument("--shrink", action="store_true", help="print a shrunk file for each class of disagreement")
-    parser.add_argument("--combined", action="store_true", help="combine features that seldom meet otherwise")
+    files = parser.add_mutually_exclusive_group()
+    files.add_argument("--combined", action="store_true", help="combine features that seldom meet otherwise")
+    files.add_argument("--levels", action="store_true", help="give entries of `topics` their own `tolerate`")
     return parser
 
 
@@ -67,11 +71,14 @@ def run(arguments, compare):
     """Print the disagreements and the coverage of a series, and return the exit code."""
     gc.set_threshold(100_000)  # The collector would spend a tenth of the time on the caches.
     classes, statuses, pairs = Counter(), Counter(), {"sound": set(), "faulty": set()}
+    proofs, document_of = Counter(), combined if arguments.combined else generate
     for seed in range(arguments.first, arguments.first + arguments.count):
-        document = combined(seed) if arguments.combined else generate(seed)
+        document = with_levels(seed) if arguments.levels else document_of(seed)
         group = "faulty" if seed % 2 or arguments.combined else "sound"
         report = check(document, reduced=is_reduced(seed))
         statuses[group, "undecided" if is_undecided(report) else report.verdict.status.value] += 1
+        if report.verdict.status == "proved":
+            proofs[confirmation_of(report)] += 1
         pairs[group].update(combinations(sorted(features_of(document)), 2))
         for line in compare(document, seed, report):
             print(f"{seed}: {line}", flush=True)
@@ -81,6 +88,7 @@ def run(arguments, compare):
     print(f"{arguments.count} files, {classes.total()} disagreements")
     for line, count in classes.most_common():
         print(f"  {count} {line}")
+    print(f"proofs: {dict(proofs)}")
     features = sorted({feature for pair in pairs["sound"] | pairs["faulty"] for feature in pair})
     for group, seen in pairs.items():
         counts = {status: count for (name, status), count in statuses.most_common() if name == group}

@@ -13,9 +13,11 @@ from typing import NamedTuple
 ROLES = "publishers", "subscribers"
 #: The name of the one requirement of a file without topics.
 ALL_PAIRS = ""
-#: These faults refute a requirement. The others (`tie-lost`, `tie-late`, `tie-long`, `core-cut`) withhold its proof.
+#: These faults refute a requirement. The others (`core-cut`, and each with `tie-`) withhold its proof.
 REFUTING = frozenset({"cut", "lost", "late", "long"})
-_SHORT_FORMS = {"none": {}, "single-link": {"links": 1}, "single-broker": {"brokers": 1}}
+#: A message circles in a failure that its entry need not survive. That is a fault of the file, and not of the entry.
+LOOPS = frozenset({"loop", "tie-loop"})
+SHORT_FORMS = {"none": {}, "single-link": {"links": 1}, "single-broker": {"brokers": 1}}
 
 
 class Scenario(NamedTuple):
@@ -113,7 +115,13 @@ class RoutedNetwork:
         self.groups = {}  # A group cannot contain another one.
         self.groups = {name: self.named(items) for name, items in (topology.get("groups") or {}).items()}
         self.colours = {name: self.named(items) for name, items in (self.failures.get("colours") or {}).items()}
-        self.tolerated = self.failures_within(self.failures.get("tolerate", "none"))
+        self.planned = set(self.failures.get("planned", {}).get("added", ()))
+        #: The failures of the file, and of each entry of `topics` that has its own.
+        self.levels = {ALL_PAIRS: self.failures_within(self.failures.get("tolerate", "none"))}
+        for name, entry in self.topics.items():
+            if "tolerate" in entry:
+                self.levels[name] = self.failures_within(entry["tolerate"])
+        self.tolerated = set().union(*self.levels.values())
         # Many messages share a failure and a destination.
         self.working, self.reachable, self.distances = cache(self.working), cache(self.reachable), cache(self.distances)
         self.next_hops, self.paths = cache(self.next_hops), cache(self.paths)
@@ -150,7 +158,7 @@ class RoutedNetwork:
                 sites.setdefault(attributes["site"], set()).add(name)
         covered = set()
         for item in tolerate if isinstance(tolerate, list) else [tolerate]:
-            case = _SHORT_FORMS[item] if isinstance(item, str) else item
+            case = SHORT_FORMS[item] if isinstance(item, str) else item
             for some_links, some_brokers, some_groups, some_sites in product(
                 subsets(links, case.get("links", 0)),
                 subsets(case.get("among", self.brokers), case.get("brokers", 0)),
@@ -159,6 +167,15 @@ class RoutedNetwork:
             ):
                 covered.add(frozenset().union(some_links, some_brokers, *some_groups, *some_sites))
         return covered - {NORMAL.failed}
+
+    def tolerated_by(self, topic):
+        """Return the failures that an entry tolerates. Its own `tolerate` replaces that of the file."""
+        return self.levels.get(topic, self.levels[ALL_PAIRS])
+
+    def binds(self, scenario, topic):
+        """Return whether an entry must deliver within its budgets in a scenario. A written colour binds every entry."""
+        is_written = scenario.colour is not None and scenario.colour not in self.planned
+        return is_written or not scenario.failed or scenario.failed in self.tolerated_by(topic)
 
     def scenarios(self):
         """Return the declared colours, and normal operation and each tolerated failure unless a colour declares it."""
@@ -360,7 +377,8 @@ class RoutedNetwork:
 
     def cut_faults(self, failed, route):
         """Return the faults of a route that has no path."""
-        if failed not in self.tolerated or route.subscriber not in self.reachable(NORMAL.failed, route.publisher):
+        is_connected = route.subscriber in self.reachable(NORMAL.failed, route.publisher)
+        if failed not in self.tolerated_by(route.topic) or not is_connected:
             return {"cut"}
         source, dest = self.servers(failed, route)
         core = set(self.brokers) - self.edges - self.unprotected - failed
@@ -390,20 +408,22 @@ class RoutedNetwork:
 
     def route_faults(self, scenario, route):
         """Return what goes wrong with the messages of a route in a scenario."""
-        failed = scenario.failed
+        failed, is_bound = scenario.failed, self.binds(scenario, route.topic)
         source, dest = self.servers(failed, route)
         if source is None or dest is None:
             return set()
         if dest not in self.reachable(failed, source):
-            return self.cut_faults(failed, route)
+            return self.cut_faults(failed, route) if is_bound else set()
         if self.recovery and scenario.colour is None:
             return set()  # The brokers have no table to follow. See `file_faults`.
         faults = set()
         for closed in self.unused_uplinks(failed, source, dest):
-            first, *tied = self.paths(scenario, source, dest, closed)
-            faults |= self.path_faults(failed, route.topic, first)
-            for path in tied:
-                faults |= {f"tie-{fault}" for fault in self.path_faults(failed, route.topic, path)}
+            for position, path in enumerate(self.paths(scenario, source, dest, closed)):
+                tie = "tie-" if position else ""
+                if is_bound:
+                    faults |= {tie + fault for fault in self.path_faults(failed, route.topic, path)}
+                elif path.end == "looped":
+                    faults.add(f"{tie}loop")  # In the failure of another entry, a message may be dropped or late.
         return faults
 
     def faults(self):
@@ -420,14 +440,29 @@ class RoutedNetwork:
         if needs_colours and any(colour is None and (failed or self.recovery) for failed, colour in scenarios):
             faults.add("no-colour")
         # One entry of `takeover` makes a target compulsory for each broker that has clients and may fail.
-        clients = {broker for entry in self.topics.values() for role in ROLES for broker in entry.get(role, ())}
-        for (failed, colour), home, role in product(scenarios if self.takeover else (), self.brokers, ROLES):
-            if home not in self.takeover:
-                if home in failed and (home in clients or not self.topics):
-                    faults.add("no-target")
-            elif self.server(failed, home, role) is None and (colour or not self.recovery):
-                faults.add("no-target")
+        if self.takeover and any(self.brokers_without_target()):
+            faults.add("no-target")
         return faults
+
+    def entries_at(self, broker):
+        """Return the entries that list a broker, or that require a route from it."""
+        listing = {name for name, entry in self.topics.items() for role in ROLES if broker in entry.get(role, ())}
+        return listing | {route.topic for route in self.routes() if route.publisher == broker}
+
+    def brokers_without_target(self):
+        """Yield each broker whose clients have no working failover target in a scenario that binds its entries."""
+        scenarios = self.scenarios()
+        for home in self.brokers:
+            entries = self.entries_at(home)
+            for scenario in scenarios:
+                if home not in self.takeover:
+                    is_stranded = home in scenario.failed and entries
+                else:
+                    servers = [self.server(scenario.failed, home, role) for role in ROLES]
+                    is_stranded = None in servers and (scenario.colour or not self.recovery)
+                # The targets of a broker without clients must outlast the failures of every entry.
+                if is_stranded and any(self.binds(scenario, topic) for topic in entries or self.topics or [ALL_PAIRS]):
+                    yield home
 
     def is_sound(self):
         """Return whether `check` must prove the topology."""

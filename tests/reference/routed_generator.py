@@ -40,7 +40,7 @@ FEATURES = {
 }
 _TRIES = 6
 #: The reference follows every message in every scenario, so their number is limited. Recovery tables list them all.
-_MAX_SCENARIOS, _MAX_COLOURS = 160, 30
+_MAX_SCENARIOS, MAX_COLOURS = 160, 30
 
 
 def random_topology(rng, **switches):
@@ -174,10 +174,11 @@ def with_recovery_tables(topology):
 
 
 def worst_values(network, topic):
-    """Return a topic's highest latency in normal operation, its highest in any scenario, and its most hops."""
+    """Return a topic's highest latency in normal operation, its highest in its scenarios, and its most hops."""
     normal, latency, hops = 0, 0, 0
     routes = [route for route in network.routes() if route.topic == topic]
-    for scenario, route in product(network.scenarios(), routes):
+    scenarios = [scenario for scenario in network.scenarios() if network.binds(scenario, topic)]
+    for scenario, route in product(scenarios, routes):
         ends = network.servers(scenario.failed, route)
         for closed in network.unused_uplinks(scenario.failed, *ends) if None not in ends else ():
             for path in network.paths(scenario, *ends, closed):
@@ -312,7 +313,7 @@ class _Builder:
             changed = deepcopy(self.topology)
             change(changed)
             network = RoutedNetwork(changed)
-            most = _MAX_COLOURS if "recovery" in self.features else _MAX_SCENARIOS
+            most = MAX_COLOURS if "recovery" in self.features else _MAX_SCENARIOS
             if len(network.tolerated) <= most and network.is_sound():
                 self.topology = changed
                 return

@@ -1,13 +1,13 @@
 """Checks the laws that need no oracle on random routed topologies. `test_routed_commands.py` has the law of agreement.
 
-python -m tests.reference.routed_laws --count 2000
+python -m tests.reference.routed_laws --count 2000 [--levels]
 """
 
 import sys
 from copy import deepcopy
 from random import Random
 
-from tests.reference.routed import ROLES, RoutedNetwork
+from tests.reference.routed import ALL_PAIRS, ROLES, SHORT_FORMS, RoutedNetwork, Scenario, overlap
 from tests.reference.routed_generator import add_random_colour, elements_of, tolerate_more, with_other_names
 from tests.reference.routed_rules import new_rule
 from tests.reference.routed_series import (
@@ -30,6 +30,10 @@ def _all_results(topology, report):
     return results_of(report) | results_of_policies(topology, report)
 
 
+def _has_levels(topology):
+    return any("tolerate" in entry for entry in topology.get("topics", {}).values())
+
+
 def _publish_more(rng, topology):
     if "topics" in topology:
         key = rng.choice(["#", "a/#", *topology["topics"]]).replace("again", "#")
@@ -47,14 +51,23 @@ def _add_budget(rng, topology):
         entry.setdefault(*rng.choice([("max_hops", 2), ("max_hops", 9), ("max_latency_ms", 3), ("max_latency_ms", 99)]))
 
 
+def _raise_level(rng, topology):
+    entries = [entry for entry in topology.get("topics", {}).values() if "tolerate" in entry]
+    if entries:
+        tolerate_more(rng, {"failures": rng.choice(entries)})
+
+
 def more_never_helps(rng, topology, report):
     """Yield the faults that a further publisher, a wider topic, a budget, a colour or a tolerated failure removes."""
     more = deepcopy(topology)
+    changes = [_publish_more, _widen_topic, _add_budget, add_random_colour, tolerate_more]
+    changes += [_raise_level] * 2 * _has_levels(topology)
     while more == topology:
-        change = rng.choice([_publish_more, _widen_topic, _add_budget, add_random_colour, tolerate_more])
+        change = rng.choice(changes)
         change(rng, more)
     old, new = RoutedNetwork(topology), RoutedNetwork(more)
-    if new.unprotected and (new.tolerated - old.tolerated) & set(new.colours.values()):
+    added = set().union(*(new.tolerated_by(name) - old.tolerated_by(name) for name in new.levels))
+    if new.unprotected and added & set(new.colours.values()):
         return  # `unprotected` now applies to a colour.
     larger = checked(more)
     before, after = _all_results(topology, report), _all_results(more, larger)
@@ -83,7 +96,7 @@ def _reordered(rng, topology):
         topology["routing"]["tables"][table] = shuffled(rows)
     for section in (topology, topology["routing"], failures):
         for key in _UNORDERED:
-            if key in section:
+            if key in section and not isinstance(section[key], str):
                 section[key] = shuffled(section[key])
     return shuffled(topology)
 
@@ -100,7 +113,8 @@ def _with_unrelated_entry(rng, topology):
     complete = [entry for entry in topology.get("topics", {}).values() if all(role in entry for role in ROLES)]
     if complete:
         entry = rng.choice(complete)
-        topology["topics"] = {"unrelated": {role: list(entry[role]) for role in ROLES}} | topology["topics"]
+        keys = [key for key in (*ROLES, "tolerate") if key in entry]
+        topology["topics"] = {"unrelated": {key: deepcopy(entry[key]) for key in keys}} | topology["topics"]
     return topology
 
 
@@ -141,6 +155,8 @@ def spelling(rng, topology, report):
         return
     changed, name = deepcopy(topology), rng.choice(complete)
     entry = changed["topics"][name]
+    if "tolerate" in entry and changed["failures"].keys() >= {"tolerate", "takeover"}:
+        return  # The new entry has the failures of the file, in which its brokers need failover targets.
     kept = rng.randrange(len(entry["publishers"]))
     changed["topics"]["moved"] = {"topic": entry.get("topic", name), "publishers": entry["publishers"][kept:]}
     entry["publishers"] = entry["publishers"][:kept]
@@ -183,19 +199,26 @@ def _budgets_as_rules(topology, report):
             yield "hops-within", parameters, {"fails"} if "error" in severities else {"fails", "doubted"}
 
 
+def _level_of(topology, name):
+    """Return the value of `tolerate` that applies to an entry."""
+    return topology.get("topics", {}).get(name, {}).get("tolerate", topology["failures"].get("tolerate", "none"))
+
+
 def _tolerance_as_rules(topology, report):
-    """Yield a rule for the topics that a tolerated failure disconnects, if a rule can state `tolerate`."""
-    case = topology["failures"].get("tolerate")
-    cases = case if isinstance(case, list) else [case]
-    if len(cases) != 1 or not cases[0] or not cases[0].keys() <= {"links", "brokers", "groups"}:
-        return
+    """Yield a rule for the topics that a tolerated failure disconnects, if a rule can state their `tolerate`."""
     network = RoutedNetwork(topology)
-    # `survives` states its own failures, so it has no equivalent of another colour.
-    other_colours = {name for name, failed in network.colours.items() if failed and failed not in network.tolerated}
-    for finding in report.findings:
-        if finding.code in ("MOM502", "MOM510") and finding.witness.colour not in other_colours:
-            names = list(finding.affected.topics) if finding.affected else []
-            yield "survives", cases[0] | ({"topics": {"names": names}} if names else {}), {"fails"}
+    for finding in (finding for finding in report.findings if finding.code in ("MOM502", "MOM510")):
+        names = list(finding.affected.topics) if finding.affected else []
+        first = names[0] if names else ALL_PAIRS
+        level = _level_of(topology, first)
+        case, *others = level if isinstance(level, list) else [level]
+        case = SHORT_FORMS[case] if isinstance(case, str) else case
+        if others or not case or not case.keys() <= {"links", "brokers", "groups"}:
+            continue
+        # `survives` states its own failures, so it has no equivalent of another colour.
+        failed = network.colours.get(finding.witness.colour)
+        if not failed or failed in network.tolerated_by(first):
+            yield "survives", case | ({"topics": {"names": names}} if names else {}), {"fails"}
 
 
 def _missed_by_rules(topology, report):
@@ -216,6 +239,8 @@ def _hidden_by_colour(rng, topology):
     if "recovery" in topology["failures"]:
         return  # Recovery tables apply only in their colours.
     plain = deepcopy(topology) | {"failures": {}}
+    for entry in plain.get("topics", {}).values():
+        entry.pop("tolerate", None)
     plain["specs"] = [spec for spec in plain.get("specs", ()) if "'colour'" not in str(spec)]
     before = _all_results(plain, checked(plain))
     if set(before.values()) == {"holds"}:
@@ -245,12 +270,80 @@ def exit_code(rng, topology, report):
         yield f"a refuted promise gives the exit code {code}"
 
 
+def _without_colours(failures, names):
+    """Remove some colours, and the recovery routes that apply only in them."""
+    failures["colours"] = {name: items for name, items in failures["colours"].items() if name not in names}
+    failures["planned"]["added"] = [name for name in failures["planned"]["added"] if name not in names]
+    for table, rows in list(failures["recovery"].items()):
+        for row in rows:
+            key = "except" if "except" in row else "colours"
+            row[key] = [name for name in row[key] if name not in names]
+        rows[:] = [row for row in rows if row.get("colours", set(failures["colours"]) - set(row.get("except", ())))]
+        if not rows:
+            del failures["recovery"][table]
+
+
+def _only_entry(topology, name):
+    """Return a file with one entry, its shared publishers, and its `tolerate` as that of the file."""
+    single = {key: deepcopy(value) for key, value in topology.items() if key not in ("specs", "rules")}
+    failures, entry = single["failures"], single["topics"][name]
+    own_filter, publishers = entry.get("topic", name), []
+    for other_name, other in single["topics"].items():
+        if overlap(own_filter, other.get("topic", other_name)):
+            publishers += other.get("publishers", ())
+    failures["tolerate"] = _level_of(topology, name)
+    entry.pop("tolerate", None)
+    single["topics"] = {name: entry | {"publishers": list(dict.fromkeys(publishers))}}
+    if "planned" in failures:
+        network = RoutedNetwork(single)
+        needed = {scenario.colour for scenario in network.scenarios() if network.binds(scenario, name)}
+        _without_colours(failures, network.planned - needed)
+    return single
+
+
+def alone(rng, topology, report):
+    """Yield an entry whose result differs from the one that it gets alone, with its `tolerate` as that of the file.
+
+    The contract implies these exceptions:
+
+    - Its messages may loop in the failure of another entry, and a warning about that puts it in doubt.
+    - Such a failure may lack a colour (MOM402), which puts every entry in doubt.
+    - MOM503 replaces the findings of a colour that cuts every route, and the other entries decide whether it does.
+    """
+    routed = sorted({route.topic for route in RoutedNetwork(topology).routes()})
+    if not (_has_levels(topology) and routed):
+        return
+    name = rng.choice(routed)
+    single = checked(_only_entry(topology, name))
+    together, by_itself = results_of(report)[name], results_of(single)[name]
+    codes, own_codes = ({finding.code for finding in found.findings} for found in (report, single))
+    if together == by_itself or "MOM503" in codes | own_codes:
+        return
+    if together == "doubted" and "MOM402" in codes:
+        return
+    if (together, by_itself) == ("doubted", "holds") and _loops_elsewhere(topology, report, name):
+        return
+    yield f"{name} {together} beside the other entries, and {by_itself} alone"
+
+
+def _loops_elsewhere(topology, report, name):
+    """Return whether a finding shows a message of an entry that circles in a failure which the entry does not cover."""
+    network = RoutedNetwork(topology)
+    for finding in report.findings:
+        if finding.witness and finding.affected and name in finding.affected.topics:
+            colour, walk = finding.witness.colour, finding.witness.walk
+            scenario = Scenario(network.colours.get(colour, frozenset(finding.witness.cut)), colour)
+            if len(set(walk)) < len(walk) and not network.binds(scenario, name):
+                return True
+    return False
+
+
 LAWS = spelling, more_never_helps, irrelevance, size, no_silent_doubt, breaking_never_helps, one_scope, exit_code
 
 
-def broken_laws(seed, laws=LAWS):
-    """Return the status of one random topology, and how it breaks some laws."""
-    topology = topology_with_policies(seed)
+def broken_laws(seed, laws=(*LAWS, alone), *, has_levels=False):
+    """Return the status of one random topology, and how it breaks some laws. `alone` needs `has_levels`."""
+    topology = topology_with_policies(seed, has_levels=has_levels)
     report = checked(topology)
     broken = []
     for law in laws:
@@ -260,4 +353,4 @@ def broken_laws(seed, laws=LAWS):
 
 
 if __name__ == "__main__":
-    sys.exit(run_series(broken_laws, __doc__.splitlines()[0]))
+    sys.exit(run_series(broken_laws, __doc__.splitlines()[0], offers_levels=True))

@@ -1,6 +1,6 @@
 """Runs `plan --in-place` on random proved topologies. It must give a proved file, or refuse and change nothing.
 
-python -m tests.reference.routed_plans --count 500
+python -m tests.reference.routed_plans --count 500 [--levels]
 """
 
 import sys
@@ -14,22 +14,27 @@ import yaml
 import momlint
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import features_of, sound_topology
+from tests.reference.routed_levels import with_levels
 from tests.reference.routed_series import Outcome, checked, command, run_series, text_of
 
 
-def proved_topology(seed):
+def proved_topology(seed, *, has_levels=False):
     """Return a topology that `check` proves, and that has a failure to plan for."""
     for attempt in count():
         topology = sound_topology(Random(f"plans {seed} {attempt}"))
+        if has_levels:
+            topology = with_levels(Random(f"planned levels {seed} {attempt}"), topology)
         network = RoutedNetwork(topology)
+        if not network.is_sound():
+            continue
         if (network.colours or network.tolerated) and checked(topology).verdict.status == "proved":
             return topology
     raise AssertionError
 
 
-def compare(seed):
+def compare(seed, *, has_levels=False):
     """Plan one topology. Return whether `plan` refuses it, and what is wrong with the result."""
-    topology = proved_topology(seed)
+    topology = proved_topology(seed, has_levels=has_levels)
     with TemporaryDirectory() as folder:
         file = Path(folder, "topology.yaml")
         file.write_text(before := text_of(topology))
@@ -47,4 +52,4 @@ def compare(seed):
 
 
 if __name__ == "__main__":
-    sys.exit(run_series(compare, __doc__.splitlines()[0], proved_topology))
+    sys.exit(run_series(compare, __doc__.splitlines()[0], proved_topology, offers_levels=True))

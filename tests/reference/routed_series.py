@@ -1,6 +1,7 @@
 """Compares `check` with the reference on random routed topologies.
 
 python -m tests.reference.routed_series --count 2000
+python -m tests.reference.routed_series --count 2000 --levels    # entries of `topics` have their own `tolerate`
 python -m tests.reference.routed_series --show 17
 python -m tests.reference.routed_series --count 0 --log FILE    # sums up an earlier run with that log
 """
@@ -12,7 +13,7 @@ import json
 import sys
 from collections import Counter
 from contextlib import contextmanager, nullcontext, redirect_stderr, redirect_stdout
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import combinations
 from pathlib import Path
 from random import Random
@@ -25,7 +26,8 @@ import yaml
 
 import momlint
 from momlint.cli import main
-from tests.reference.routed import ALL_PAIRS, REFUTING, RoutedNetwork, Scenario
+from tests.reference.confirmations import confirmation_of
+from tests.reference.routed import ALL_PAIRS, LOOPS, REFUTING, RoutedNetwork, Scenario
 from tests.reference.routed_generator import (
     FEATURES,
     add_overridden_keys,
@@ -33,6 +35,7 @@ from tests.reference.routed_generator import (
     features_of,
     random_topology,
 )
+from tests.reference.routed_levels import DIGEST, with_levels
 from tests.reference.routed_rules import add_tags, random_rule, rule_result
 from tests.reference.routed_specs import (
     formula_of,
@@ -85,10 +88,17 @@ def configuration_of(topology):
         yield file
 
 
+def _with_current_plan(topology):
+    """Let momlint accept the digest of generated tables. MOM411 would otherwise replace their findings."""
+    if topology.get("failures", {}).get("planned", {}).get("network") != DIGEST:
+        return nullcontext()
+    return patch("momlint.analysers.routed.recovery.record.network_digest", return_value=DIGEST)
+
+
 def checked(topology, engine="graph", *, is_reduced=False):
     """Return the report of `check`."""
     reductions = forced_reductions() if is_reduced else nullcontext()
-    with reductions, without_root_causes(), configuration_of(topology) as config:
+    with reductions, without_root_causes(), _with_current_plan(topology), configuration_of(topology) as config:
         return momlint.check_text(text_of(topology), "topology.yaml", engine=engine, config=config)
 
 
@@ -147,16 +157,19 @@ def differences(topology, report):
         *_wrong_rules(network, faults, report),
         *_wrong_witnesses(network, report),
         *_needed_items(topology, faults, report),
+        *_empty_levels(network, report),
     ]
 
 
 def _wrong_results(network, faults, report):
     codes = {finding.code for finding in report.findings}
     for topic, result in results_of(report).items():
-        expected = expected_result(faults[topic])
+        expected = expected_result(faults[topic] - LOOPS)
         has_routes = any(route.topic == topic for route in network.routes())
         if expected == "holds" and has_routes and "no-colour" in network.file_faults():
             expected = "doubted"
+        if expected == "holds" and result == "doubted" and faults[topic] & LOOPS:
+            continue  # A warning about a loop puts the entries that it names in doubt.
         if "MOM503" in codes and "cut" in faults[topic]:
             continue  # MOM503 replaces MOM506 if the colour cuts every route. It doubts all requirements.
         if "MOM402" in codes and result == "doubted" and faults[topic] & REFUTING == {"cut"}:
@@ -196,7 +209,7 @@ def _wrong_status(network, faults, broken_policies, report):
     is_proved = status == "proved"
     # MOM304 and MOM403 are errors even if no message uses their rows.
     may_lack_proof = not codes.isdisjoint({*_ABOUT_FORM, "MOM304", "MOM403"})
-    must_fail = all_faults & {*REFUTING, "fails"}
+    must_fail = all_faults & {*REFUTING, "loop", "fails"}
     if (is_proved if all_faults else not (is_proved or may_lack_proof)) or (must_fail and status != "failed"):
         yield f"{status}, but the reference finds {sorted(all_faults)}"
 
@@ -253,6 +266,14 @@ def _needed_items(topology, faults, report):
                 yield f"MOM205 calls {broker} empty"
 
 
+def _empty_levels(network, report):
+    """Yield the entries of a proved file that have no route, although they state failures to survive."""
+    with_routes = {route.topic for route in network.routes()}
+    for name, entry in network.topics.items() if report.verdict.status == "proved" else ():
+        if "tolerate" in entry and network.tolerated_by(name) and name not in with_routes:
+            yield f"the `tolerate` of {name} is silently empty"
+
+
 def topology_of(seed):
     """Return the topology of a seed."""
     rng = Random(seed)
@@ -262,10 +283,14 @@ def topology_of(seed):
 
 
 @lru_cache(maxsize=1)
-def topology_with_policies(seed):
+def topology_with_policies(seed, *, has_levels=False):
     """Return the topology of a seed. Two in three also get specifications, custom rules or both. Do not modify it."""
     rng = Random(f"policies {seed}")
     topology = topology_with_odd_edge(Random(seed), seed // 5) if seed % 5 == 3 else topology_of(seed)
+    if has_levels:
+        topology = with_levels(Random(f"levels {seed}"), topology)
+        if seed % 3:
+            return topology  # A broken rule or specification would hide whether the levels are proved.
     if rng.random() < 0.45:
         add_tags(rng, topology)
         network = RoutedNetwork(topology)
@@ -284,25 +309,41 @@ class Outcome(NamedTuple):
     features: tuple = ()
 
 
-def compare(seed):
+def report_of(seed, topology, *, has_levels=False):
+    """Check the topology of a seed. The engines take turns, but a file with service levels always gets z3."""
+    engine = _ENGINES[seed % len(_ENGINES)]
+    return checked(topology, "auto" if has_levels and engine == "graph" else engine, is_reduced=seed % 4 == 0)
+
+
+def compare(seed, *, has_levels=False):
     """Check one random topology. Return its status, and what the report gets wrong."""
-    topology = topology_with_policies(seed)
-    report = checked(topology, _ENGINES[seed % len(_ENGINES)], is_reduced=seed % 4 == 0)
+    topology = topology_with_policies(seed, has_levels=has_levels)
+    report = report_of(seed, topology, has_levels=has_levels)
     features = features_of(topology)
     label = f"{'sound' if RoutedNetwork(topology).is_sound() else 'faulty'}, {report.verdict.status}"
     if "one uplink" in features and not {"static rows", "tables", "keep", "recovery"}.isdisjoint(features):
         label += ", one uplink with rows or keep"
+    if report.verdict.status == "proved":
+        label += f", {confirmation_of(report)}"
     return Outcome(label, differences(topology, report), features)
 
 
-def run_series(compare_seed, description, topology_of_seed=topology_with_policies):
-    """Run a series from the command line. `compare_seed` returns an `Outcome`."""
+def run_series(compare_seed, description, topology_of_seed=topology_with_policies, *, offers_levels=False):
+    """Run a series from the command line. `compare_seed` returns an `Outcome`.
+
+    If the series `offers_levels`, both functions take the keyword `has_levels`.
+    """
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--first", type=int, default=0, help="the first seed")
     parser.add_argument("--count", type=int, default=2000, help="the number of files")
     parser.add_argument("--show", type=int, metavar="SEED", help="print the file of one seed")
     parser.add_argument("--log", type=Path, help="keep each result in this file, and skip the seeds that it has")
+    if offers_levels:
+        parser.add_argument("--levels", action="store_true", help="give entries of `topics` their own `tolerate`")
     arguments = parser.parse_args()
+    if offers_levels:
+        compare_seed = partial(compare_seed, has_levels=arguments.levels)
+        topology_of_seed = partial(topology_of_seed, has_levels=arguments.levels)
     if arguments.show is not None:
         topology = topology_of_seed(arguments.show)
         sys.stdout.write(text_of(topology) + indent(_rules_text(topology), "# "))
@@ -339,4 +380,4 @@ def _print_summary(outcomes):
 
 
 if __name__ == "__main__":
-    sys.exit(run_series(compare, __doc__.splitlines()[0]))
+    sys.exit(run_series(compare, __doc__.splitlines()[0], offers_levels=True))

@@ -10,8 +10,9 @@ from tests.reference.bridged import Reference, faults_of
 from tests.reference.bridged_comparison import check, disagreements, is_undecided
 from tests.reference.bridged_generator import combined, features_of, generate, is_reduced
 from tests.reference.bridged_laws import COSTLY_LAWS, LAWS, QUICK_LAWS
-from tests.reference.bridged_scope_laws import required_routes
-from tests.support.budget import examples
+from tests.reference.bridged_levels import with_levels
+from tests.reference.bridged_scope_laws import alone, required_routes
+from tests.support.budget import ALL, examples
 
 #: The number of files in one test.
 BLOCK = 100
@@ -54,6 +55,7 @@ FAULTY_SECTIONS = {
         "rules": {"stays-within": {"brokers": {"names": [*TREE["brokers"]]}}},
     },
     "detour": {"rules": {"hops-within": {"at_most": 1}}},
+    "interruption": {"rules": {"survives": {"links": 1}}},
     "budget": {"topics": {"line/#": ENTRY | {"max_hops": 1}}},
     "cut": {"failures": {"tolerate": {"links": 1}}},
     "core-cut": {"failures": {"tolerate": {"links": 1}, "unprotected": ["plant"]}},
@@ -63,7 +65,7 @@ FAULTY_SECTIONS = {
 
 def test_the_reference_imports_nothing_of_momlint():
     modules = ["bridged", "bridged_flow", "bridged_topics", "bridged_rules", "bridged_specs"]
-    modules += ["bridged_copies", "bridged_networks", "bridged_generator"]
+    modules += ["bridged_copies", "bridged_networks", "bridged_generator", "bridged_levels"]
     for module in modules:
         nodes = [*ast.walk(ast.parse(Path(__file__).with_name(f"{module}.py").read_text(encoding="utf-8")))]
         imported = {node.module for node in nodes if isinstance(node, ast.ImportFrom)}
@@ -98,10 +100,20 @@ def test_check_agrees_with_the_reference_and_the_laws_hold(first):
                 applied.add(law.__name__)
         statuses["undecided" if is_undecided(report) else report.verdict.status.value] += 1
         features |= features_of(document)
-    assert applied == set(LAWS)
+    assert applied == set(LAWS) - {"alone"}
     assert min(statuses["proved"], statuses["failed"]) > BLOCK / 5
     assert statuses["undecided"] <= BLOCK / 20
     assert len(features) > 60
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(1000) if ALL else range(20, 40))
+def test_service_levels_agree_with_the_reference_and_the_laws(seed):
+    document = with_levels(seed)
+    report = check(document, reduced=is_reduced(seed))
+    assert disagreements(document, report) == []
+    for law in (*QUICK_LAWS, alone, *COSTLY_LAWS[seed % (2 * len(COSTLY_LAWS) + 1) :][:1]):
+        assert not law(document, seed, report), law.__name__
 
 
 @pytest.mark.slow

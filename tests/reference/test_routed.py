@@ -11,7 +11,7 @@ from tests.analysers.routed.engines.nusmv import nusmv
 from tests.reference import routed_certificates, routed_exports, routed_plans
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import random_topology
-from tests.reference.routed_laws import LAWS, broken_laws, size
+from tests.reference.routed_laws import LAWS, alone, broken_laws, size
 from tests.reference.routed_series import checked, compare, differences
 from tests.support.budget import ALL
 
@@ -25,6 +25,14 @@ def test_check_agrees_with_the_reference_and_the_laws(seed):
     assert compare(seed).wrong == []
     others = [law for law in LAWS if law is not size]
     assert broken_laws(seed, LAWS if ALL else (size, others[seed // 10 % len(others)])).wrong == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(2000) if ALL else range(19, 35))
+def test_service_levels_agree_with_the_reference_and_the_laws(seed):
+    assert compare(seed, has_levels=True).wrong == []
+    laws = LAWS if ALL else [LAWS[seed % len(LAWS)]]
+    assert broken_laws(seed, (alone, *laws), has_levels=True).wrong == []
 
 
 @pytest.mark.slow
@@ -52,6 +60,12 @@ def test_the_solvers_agree_on_the_exports(seed):
 @pytest.mark.parametrize("seed", range(500 if ALL else 6))
 def test_a_planned_file_stays_proved(seed):
     assert routed_plans.compare(seed).wrong == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(200 if ALL else 3))
+def test_a_planned_file_with_service_levels_stays_proved(seed):
+    assert routed_plans.compare(seed, has_levels=True).wrong == []
 
 
 def test_a_colour_for_normal_operation_does_not_make_fixed_routes_need_further_colours():
