@@ -120,9 +120,9 @@ def colours(fleet: Fleet) -> None:
 
 
 def scenarios(fleet: Fleet) -> None:
-    """Name a failure for each shop."""
+    """Name a failure for each of the first 99 shops of a region."""
     failed = fleet.either(HUB, HUBS)
-    fleet.failures["scenarios"] = {"closed-{r}-{n}": [SHOP], "down-{r}": [failed]}
+    fleet.failures["scenarios"] = {"closed-{r}-{n}": ["shop-{r}-00{n}"], "down-{r}": [failed]}
 
 
 def groups(fleet: Fleet) -> None:

@@ -60,15 +60,21 @@ def _with_routes_read(context: CheckContext, names: SpecVocabulary) -> tuple[Ove
         return overlay, None
     from momlint.analysers.routed.diagnosis.destinations import destinations_of, path_formulas
     from momlint.analysers.routed.smt.specifications import is_small
+    from momlint.analysers.routed.specs.twin_destinations import without_twins
 
     # The solver confirms the specifications of a small network, and needs all next hops for that.
     if not is_small(overlay) and (report := context.by_destination) is not None:
         failing = {state.dest for state in report.failing if state is not None}
         return with_routes(overlay, sorted(failing)), failing
-    dests = destinations_of(names, path_formulas(names, context.topology.specs))
+    formulas = path_formulas(names, context.topology.specs)
+    read = destinations_of(names, formulas)
+    checked = without_twins(context.topology, overlay, names, formulas, read)
+    dests = read if is_small(overlay) else checked
     if len(dests) < overlay.n:
-        return with_routes(overlay, dests), None
-    return context.complete_overlay if overlay is context.declared_overlay else with_routes(overlay), None
+        routed = with_routes(overlay, dests)
+    else:
+        routed = context.complete_overlay if overlay is context.declared_overlay else with_routes(overlay)
+    return routed, set(checked) if len(checked) < len(read) else None
 
 
 def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Draft:

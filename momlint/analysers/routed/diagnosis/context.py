@@ -6,7 +6,7 @@ table analysis.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Set
+from collections.abc import Callable, Mapping, Sequence, Set
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -92,12 +92,15 @@ class CheckContext(EngineResults):
         from momlint.analysers.routed.diagnosis.destinations import destinations_of, path_formulas
         from momlint.analysers.routed.overlay.subnetworks import few_relays
         from momlint.analysers.routed.questions.destinations import DestinationQuery
+        from momlint.analysers.routed.specs.twin_destinations import without_twins
 
         names, declared = self.spec_names, self.declared_overlay
         formulas = path_formulas(names, topology.specs) if self.selects("MOM701") else []
         has_colours = self.selects("MOM407") and "failures.colours" in topology.section_places
         loop_colours = declared.colours if has_colours and few_relays(declared) is None else 0
-        dests = range(overlay.n) if loop_colours else destinations_of(names, formulas)
+        dests: Sequence[int] = range(overlay.n)
+        if not loop_colours:
+            dests = without_twins(topology, overlay, names, formulas, destinations_of(names, formulas))
         seconds = self.ask.timeout or QUESTION_SECONDS
         return spread.destinations(DestinationQuery(overlay, dests, loop_colours, names, formulas, seconds))
 

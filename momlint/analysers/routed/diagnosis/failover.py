@@ -23,6 +23,9 @@ if TYPE_CHECKING:
 
     from momlint.analysers.routed.diagnosis.evidence import EngineResults
 
+#: With partial next hops, only this many lost messages are replayed, because each destination needs a search.
+_MAX_REPLAYED = 64
+
 
 class Undelivered(NamedTuple):
     """The moved pairs that lose delivery (int64[5, K]): the colour, the home brokers and the current brokers.
@@ -47,7 +50,8 @@ def undelivered_after_failover(context: EngineResults) -> Undelivered:
     moved = np.array((colour, home_source[pair], home_dest[pair], source, dest), np.int64)[:, needs_route]
     colours, _, _, sources, dests = moved
     lost = np.isin(keys.pack(colours, dests, sources), _not_arriving(context, colours, keys.pair(sources, dests)))
-    if (measure(overlay, colours[lost], sources[lost], dests[lost]) != NEVER).any():
+    replayed = np.flatnonzero(lost)[: None if overlay.routed is None else _MAX_REPLAYED]
+    if (measure(overlay, colours[replayed], sources[replayed], dests[replayed]) != NEVER).any():
         raise ReplayError("a message that is lost after failover arrives when it is replayed")
     return _judged(context, moved[:, lost])
 
