@@ -36,8 +36,6 @@ _KUBERNETES = "It applies only to the pods of a deployment. The benchmark `domai
 #: The keys that no feature has, each with the reason.
 EXEMPT_KEYS = {
     "topics.message": "It applies only to a deployment on AWS.",
-    "links.duplicates": "No feature has it yet.",
-    "topics.duplicates": "No feature has it yet.",
     "failures.colors": "It is another spelling of `colours`.",
     "failures.planned": "`plan` writes it. `irregular planned` times such a file.",
     "failures.domains": _KUBERNETES,

@@ -121,6 +121,16 @@ def choice(fleet: Fleet) -> None:
     ]
 
 
+def duplicates(fleet: Fleet) -> None:
+    """Send each message over both hubs, and allow the second copy. The mistake allows it only for the sales."""
+    deduplicated(replace(fleet, has_mistake=False))
+    for link in fleet.file["links"]:
+        link.pop("deduplicated", None)
+    fleet.sales["duplicates"] = "allow"
+    if not fleet.has_mistake:
+        fleet.prices["duplicates"] = "allow"
+
+
 def deduplicated_links(fleet: Fleet) -> None:
     """Tolerate the loss of any link, if each message takes both hubs. The mistake leaves a shop one uplink."""
     deduplicated(replace(fleet, has_mistake=False))
@@ -131,6 +141,9 @@ def deduplicated_links(fleet: Fleet) -> None:
 def choice_links(fleet: Fleet) -> None:
     """Tolerate the loss of any link, if the shops pick among their hubs. The mistake leaves a shop one downlink."""
     choice(replace(fleet, has_mistake=False))
+    # A shop cannot see that its hub has lost the head office, so each hub has two links to it.
+    fleet.uplink.update(deduplicated=True, id="first-{r}-{i}", **{"from": "hub-{r}-{i}"})
+    fleet.file["links"].append(fleet.uplink | {"id": "second-{r}-{i}"})
     fleet.file["links"][3] = {
         "from": fleet.either(HUBS, HUB),
         "to": SHOPS,
@@ -195,6 +208,19 @@ def kafka(fleet: Fleet) -> None:
     fleet.failures["tolerate"] = "none"
 
 
+def rabbitmq(fleet: Fleet) -> None:
+    """Move the sales with shovels, and federate the prices. The mistake leaves federation its default of one hop."""
+    fleet.file["routing"] = {"product": "rabbitmq"}
+    fleet.file["links"] = [
+        {"from": "hq", "to": "hub-*", "kind": "federation", "topics": ["prices.#"]},
+        {"from": "hub-*", "to": "hq", "kind": "shovel", "topics": ["sales.#"]},
+        {"from": SHOPS, "to": HUB, "kind": "shovel", "topics": ["sales.#"]},
+        {"from": HUB, "to": SHOPS, "kind": "federation", "topics": ["prices.#"], "max_hops": fleet.either(2, 1)},
+    ]
+    fleet.file["topics"] = {"sales.#": fleet.sales, "prices.#": fleet.prices}
+    fleet.failures["tolerate"] = "none"
+
+
 def takeover(fleet: Fleet) -> None:
     """Tolerate the loss of any broker. A reserve takes over the head office."""
     fleet.file["brokers"]["reserve"] = {}
@@ -255,6 +281,7 @@ FEATURES = (
     per_subscription,
     deduplicated,
     choice,
+    duplicates,
     deduplicated_links,
     choice_links,
     echo,
@@ -263,6 +290,7 @@ FEATURES = (
     returns,
     nats,
     kafka,
+    rabbitmq,
     takeover,
     unprotected,
     two_failures,
