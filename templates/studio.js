@@ -344,12 +344,13 @@
     one_way: fields.one_way.checked,
     ...(now().estate.kind === "relayed" ? { kind: fields.kind.value, connection: fields.connection.value, max_hops: fields.max_hops.value, filters: filters() } : {}),
   }));
-  onSubmit("add-topic", ({ name, publishers, subscribers, max_latency_ms, max_hops, duplicates }) => ({
+  onSubmit("add-topic", ({ name, publishers, subscribers, max_latency_ms, max_hops, tolerate, duplicates }) => ({
     name: name.value,
     publishers: many(publishers),
     subscribers: many(subscribers),
     max_latency_ms: max_latency_ms.value,
     max_hops: max_hops.value,
+    tolerate: tolerate.value,
     ...(now().estate.kind === "relayed" ? { duplicates: duplicates.checked } : {}),
   }));
   onSubmit("add-interest", ({ at, section, filter }) => ({ at: at.value, section: section.value, filter: filter.value }));

@@ -1,6 +1,6 @@
 // Show each requirement in each declared colour and under its worst tolerated failure. Python has decided every result.
 
-const RESULTS = { holds: "holds", fails: "fails", exempt: "exempt", open: "not proved", untraced: "not shown" };
+const RESULTS = { holds: "holds", fails: "fails", exempt: "exempt", open: "not proved", untraced: "not shown", unbound: "not required" };
 const PAGE_SIZES = { topics: 25, colours: 8 };
 const casePages = { topics: 0, colours: 0 };
 
@@ -8,7 +8,9 @@ function caseIn(requirement, state) {
   const scenario = estate.states[state];
   if (scenario.lacks_routes || scenario.is_open) return { result: "untraced", says: "This scenario is too large to trace.", state };
   const [result, says, , lengths] = requirement.others[state] || requirement.usual;
-  return { result, says, lengths, state };
+  // A forbidden route must stay closed in every failure.
+  const isUnbound = result !== "fails" && estate.unboundTopics?.[scenario.unbound]?.includes(requirement.topic);
+  return isUnbound ? { result: "unbound", says, state } : { result, says, lengths, state };
 }
 
 function lengthText([value, budget, unit, isLeast]) {
@@ -75,11 +77,14 @@ function listCases() {
   const colourName = (state) => estate.states[state].name || "Normal operation";
   const columns = casePage("colours", colours, colourName);
   const hasWorst = drawn.some((index) => data.requirements[index].worst);
-  const heads = ["Topic", ...columns.map(colourName), ...(hasWorst ? ["Worst tolerated failure"] : [])];
+  const hasLevels = drawn.some((index) => data.requirements[index].survives !== undefined);
+  const heads = ["Topic", ...(hasLevels ? ["Must also survive"] : []), ...columns.map(colourName), ...(hasWorst ? ["Worst tolerated failure"] : [])];
   const row = (index) => {
     const requirement = data.requirements[index];
-    return h("tr", {}, h("th", { scope: "row" }, h("code", {}, requirement.topic)), columns.map((state) => caseCell(index, caseIn(requirement, state))),
-      hasWorst ? caseCell(index, requirement.worst, failureText(requirement.worst)) : "");
+    const worst = requirement.survives === "" && requirement.worst?.result !== "fails" ? { result: "unbound", state: 0 } : requirement.worst;
+    return h("tr", {}, h("th", { scope: "row" }, h("code", {}, requirement.topic)),
+      hasLevels ? h("td", { class: "level" }, words(requirement.survives || "no further failure")) : "",
+      columns.map((state) => caseCell(index, caseIn(requirement, state))), hasWorst ? caseCell(index, worst, failureText(worst)) : "");
   };
   $("case-table").replaceChildren(h("thead", {}, h("tr", {}, heads.map((head) => h("th", { scope: "col" }, head)))), h("tbody", {}, rows.map(row)));
 }

@@ -47,7 +47,7 @@ function lostText() {
     if (says) return losses.length ? `Besides, ${listed(losses, 2)}.` : "";
     return losses.length ? `Lost: ${listed(losses)}.` : nothingLost();
   }
-  const groups = { lost: new Set(), cut: new Set(), late: new Set(), down: new Set() };
+  const groups = { lost: new Set(), cut: new Set(), late: new Set(), down: new Set(), exempt: new Set() };
   for (const pair of says ? estate.listed.map((index) => estate.pairs[index]) : estate.pairs) {
     const { status, ways, late } = outcome(pair, view.state);
     const isDown = estate.kind === "routed" && status === "cut" && !estate.ways[ways[0]].stops.length;
@@ -64,6 +64,7 @@ function lostText() {
   if (groups.cut.size) sentences.push(`No path is left: ${counted(groups.cut.size, noun)}, ${listed([...groups.cut])}.`);
   if (groups.late.size) sentences.push(`Over budget: ${counted(groups.late.size, noun)}, ${listed([...groups.late])}.`);
   if (groups.down.size) sentences.push(`Exempt where a publisher or subscriber is down: ${counted(groups.down.size, noun)}, ${listed([...groups.down])}.`);
+  if (estate.kind === "routed" && groups.exempt.size) sentences.push(`Not delivered, and need not survive this failure: ${counted(groups.exempt.size, noun)}, ${listed([...groups.exempt])}.`);
   return sentences.join(" ") || (estate.pairs.length ? nothingLost() : "");
 }
 

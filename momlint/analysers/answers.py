@@ -36,7 +36,7 @@ ANSWER_SECONDS = 60.0
 #: - ``late``: each message arrives, but some exceed a budget.
 #: - ``lost``: some message does not arrive.
 #: - ``in doubt``: the result depends on a tie or a choice that the input does not decide.
-#: - ``exempt``: no links join the ends, and the topology accepts that in this scenario.
+#: - ``exempt``: the topology accepts the loss in this scenario. No links join the ends, or the route is unbound.
 #: - ``down``: an end has failed, and no broker takes over its clients.
 #: - ``blocked``, ``leaks``: no message, or some message, takes a forbidden route.
 Status: TypeAlias = Literal["holds", "late", "lost", "in doubt", "exempt", "down", "blocked", "leaks"]
@@ -125,6 +125,19 @@ class Scenario(NamedTuple):
     members: tuple[str, ...] = ()
     #: The bridged analyser's units of failure.
     units: tuple[Hashable, ...] = ()
+    #: The keys of the entries whose service level lacks this failure. None stands for ``subscriptions``.
+    intolerant: frozenset[str | None] = frozenset()
+    #: Whether the user has written a colour for it. That binds every entry.
+    is_written: bool = False
+
+    @property
+    def unbound(self) -> frozenset[str | None]:
+        """Return the keys of the entries whose delivery and budgets need not survive the scenario."""
+        return frozenset() if self.is_written else self.intolerant
+
+    def may_exempt(self, key: str | None) -> bool:
+        """Return whether a cut can exempt the routes of an entry. ``unprotected`` covers only its own failures."""
+        return self.accepts_cuts or key not in self.intolerant
 
 
 class Route(NamedTuple):
@@ -233,6 +246,8 @@ class RouteAnswer(NamedTuple):
     is_cut: bool = False
     #: The budgets that some walk exceeds without a tie.
     overruns: tuple[Overrun, ...] = ()
+    #: Whether no entry of the route must survive the scenario. A loss is then ``exempt``, and no budget applies.
+    is_unbound: bool = False
 
     @property
     def arrives(self) -> bool:

@@ -103,6 +103,7 @@ class ContentAnalysis:
                 "duplicates": topic.allows_duplicates,
                 "queue": topic.queues,
                 "max_latency_ms": topic.has_latency_budget,
+                "tolerate": topic.tolerate,
             }
             stated["topic"] = topic.stated_filter
             for key in (key for key, value in stated.items() if value):

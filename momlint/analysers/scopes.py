@@ -18,6 +18,12 @@ def tolerated_loss(topology: Topology) -> str:
     return described_loss(topology, topology.tolerate)
 
 
+def described_level(topology: Topology, tolerate: Tolerate | None) -> str:
+    """Like `described_loss`, but with the keys about machines and zones."""
+    domains = (f"`{key}: {count}`" for key, count in (tolerate.domain_counts if tolerate else {}).items())
+    return ", and ".join(filter(None, (described_loss(topology, tolerate), *domains)))
+
+
 def described_loss(topology: Topology, tolerate: Tolerate | None) -> str:
     """Like `tolerated_loss`, for the ``tolerate`` of one service level."""
     if tolerate is None or not tolerate.has_failures:

@@ -34,8 +34,9 @@ from momlint.analysers.bridged.storage.store_trials import Stopper, Stoppers
 from momlint.analysers.stores.domains import any_member, domain_outages, judge_store
 from momlint.analysers.stores.outages import Outage, exactly
 from momlint.model.facts.stores import Store
-from momlint.model.topology.resolved import Topology
+from momlint.model.topology.resolved import Tolerate, Topology
 from momlint.model.topology.resolved_clients import ClientEnd
+from momlint.model.topology.service_levels import default_tolerate
 
 Key = TypeVar("Key")
 #: A route delivers, is exempt, loses messages, has a client that cannot work, needs a store that accepts no writes, or
@@ -120,6 +121,8 @@ class RouteResults(StalledRouteSearch):
         self._required = RequiredStores(outcomes.relay)
         self._judge = StoreAvailability(outcomes.relay.topology, Engines(outcomes.engine), outcomes.queries)
         self._outages = domain_outages(outcomes.relay.topology.tolerate)
+        self._default_tolerate = default_tolerate(outcomes.relay.topology)
+        self._losable: dict[Tolerate | None, dict[int, Store]] = {}
         self._repaired: RouteResults | None = None
         has_broken_links = declared is not None and declared.links is not outcomes.relay.topology.links
         if declared is not None and has_broken_links and any(routes.is_forbidden for routes in self.sets):
@@ -271,22 +274,24 @@ class RouteResults(StalledRouteSearch):
         return self._lost_cluster(requirement, scenario)
 
     def _lost_cluster(self, requirement: Requirement, scenario: Scenario) -> Store | None:
-        """Return a store for a failed cluster at an end, if one of `_outages` may take all its members."""
+        """Return a store for a failed cluster at an end, if a tolerated outage may take all its members."""
         if not self._outages:
             return None
+        tolerate = requirement.topic.tolerate or self._default_tolerate
+        if tolerate not in self._losable:
+            self._losable[tolerate] = self._losable_under(tolerate)
         for broker in ends_of(requirement.moved(scenario.moved.without_exempt())):
-            whole = self._losable.get(broker)
+            whole = self._losable[tolerate].get(broker)
             if whole is not None and {*scenario.members}.issuperset(whole.holders or ()):
                 return whole
         return None
 
-    @cached_property
-    def _losable(self) -> dict[int, Store]:
+    def _losable_under(self, tolerate: Tolerate | None) -> dict[int, Store]:
         """Return the brokers whose cluster is not exempt when it fails, each with a store that stands for it."""
         stores = {}
         for number, cluster in enumerate(self._relay.topology.clusters):
             whole = any_member(cluster, [member.name for member in cluster.members])
-            if any(judge_store(cluster, whole, outage).failure for outage in self._outages):
+            if any(judge_store(cluster, whole, outage).failure for outage in domain_outages(tolerate)):
                 stores[number] = whole._replace(name=cluster.name)
         cluster_at = clusters_by_broker(self._relay)
         return {broker: stores[number] for broker, number in cluster_at.items() if number in stores}

@@ -22,6 +22,7 @@ from momlint.analysers.routed.compared_scope import compared_destinations, route
 from momlint.analysers.routed.outcomes import required_routes
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.keys import Keys
+from momlint.analysers.routed.overlay.level_routes import LevelRoutes
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.tables import hops_towards
 from momlint.base.errors import InternalError
@@ -158,6 +159,7 @@ class _Side:
         homes = np.array([index for index, name in enumerate(self.brokers) if name in dests], np.int64)
         self.table = RouteTable(self.topology, self._routes(homes), [*self.scenarios.values()])
         self.answers.use(self.table)
+        self.levels = LevelRoutes(self.topology, self.table.pairs)
         # The other version may require a route that this one does not, so `next_hops` needs every broker's entry.
         self._overlay = with_routes(self.table.overlay, sorted(serving_brokers(self.topology, homes.tolist())))
         index = {name: place for place, name in enumerate(names)}
@@ -241,11 +243,11 @@ class _Results:
         self._side, self._positions = side, positions
         scenario, outcomes = side.scenarios[failed], side.table.outcomes
         colour = side.table.colour_of(scenario)
-        self._measured, self._late = outcomes.measure(colour), outcomes.late_topics(colour)
+        self._measured, self._late = outcomes.measure(colour), outcomes.late_topics(colour, scenario.unbound)
         self.is_required = positions >= 0
         self.arrives = self._spread(self._measured.arrives)
         self.is_down = self._spread(self._measured.is_down)
-        self.is_cut_off = self._spread(side.table.exempt(scenario))
+        self.is_cut_off = self._spread(side.levels.exempt(scenario, side.table.exempt(scenario))) & ~self.arrives
         self.is_late = np.isin(positions, [*self._late])
 
     def _spread(self, mask: NDArray[np.bool_]) -> NDArray[np.bool_]:
@@ -344,7 +346,8 @@ class _Versions:
             changes = [*self._broken(case, old, new)]
             broken = {change.route for change in changes}
             if changes and not self.after.requires(case.after):
-                changes = [change._replace(kind="dropped") for change in changes if old.is_required[change.route]]
+                was_required = old.is_required & ~old.is_cut_off
+                changes = [change._replace(kind="dropped") for change in changes if was_required[change.route]]
             if case.before == case.after and case.after not in self._examples:
                 changes += self._harmless(case, old, new, broken)
             for change in changes:
@@ -410,6 +413,7 @@ class _Versions:
             changes.update((route, _Change(kind, route)) for route in np.flatnonzero(mask).tolist())
         for route in np.flatnonzero(old.is_late & new.arrives).tolist():
             holding = {topic.name for topic in self.after.topics(*self._ends(route))}.difference(new.late_topics(route))
+            holding -= self.after.scenarios[case.after].unbound
             topics = tuple(topic for topic in old.late_topics(route) if topic in holding)
             if topics:
                 changes[route] = _Change("mended", route, topics)
@@ -445,4 +449,7 @@ class _Versions:
         needing = [*self.after.topics(*ends), *self.before.topics(*ends)]
         paths = self.before.path(case.before, *ends, needing), self.after.path(case.after, *ends, needing)
         topics = change.topics or tuple(dict.fromkeys(topic.name for topic in needing))
+        if change.kind == "broken":
+            unbound = {self.after.scenarios[case.after].unbound for case in cases}
+            topics = tuple(topic for topic in topics if any(topic not in keys for keys in unbound))
         return RoutedChange(change.kind, *ends, topics, tuple(dict.fromkeys(case.scenario for case in cases)), *paths)

@@ -8,6 +8,8 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
+from momlint.analysers.answers import Failure, Scenario
+from momlint.analysers.routed.answers.scenarios import Scenarios
 from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.graph.engine import GraphEngine
 from momlint.analysers.routed.overlay.form import Overlay
@@ -17,7 +19,7 @@ from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
 from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
 from momlint.analysers.routed.recovery.colours import FailedElements, groups_of, name_of_failure, tolerated
 from momlint.analysers.routed.recovery.implied import implied_failures
-from momlint.model.topology.resolved import Colour, Topology
+from momlint.model.topology.resolved import Colour, Tolerate, Topic, Topology
 from momlint.model.topology.takeover import split_brokers
 
 #: The most tolerated failures that get a colour in the delivery part of an SMT-LIB script.
@@ -87,15 +89,27 @@ def ties_matter(model: BudgetModel) -> bool:
     return model.computes_routes and bool(topology.specs or may_lose or (has_hop_budget and model.may_tie("hops")))
 
 
-def hop_budgets(topology: Topology, overlay: Overlay) -> list[RoutingQuery]:
-    """Return a query for each value of ``max_hops``. No path that arrives can exceed n - 1 hops."""
-    bounds = {topic.max_hops for topic in topology.topics if topic.max_hops is not None}
-    colours = np.arange(overlay.colours, dtype=np.int32)
+def colour_scenarios(topology: Topology, extended: Topology) -> list[Scenario]:
+    """Return the scenario of each colour of a topology that is `extended` by tolerated failures."""
+    scenarios = Scenarios(topology)
+    failures = [Failure.of(colour.failed_links, colour.failed_brokers) for colour in extended.colours]
+    return [*map(scenarios.scenario_of, failures or [Failure()])]
+
+
+def hop_budgets(topology: Topology, overlay: Overlay, scenarios: Sequence[Scenario] = ()) -> list[RoutingQuery]:
+    """Return a query for each value of ``max_hops``, in the colours whose `scenarios` bind its topics.
+
+    No path that arrives can exceed n - 1 hops.
+    """
+    topics_of: dict[tuple[int, Tolerate | None], list[Topic]] = {}
+    for topic in topology.topics:
+        if topic.max_hops is not None and topic.max_hops < overlay.n - 1:
+            topics_of.setdefault((topic.max_hops, topic.tolerate), []).append(topic)
     queries = []
-    for bound in sorted(bound for bound in bounds if bound < overlay.n - 1):
-        needs = Needs.of(
-            overlay.n, [topic for topic in topology.topics if topic.max_hops == bound], split_brokers(topology.takeover)
-        )
+    for (bound, _), topics in sorted(topics_of.items(), key=lambda item: item[0][0]):
+        unbound = [colour for colour, scenario in enumerate(scenarios) if topics[0].name in scenario.unbound]
+        colours = np.setdiff1d(np.arange(overlay.colours), unbound).astype(np.int32)
+        needs = Needs.of(overlay.n, topics, split_brokers(topology.takeover))
         sources, dests = (ends.astype(np.int32) for ends in overlay.keys.split_pair(needs.pairs))
         queries.append(RoutingQuery("arrive-within", sources, dests, colours, bound))
     return queries
@@ -108,7 +122,7 @@ def unmoved_routes(topology: Topology, overlay: Overlay) -> list[RoutingQuery]:
     for colour in range(overlay.colours):
         is_exempt = unprotected_cuts(topology, overlay, colour, routes).exempt
         required[colour] = routes[~is_exempt] if is_exempt.any() else routes
-    return _queries(overlay, required)
+    return _queries(topology, overlay, required)
 
 
 def moved_routes(topology: Topology, overlay: Overlay) -> list[RoutingQuery]:
@@ -125,13 +139,16 @@ def moved_routes(topology: Topology, overlay: Overlay) -> list[RoutingQuery]:
     for colour in np.unique(colours[is_served]).tolist():
         chosen = is_served & (colours == colour)
         routes[colour] = np.unique(moved[chosen][~unprotected_cuts(topology, overlay, colour, homes[chosen]).exempt])
-    return [query for query in _queries(overlay, routes) if query.sources.size]
+    return [query for query in _queries(topology, overlay, routes) if query.sources.size]
 
 
-def _queries(overlay: Overlay, routes_of: Mapping[int, NDArray[np.int64]]) -> list[RoutingQuery]:
-    """Return one delivery query for all colours that require the same packed pairs."""
+def _queries(topology: Topology, overlay: Overlay, routes_of: Mapping[int, NDArray[np.int64]]) -> list[RoutingQuery]:
+    """Return one delivery query for all binding colours that require the same packed pairs."""
+    unbound = {number for number, colour in enumerate(topology.colours) if not colour.is_binding}
     groups: list[tuple[NDArray[np.int64], list[int]]] = []
     for colour, routes in routes_of.items():
+        if colour in unbound:
+            continue
         colours = next((colours for known, colours in groups if known is routes or np.array_equal(known, routes)), None)
         if colours is None:
             groups.append((routes, [colour]))

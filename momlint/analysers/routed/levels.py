@@ -14,7 +14,7 @@ from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.ragged import among
 from momlint.base.phrasing import phrase
-from momlint.model.topology.service_levels import ServiceLevel, has_service_levels, service_levels
+from momlint.model.topology.service_levels import ServiceLevel, has_service_levels, required_levels, service_levels
 from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
@@ -76,6 +76,11 @@ def further_loops(loops: Sequence[Draft], of_levels: Sequence[Draft]) -> list[Dr
         if not any(draft.place == loop.place or not all(map(subjects.isdisjoint, draft.about)) for draft in as_severe):
             further.append(loop)
     return further
+def level_topologies(topology: Topology) -> list[Topology]:
+    """Return the `level_topology` of each level with topics, or the topology itself if it has only one ``tolerate``."""
+    if not has_service_levels(topology):
+        return [topology]
+    return [level_topology(topology, level.topics, level.tolerate) for level in required_levels(topology)]
 
 
 def level_topology(topology: Topology, topics: Sequence[Topic], tolerate: Tolerate | None) -> Topology:

@@ -10,7 +10,7 @@ its publishers and subscribers, which ``takeover`` may move to other brokers.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -117,13 +117,14 @@ class RouteOutcomes:
         """Return whether anything is down in a colour."""
         return bool(self.overlay.failed_link[colour].any() or self.overlay.failed_broker[colour].any())
 
-    def late_topics(self, colour: int) -> dict[int, list[str]]:
-        """Return the topics whose budget each late route exceeds in a colour, by the position of the route."""
+    def late_topics(self, colour: int, unbound: Container[str] = ()) -> dict[int, list[str]]:
+        """Return the topics whose budget each route exceeds in a colour, by its position. Skip the `unbound` ones."""
         needs = self._budgeted_needs
         is_late = needs.lengths(colour).is_late
         late: dict[int, list[str]] = defaultdict(list)
         for position, topic in zip(needs.position[is_late].tolist(), needs.topic[is_late].tolist(), strict=True):
-            late[position].append(needs.topics[topic].name)
+            if (name := needs.topics[topic].name) not in unbound:
+                late[position].append(name)
         return dict(late)
 
     @cached_property

@@ -18,6 +18,7 @@ from momlint.analysers.sites.form import (
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
 from momlint.model.topology.places import delivery_places
+from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.validation.nearest import did_you_mean
 
 if TYPE_CHECKING:
@@ -181,7 +182,7 @@ class _Read:
         """Return the failures to tolerate. If the topology has broker links, `tolerate.links` applies only to those."""
         if "failures.tolerate" in self.topology.incomplete:
             return None
-        tolerate = self.topology.tolerate
+        tolerate = default_tolerate(self.topology)
         if tolerate is None:
             return SiteTolerance()
         return SiteTolerance(tolerate.brokers, 0 if self.topology.links else tolerate.links, tolerate.place)

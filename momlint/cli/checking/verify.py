@@ -166,6 +166,8 @@ def _sentence(accepted: VerifiedRecord) -> str:
     """
     shown = accepted.shown
     clauses = [f"messages arrive for {counted(shown.pairs, 'broker pair')}{_scenarios_phrase(shown)}"]
+    if accepted.has_levels and shown.colours + shown.promised:
+        clauses.append("each pair only in the failures that its topics must survive")
     if shown.cut_failing + shown.cut_promised:
         clauses.append(
             f"except in {counted(shown.cut_failing + shown.cut_promised, 'case')} where a failure leaves no path"

@@ -5,7 +5,8 @@ heal``, a hop budget also adds the failures that ``tolerate`` covers as scenario
 that it omits, in a comment at the top of the file and on standard error.
 
 For a routed topology, both cover ``takeover``, ``unprotected``, each uplink and each tie in the declared scenarios. A
-route that a scenario cuts fails in the model, even if you have accepted the cut.
+route that a scenario cuts fails in the model, even if you have accepted the cut. A topic with its own ``tolerate`` is
+required only in the scenarios that bind it.
 
 ``--to smt2`` also includes ``max_latency_ms``. The solver checks the budgets under every tolerated failure. If there is
 a budget, it checks delivery under up to 2,000 tolerated failures too. The file holds several scripts, which ``(reset)``
@@ -36,6 +37,7 @@ from momlint.cli.console import complain, write
 from momlint.cli.converting.omissions import with_note, with_omissions
 from momlint.findings.masking import mask
 from momlint.model.topology.masking import masked_topology
+from momlint.model.topology.service_levels import has_service_levels
 from momlint.run import config
 from momlint.run.reading import ReadingOptions
 
@@ -47,6 +49,7 @@ if TYPE_CHECKING:
 LANGUAGES = ("smv", "smt2", "graphml", "cub", "yaml")
 #: The SMV models. The first is the default.
 MODELS = ("walk", "takeover", "addresses")
+_CUT_NOTE = "A route without a working path fails in this model, even if you ignore MOM506."
 
 
 class RenderArguments(NamedTuple):
@@ -161,7 +164,13 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
 def _smv(topology: Topology, arguments: RenderArguments) -> str:
     import numpy as np
 
-    from momlint.analysers.routed.export import hop_budgets, ties_matter, with_budget_failures, with_split_routes
+    from momlint.analysers.routed.export import (
+        colour_scenarios,
+        hop_budgets,
+        ties_matter,
+        with_budget_failures,
+        with_split_routes,
+    )
     from momlint.analysers.routed.forwarding_rules import forwarding_rules
     from momlint.analysers.routed.overlay.build import build_overlay
     from momlint.analysers.routed.overlay.exempt_colours import ExemptColours
@@ -183,13 +192,14 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
     search = WalkSearch(extended, overlay, np.arange(overlay.colours, dtype=np.int32))
     has_ties, covered = ties_matter(search.model), _covered_by_paths(extended)
     # A route may be exempt while a part of its path is not, so it cannot stand for that part.
-    all_pairs = arguments.all_pairs or bool(topology.unprotected)
+    all_pairs = arguments.all_pairs or bool(topology.unprotected) or has_service_levels(topology)
+    scenarios = colour_scenarios(topology, extended) if has_service_levels(topology) else []
     if arguments.model == "addresses" or arguments.literal:
         required, rules = overlay, None
-        exempt = ExemptColours.of_topology(replace(extended, takeover={}), overlay)
+        exempt = ExemptColours.of_topology(replace(extended, takeover={}), overlay, scenarios)
     else:
         required, rules = with_split_routes(extended, overlay), forwarding_rules(search, with_ties=has_ties)
-        exempt = ExemptColours.of_topology(extended, required)
+        exempt = ExemptColours.of_topology(extended, required, scenarios)
         covered |= {"takeover", "uplinks", "equally short paths"}
     if arguments.model == "addresses":
         text = render_addresses(overlay, names, all_pairs=all_pairs, exempt=exempt)
@@ -201,13 +211,15 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
             literal=arguments.literal,
             all_pairs=all_pairs,
             specs=specs,
-            budgets=hop_budgets(extended, overlay),
+            budgets=hop_budgets(extended, overlay, scenarios),
             spec_colours=max(len(names.colours), 1),
             rules=rules,
             exempt=exempt,
         )
         covered |= _covered_specs(topology, "overlay")
-    return with_omissions(_with_cut_note(text, "smv", extended, overlay), "smv", extended, covered, has_ties=has_ties)
+    if _has_cut_route(topology, extended, overlay):
+        text = with_note(text, "smv", _CUT_NOTE)
+    return with_omissions(text, "smv", extended, covered, has_ties=has_ties)
 
 
 def _covered_specs(topology: Topology, model: str) -> set[str]:
@@ -220,13 +232,16 @@ def _covered_specs(topology: Topology, model: str) -> set[str]:
     return {"specs"} if all(isinstance(read, tuple) and read[1] == model for read in formulas) else set()
 
 
-def _with_cut_note(text: str, language: str, topology: Topology, overlay: Overlay) -> str:
-    """Say so if a model requires a route whose exemption the user may accept."""
-    from momlint.analysers.routed.export import has_cut_route
+def _has_cut_route(topology: Topology, extended: Topology, overlay: Overlay) -> bool:
+    """Return whether the `overlay` of an `extended` topology requires a route whose exemption the user may accept."""
+    from momlint.analysers.routed.export import has_cut_route, with_budget_failures
+    from momlint.analysers.routed.levels import level_topologies
+    from momlint.analysers.routed.overlay.build import build_overlay
 
-    if not has_cut_route(topology, overlay):
-        return text
-    return with_note(text, language, "A route without a working path fails in this model, even if you ignore MOM506.")
+    if not has_service_levels(topology):
+        return has_cut_route(extended, overlay)
+    levels = map(with_budget_failures, level_topologies(topology))
+    return any(has_cut_route(level, build_overlay(level)) for level in levels)
 
 
 def _covered_by_paths(topology: Topology) -> set[str]:
@@ -238,10 +253,28 @@ def _covered_by_paths(topology: Topology) -> set[str]:
 
 
 def _smt2(topology: Topology, arguments: RenderArguments) -> str:
+    from momlint.analysers.routed.levels import level_topologies
+
+    levels = [_scripts_of_level(level, arguments) for level in level_topologies(topology)]
+    text = "(reset)\n".join(script for level in levels for script in level.scripts)
+    if any(level.has_cut_route for level in levels):
+        text = with_note(text, "smt2", _CUT_NOTE)
+    return with_omissions(text, "smt2", topology, set.intersection(*(level.covered for level in levels)))
+
+
+class _LevelScripts(NamedTuple):
+    """The SMT-LIB scripts of one service level, and the requirements that they check."""
+
+    scripts: list[str]
+    covered: set[str]
+    has_cut_route: bool
+
+
+def _scripts_of_level(topology: Topology, arguments: RenderArguments) -> _LevelScripts:
     import numpy as np
 
     from momlint.analysers.routed.budgets.model import BudgetModel
-    from momlint.analysers.routed.export import moved_routes, unmoved_routes, with_tolerated_failures
+    from momlint.analysers.routed.export import has_cut_route, moved_routes, unmoved_routes, with_tolerated_failures
     from momlint.analysers.routed.overlay.build import build_overlay
     from momlint.analysers.routed.overlay.routing import with_routes
     from momlint.analysers.routed.recovery.implied import with_normal_colour
@@ -272,5 +305,4 @@ def _smt2(topology: Topology, arguments: RenderArguments) -> str:
         for query, title in zip(queries, titles, strict=True)
     ]
     scripts += derived_scripts(BudgetModel(topology, overlay), dests)
-    text = _with_cut_note("(reset)\n".join(scripts), "smt2", extended, overlay)
-    return with_omissions(text, "smt2", extended, covered)
+    return _LevelScripts(scripts, covered, has_cut_route(extended, overlay))

@@ -22,6 +22,7 @@ from momlint.cli.queries.topic_paths import subscribers_of, trace_topic
 from momlint.tools.flow.wording import (
     describe_choices,
     describe_end,
+    describe_exemption,
     describe_latency,
     describe_moves,
     describe_ties,
@@ -75,6 +76,8 @@ def _trace_route(query: FlowQuery, answers: RoutedAnswers, goal: int) -> int:
         lines += [*_hops(query.opened.loaded, topology, walk), describe_end(topology, walk) + describe_latency(walk)]
     distribution = Distribution.of(answers, arguments.topic, query.start, goal)
     lines += [*describe_choices(topology, answer), *describe_ties(topology, answer), *distribution.lines]
+    if answer.is_unbound and answer.status == "exempt":
+        lines.append(describe_exemption(answer))
     arrives = answer.arrives and not distribution.is_lost
     receiver = arguments.dest if answer.dest == goal else topology.brokers[answer.dest].id
     deliveries = [{"broker": receiver, "topic": arguments.topic, "copies": 1}] if arrives else []

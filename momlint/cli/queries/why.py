@@ -34,7 +34,7 @@ from momlint.cli.queries.routed_parts import Distribution, choice_data, tie_data
 from momlint.model.topology.takeover import split_brokers
 from momlint.report.changes import describe_overruns, overrun_object
 from momlint.run import config
-from momlint.tools.flow.wording import describe_choices, describe_moves, describe_ties
+from momlint.tools.flow.wording import describe_choices, describe_exemption, describe_moves, describe_ties
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.answers.routes import RoutedAnswers
@@ -131,7 +131,8 @@ def _explain(query: FlowQuery, answers: RoutedAnswers, route: Route, scenario: S
         advice = f"Correct the routes on that path, so that they lead to {topology.brokers[lost.goal].id}."
         if lost.reason == "cut":
             advice = "Link the hubs of the edge to each other."
-        lines = ["does not arrive over every uplink", *describe_choices(topology, answer), advice]
+        lines = ["does not arrive over every uplink", *describe_choices(topology, answer)]
+        lines.append(describe_exemption(answer) if answer.is_unbound else advice)
         data = _as_json(result) | choice_data(topology, answer) | {"arrives": False, "holds": False, "end": "stopped"}
         return _Answer(success=False, lines=lines, data=data | {"lines": [], "either": [], "way": []}, chains=[])
     data = _as_json(result) | {"holds": answer.status in ("holds", "in doubt")} | choice_data(topology, answer)
@@ -141,11 +142,11 @@ def _explain(query: FlowQuery, answers: RoutedAnswers, route: Route, scenario: S
     if not answer.arrives:
         lines = [*_describe_loss(result)]
         if answer.status == "exempt":
-            lines.append("The route is exempt in this failure, because `failures.unprotected` lists one of its ends.")
+            lines.append(describe_exemption(answer))
             data["exempt"] = True
         return _Answer(success=False, lines=lines, data=data, chains=chains)
 
-    topics = answers.topics_of(route)
+    topics = answers.topics_of(route, scenario)
     amounts = _amounts(topics, answer)
     if any(topic.has_latency_budget for topic in topics):
         data["latency_ms"] = float(answer.measures[1])
@@ -193,7 +194,7 @@ def _other_scenarios(
         answer = answers.of(route, scenario)
         if answer.status == "late":
             when, data = _when(topology, scenario, {"exceeds": [*map(overrun_object, answer.overruns)]})
-            amounts = joined(_amounts(answers.topics_of(route), answer))
+            amounts = joined(_amounts(answers.topics_of(route, scenario), answer))
             return [f"But {when} it takes {amounts}, {describe_overruns(answer.overruns)}."], {"over_budget_in": data}
         if answer.status == "in doubt" and mentions_ties:
             doubted = doubted or (scenario, answer)

@@ -4,14 +4,21 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import cached_property
+from itertools import product
+from typing import TypeAlias
 
 from momlint.base.phrasing import listed, phrase
-from momlint.comparison.promises.records import Location, Weakening, location_of
-from momlint.model.topology import Link, LoadedTopology, Tolerate, Topology
+from momlint.comparison.promises.records import Location, LowerEntry, Weakening, location_of
+from momlint.model.topology import Colour, Link, LoadedTopology, Tolerate, Topic, Topology
 from momlint.model.topology.covered_failures import is_tolerated
+from momlint.model.topology.service_levels import default_tolerate, has_service_levels, required_levels
 from momlint.model.topology.takeover import ROLES, targets_of
 from momlint.model.topology.tolerated import ToleratedCase, describe_cases
+
+#: Describes the cases and the keys of a ``tolerate`` that another one does not cover.
+LostParts: TypeAlias = dict[ToleratedCase | str, str]
 
 
 def link_keys(topology: Topology) -> list[Hashable]:
@@ -36,33 +43,75 @@ class FailureComparison:
         self._old, self._new = old.topology, new.topology
         self._before, self._after = self._old.tolerate or Tolerate(), self._new.tolerate or Tolerate()
         self._broker_index = {broker.id: index for index, broker in enumerate(self._new.brokers)}
+        #: Whether an entry of either version has its own ``tolerate``.
+        self.has_levels = has_service_levels(self._old) or has_service_levels(self._new)
+        self._lost: dict[tuple[Tolerate | None, Tolerate | None, bool], LostParts] = {}
 
-    def weakenings(self) -> Iterator[Weakening]:
-        """Yield a lower ``tolerate``, the dropped scenarios, and the brokers whose routes are newly exempt."""
-        lowered = [*self._lower_tolerance()]
+    def weakenings(self, lower_entries: Sequence[LowerEntry] = ()) -> Iterator[Weakening]:
+        """Yield a lower ``tolerate``, the dropped scenarios, and the brokers whose routes are newly exempt.
+
+        `lower_entries` holds the entries of ``topics`` whose service level is lower.
+        """
+        lowered = [*self._lower_default(lower_entries)] if self.has_levels else []
+        if not (lowered or lower_entries):
+            # Loops, duplicates and `never` are checked in the failures of all levels.
+            lowered = [*self._lower_tolerance()]
         yield from lowered
-        if not lowered:
+        if not (lowered or lower_entries):
             yield from self._smaller_groups()
         yield from self._dropped_colours()
         yield from self._newly_unprotected()
         yield from self._lost_takeovers()
 
-    def _lower_tolerance(self) -> Iterator[Weakening]:
-        lost = [words for words in map(self._uncovered, self._before.cases) if words]
-        for key in ("restarts", "machines", "zones", "drains"):
-            if getattr(self._after, key) < getattr(self._before, key):
-                lost.append(f"`{key}: {getattr(self._before, key)}`")
-        if lost:
-            message = phrase("tolerance-lowered", failures=", or ".join(lost))
-            yield Weakening("lower-tolerance", message, self._section("failures.tolerate"), "tolerate", len(lost))
+    def lost_by(self, old: Topic, new: Topic) -> LostParts:
+        """Describe each part of an old entry's service level that a new entry need not survive."""
+        before, after = old.tolerate or self._defaults[0], new.tolerate or self._defaults[1]
+        if (before, after, old.durable) not in self._lost:
+            lost = self._lost_parts(before or Tolerate(), after or Tolerate(), has_restarts=old.durable)
+            self._lost[before, after, old.durable] = lost
+        return self._lost[before, after, old.durable]
 
-    def _uncovered(self, old: ToleratedCase) -> str:
+    @cached_property
+    def _defaults(self) -> tuple[Tolerate | None, Tolerate | None]:
+        return default_tolerate(self._old), default_tolerate(self._new)
+
+    def _lost_parts(self, before: Tolerate, after: Tolerate, *, has_restarts: bool) -> LostParts:
+        lost: LostParts = {case: words for case in before.cases if (words := self._uncovered(case, after))}
+        for key in ("restarts", "machines", "zones", "drains"):
+            if getattr(after, key) < getattr(before, key) and (has_restarts or key != "restarts"):
+                lost[key] = f"`{key}: {getattr(before, key)}`"
+        return lost
+
+    def _lower_default(self, entries: Sequence[LowerEntry]) -> Iterator[Weakening]:
+        """Yield what the file's ``tolerate`` no longer covers for its `entries`, or for the routes without an entry."""
+        before, after = (tolerate or Tolerate() for tolerate in self._defaults)
+        lost = {f"`{entry.key}`": entry.failures for entry in entries if entry.follows_file}
+        if self._old.subscriptions and (parts := self._lost_parts(before, after, has_restarts=False)):
+            lost["`subscriptions`"] = [*parts.values()]
+        if not self._old.topics and self._old.protocol != "relay":  # Any two brokers needed a route.
+            for level in required_levels(self._new):
+                if parts := self._lost_parts(before, level.tolerate or Tolerate(), has_restarts=False):
+                    lost.update({f"`{topic.name}`": [*parts.values()] for topic in level.topics})
+        if lost:
+            failures = dict.fromkeys(part for parts in lost.values() for part in parts)
+            keys = listed([*lost], plain=True)
+            message = phrase("tolerance-lowered-for", failures=", or ".join(failures), keys=keys)
+            yield Weakening(
+                "lower-tolerance", message, self._tolerate_location(), "tolerate", len(lost) * len(failures)
+            )
+
+    def _lower_tolerance(self) -> Iterator[Weakening]:
+        if lost := self._lost_parts(self._before, self._after, has_restarts=True):
+            message = phrase("tolerance-lowered", failures=", or ".join(lost.values()))
+            yield Weakening("lower-tolerance", message, self._tolerate_location(), "tolerate", len(lost))
+
+    def _uncovered(self, old: ToleratedCase, after: Tolerate) -> str:
         """Describe the failures of an old case that no new case covers, or return nothing."""
         pool = self._brokers(old.brokers.pool(len(self._old.brokers)))
         most = old.brokers.most if old.brokers.among is None else min(old.brokers.most, len(pool))
         needed = old._replace(brokers=old.brokers._replace(most=most))
         pools = []
-        for case in self._after.cases:
+        for case in after.cases:
             if all(limit.most >= old_limit.most for limit, old_limit in zip(case, needed, strict=True)):
                 pools.append(set(case.brokers.pool(len(self._new.brokers))))
         missing = pool.difference(*pools)
@@ -77,7 +126,7 @@ class FailureComparison:
         names = []
         for index, group in enumerate(self._old.groups):
             may_fail = any(case.covers_groups([index]) for case in self._before.cases)
-            if may_fail and not self._is_required(group.links, group.brokers, group.members):
+            if may_fail and not self._is_required(group.links, group.brokers, group.members, [self._after]):
                 names.append(group.name)
         if names:
             message = phrase("tolerance-lowered", failures=f"the loss of all the former members of {listed(names)}")
@@ -86,26 +135,33 @@ class FailureComparison:
     def _dropped_colours(self) -> Iterator[Weakening]:
         planned = self._old.planned.scenarios if self._old.planned else frozenset()
         unreadable = {colour.name for colour in self._new.colours if colour.incomplete}
+        levels = [level.tolerate for level in required_levels(self._new)]
         names = []
         for colour in self._old.colours:
             if colour.name in planned or colour.name in unreadable or not colour.has_failures:
                 continue
-            if not self._is_required(colour.failed_links, colour.failed_brokers, colour.failed_members):
+            if not self._is_required(colour.failed_links, colour.failed_brokers, colour.failed_members, levels):
                 names.append(colour.name)
         if names:
             noun = "scenario" if len(names) == 1 else "scenarios"
             message = phrase("scenarios-dropped", scenarios=f"{noun} {listed(names)}")
             yield Weakening("lower-tolerance", message, self._section("failures.colours"), "colours", len(names))
 
-    def _is_required(self, old_links: Iterable[int], old_brokers: Iterable[int], old_members: Sequence[str]) -> bool:
-        """Return whether a scenario or ``tolerate`` of the new version includes a failure of the old one."""
+    def _is_required(
+        self,
+        old_links: Iterable[int],
+        old_brokers: Iterable[int],
+        old_members: Sequence[str],
+        levels: Sequence[Tolerate | None],
+    ) -> bool:
+        """Return whether a scenario of the new version, or each of its `levels`, includes a failure of the old one."""
         links = {self._link_index[link] for link in old_links if link in self._link_index}
         brokers, members = self._brokers(old_brokers), set(old_members)
-        for colour in self._new.colours:
+        for colour in self._binding_colours:
             has_elements = links.issubset(colour.failed_links) and brokers.issubset(colour.failed_brokers)
             if has_elements and members.issubset(colour.failed_members):
                 return True
-        return is_tolerated(self._new, links, brokers, members)
+        return all(is_tolerated(replace(self._new, tolerate=level), links, brokers, members) for level in levels)
 
     def _newly_unprotected(self) -> Iterator[Weakening]:
         if not self._before.has_failures:
@@ -120,21 +176,32 @@ class FailureComparison:
 
     def _lost_takeovers(self) -> Iterator[Weakening]:
         """Yield the brokers whose clients no longer move, which exempts their routes while they are down."""
-        may_fail = {broker for colour in self._new.colours for broker in colour.failed_brokers}
-        for case in self._after.cases:
-            may_fail.update(case.brokers.pool(len(self._new.brokers)))
-        if self._after.groups:
-            may_fail.update(broker for group in self._new.groups for broker in group.brokers)
         lost: set[int] = set()
-        for role in ROLES:
+        for level, role in product(required_levels(self._new), ROLES):
+            may_fail = self._may_fail(level.tolerate or Tolerate())
             moved = self._brokers(broker for broker, targets in self._old.takeover.items() if targets.of(role))
             staying = {broker for broker in moved & may_fail if not targets_of(self._new.takeover, broker, role)}
             if staying and self._new.topics:
-                staying &= {broker for topic in self._new.topics for broker in getattr(topic, role)}
+                staying &= {broker for topic in level.topics for broker in getattr(topic, role)}
             lost |= staying
         if lost:
             message = phrase("takeover-dropped", brokers=listed(self._names(lost)))
             yield Weakening("new-exception", message, self._section("failures.takeover"), "takeover", len(lost))
+
+    def _may_fail(self, tolerate: Tolerate) -> set[int]:
+        """Return the brokers whose failure a new service level must survive."""
+        may_fail = {broker for colour in self._binding_colours for broker in colour.failed_brokers}
+        for case in tolerate.cases:
+            may_fail.update(case.brokers.pool(len(self._new.brokers)))
+        if tolerate.groups:
+            may_fail.update(broker for group in self._new.groups for broker in group.brokers)
+        return may_fail
+
+    @cached_property
+    def _binding_colours(self) -> list[Colour]:
+        """Return the new colours that bind every entry."""
+        planned = self._new.planned.scenarios if self._new.planned and has_service_levels(self._new) else frozenset()
+        return [colour for colour in self._new.colours if colour.name not in planned]
 
     @cached_property
     def _link_index(self) -> dict[int, int]:
@@ -148,6 +215,15 @@ class FailureComparison:
 
     def _names(self, brokers: Iterable[int]) -> list[str]:
         return [self._new.brokers[broker].id for broker in sorted(brokers)]
+
+    def _tolerate_location(self) -> Location:
+        """Return the file's ``tolerate`` in the new version, or else in the old one, or else that of an entry."""
+        before, after = self._defaults
+        if self.has_levels and after is not None and after.place is not None:
+            return location_of(self._new_loaded, after.place)
+        if self.has_levels and before is not None and before.place is not None:
+            return location_of(self._old_loaded, before.place, is_old=True)
+        return self._section("failures.tolerate")
 
     def _section(self, name: str) -> Location:
         if name in self._new.section_places:

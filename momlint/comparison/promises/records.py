@@ -30,6 +30,17 @@ class Weakening(NamedTuple):
     size: int = 1
 
 
+class LowerEntry(NamedTuple):
+    """An entry of ``topics`` that no longer has to survive some `failures`.
+
+    It `follows_file` if it has no ``tolerate`` of its own in either version.
+    """
+
+    key: str
+    failures: list[str]
+    follows_file: bool
+
+
 def location_of(loaded: LoadedTopology, place: Place, *, is_old: bool = False) -> Location:
     """Return the key of the written entry at a place."""
     file, span, _ = loaded.locate_entry(place.key)

@@ -14,7 +14,8 @@ from typing import Final, NamedTuple
 
 from momlint.base.decimals import decimal_of, written
 from momlint.base.phrasing import counted, listed, phrase
-from momlint.comparison.promises.records import Location, Weakening, location_of
+from momlint.comparison.promises.failures import FailureComparison
+from momlint.comparison.promises.records import Location, LowerEntry, Weakening, location_of
 from momlint.findings import Place
 from momlint.model.topology import LoadedTopology, Topic
 from momlint.model.topology.covering import TopicIndex, covers
@@ -107,10 +108,19 @@ class _Ends:
 
 
 class RouteComparison:
-    """Compares the requirements of a topology with those of its successors."""
+    """Compares the requirements of a topology with those of its successors.
 
-    def __init__(self, old: LoadedTopology, successors: Sequence[LoadedTopology]) -> None:
+    `failures` has the comparison of each successor, or nothing if their failures are unreadable.
+    """
+
+    def __init__(
+        self, old: LoadedTopology, successors: Sequence[LoadedTopology], failures: Sequence[FailureComparison] = ()
+    ) -> None:
         assert old.topology is not None
+        has_levels = any(comparison.has_levels for comparison in failures)
+        self._failures = dict(zip(map(id, successors), failures, strict=True)) if has_levels else {}
+        #: The entries whose service level is lower. `weakenings` finds them.
+        self.lower_entries: list[LowerEntry] = []
         self._old, self._topology = old, old.topology
         self._successors = [loaded.topology for loaded in successors if loaded.topology is not None]
         self._ends = _Ends()
@@ -161,6 +171,35 @@ class RouteComparison:
             message = phrase("durable-dropped", key=key, routes=self._describe(volatile))
             yield Weakening("dropped-requirement", message, self._location(matches), key, _size(volatile))
         yield from self._other_arrivals(key, kept)
+        if self._failures:
+            yield from self._lower_level(key, kept)
+
+    def _lower_level(self, key: str, kept: Sequence[tuple[_Requirement, list[_Block]]]) -> Iterator[Weakening]:
+        """Yield the failures that some routes no longer have to survive, unless the file's value is the cause."""
+        failures: dict[str, None] = {}
+        weaker: list[_Block] = []
+        pairs = []
+        for old, blocks in kept:
+            lost_by = [
+                (new, self._failures[id(new.loaded)].lost_by(old.topic, new.topic)) for new in self._covering(old)
+            ]
+            surviving = blocks
+            for part in dict.fromkeys(part for _, parts in lost_by for part in parts):
+                if left := _without(blocks, (new.required for new, parts in lost_by if part not in parts)):
+                    new, parts = next(pair for pair in lost_by if pair[0].required.shared_with(left[0]).size)
+                    failures[parts[part]] = None
+                    surviving = _without(surviving, left)
+                    pairs.append((old, new))
+            weaker += _without(blocks, surviving)
+        if not failures:
+            return
+        changed = next((new for old, new in pairs if old.topic.tolerate or new.topic.tolerate), None)
+        self.lower_entries.append(LowerEntry(key, [*failures], follows_file=changed is None))
+        if changed is not None:
+            place = changed.topic.place.below("tolerate") if changed.topic.tolerate else changed.topic.place
+            message = phrase("level-lowered", key=key, failures=", or ".join(failures), routes=self._describe(weaker))
+            location = location_of(changed.loaded, place)
+            yield Weakening("lower-tolerance", message, location, f"{key} tolerate", _size(weaker) * len(failures))
 
     def _other_arrivals(self, key: str, kept: Sequence[tuple[_Requirement, list[_Block]]]) -> Iterator[Weakening]:
         """Yield the routes on which a message may now arrive under a name that was wrong."""

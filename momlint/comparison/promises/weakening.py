@@ -8,7 +8,7 @@ from momlint.analysers.catalogue import rule_names, selector_named
 from momlint.base.phrasing import listed, phrase
 from momlint.comparison.promises.duplicates import allowed_duplicates
 from momlint.comparison.promises.failures import FailureComparison
-from momlint.comparison.promises.records import Location, Weakening, location_of
+from momlint.comparison.promises.records import Location, LowerEntry, Weakening, location_of
 from momlint.comparison.promises.renames import Renames
 from momlint.comparison.promises.routes import RouteComparison
 from momlint.comparison.promises.specs import weaker_specs
@@ -32,12 +32,18 @@ def weaker_promises(old: LoadedTopology, successors: Sequence[LoadedTopology]) -
     assert old.topology is not None
     renames = Renames(old.topology, [new.topology for new in successors if new.topology is not None])
     old = renames.applied(old)
+    failures = [FailureComparison(old, new) for new in successors]
+    has_readable_failures = unreadable.isdisjoint(("failures", "groups"))
+    lower_entries: list[LowerEntry] = []
     if "topics" not in unreadable:
-        yield from RouteComparison(old, successors).weakenings()
+        routes = RouteComparison(old, successors, failures if has_readable_failures else ())
+        yield from routes.weakenings()
+        lower_entries = routes.lower_entries
         yield from allowed_duplicates(old, successors)
-    for new in successors:
-        if unreadable.isdisjoint(("failures", "groups")):
-            yield from FailureComparison(old, new).weakenings()
+    for new, comparison in zip(successors, failures, strict=True):
+        # An unreadable entry may have had a `tolerate`.
+        if has_readable_failures and not (comparison.has_levels and "topics" in unreadable):
+            yield from comparison.weakenings(lower_entries)
         yield from _new_suppressions(old, new)
     if len(successors) == 1 and not unreadable:
         yield from weaker_specs(old, successors[0], renames)

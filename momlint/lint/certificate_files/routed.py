@@ -22,6 +22,7 @@ from momlint.analysers.routed.certificate.form import (
 from momlint.base.access import Access, read_regular
 from momlint.base.errors import UsageError
 from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.topology.service_levels import has_service_levels
 from momlint.model.topology.uplinks import hub_routed, needs_each_uplink
 from momlint.units.opening import open_file
 
@@ -42,6 +43,8 @@ class VerifiedRecord:
     topology: str
     shown: ProvedCounts
     uncovered: Sequence[str] = ()
+    #: Whether entries of ``topics`` have their own ``tolerate``.
+    has_levels: bool = False
 
 
 def read_records(path: str) -> list[dict[str, Any]]:
@@ -63,7 +66,8 @@ def accept(record: Mapping[str, Any], folder: str) -> VerifiedRecord:
     except InvalidCertificate as error:
         advice = _LEGACY_ADVICE if is_legacy(record) else ""
         raise InvalidCertificate(f"{main}: `{topology.name}`: {error}{advice}") from error
-    return VerifiedRecord(main, topology.name, shown, _uncovered(loaded, hubs_only=record.get("leaves") == HUBS_ONLY))
+    uncovered = _uncovered(loaded, hubs_only=record.get("leaves") == HUBS_ONLY)
+    return VerifiedRecord(main, topology.name, shown, uncovered, has_service_levels(topology))
 
 
 def _uncovered(loaded: LoadedTopology, *, hubs_only: bool) -> list[str]:

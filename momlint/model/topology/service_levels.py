@@ -7,15 +7,13 @@ and ``never`` are checked in each of them.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from functools import reduce
-from itertools import product
 from typing import NamedTuple
 
 from momlint.findings import Place
 from momlint.model.topology.resolved import Tolerate, Topic, Topology
-from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
+from momlint.model.topology.tolerated import ToleratedCase
 
 
 class ServiceLevel(NamedTuple):
@@ -52,6 +50,14 @@ def service_levels(topology: Topology) -> list[ServiceLevel]:
     return [ServiceLevel(tolerate, topics, tolerate is default) for tolerate, topics in topics_of.items()]
 
 
+def required_levels(topology: Topology) -> list[ServiceLevel]:
+    """Return the levels that require a delivery. Without a ``tolerate`` on an entry, that is the level of the file."""
+    levels = service_levels(topology)
+    if not has_service_levels(topology):
+        return levels
+    return [level for level in levels if level.topics or topology.subscriptions]
+
+
 def with_tolerate(topology: Topology, tolerate: Tolerate | None) -> Topology:
     """Return a topology in which all entries have one ``tolerate``."""
     topics = topology.topics
@@ -79,39 +85,25 @@ def union_of(tolerances: Sequence[Tolerate]) -> Tolerate:
     )
 
 
-def common_tolerate(topology: Topology) -> Tolerate | None:
-    """Return the failures that every entry and every subscription must survive, or None if there are none."""
-    levels = service_levels(topology)
-    if len(levels) > 1 and not (levels[0].topics or topology.subscriptions):
-        del levels[0]
-    tolerances = [level.tolerate for level in levels if level.tolerate is not None]
-    if len(tolerances) < len(levels):
-        return None
-    return reduce(_shared, tolerances)
+class IntolerantEntries:
+    """Finds the entries whose own level does not cover a failure. Failures with the same entries share one set."""
 
+    def __init__(self, topology: Topology) -> None:
+        self._levels = service_levels(topology) if has_service_levels(topology) else []
+        self._keys: dict[tuple[bool, ...], frozenset[str | None]] = {}
 
-def _shared(first: Tolerate, second: Tolerate) -> Tolerate:
-    cases = (ToleratedCase(*map(_shared_limit, *pair)) for pair in product(first.cases, second.cases))
-    shared = replace(
-        _with_cases(first, cases),
-        restarts=min(first.restarts, second.restarts),
-        machines=min(first.machines, second.machines),
-        zones=min(first.zones, second.zones),
-        drains=min(first.drains, second.drains),
-    )
-    if shared.has_failures or shared.domain_counts:
-        return shared
-    return replace(shared, unprotected=frozenset(), unprotected_entries={})
+    def of(self, covers: Callable[[Tolerate], bool], *, is_planned: bool = False) -> frozenset[str | None]:
+        """Return their keys, given whether a ``tolerate`` `covers` the failure.
 
-
-def _shared_limit(first: FailureLimit, second: FailureLimit) -> FailureLimit:
-    """Like `FailureLimit.shared_with`, but keep what the messages and the stores need."""
-    shared = first.shared_with(second)
-    selective = [limit for limit in (first, second) if limit.among is not None]
-    if shared.among is None:
-        return shared
-    names = tuple(name for name in selective[0].names if name in selective[-1].names)
-    return shared._replace(names=names, has_members=all(limit.has_members for limit in selective))
+        A failure that no level covers is only simulated, and has none, unless it `is_planned`.
+        """
+        is_covered = tuple(level.tolerate is not None and covers(level.tolerate) for level in self._levels)
+        if not (is_planned or any(is_covered)):
+            return frozenset()
+        if is_covered not in self._keys:
+            others = (level.keys for level, covered in zip(self._levels, is_covered, strict=True) if not covered)
+            self._keys[is_covered] = frozenset().union(*others)
+        return self._keys[is_covered]
 
 
 def _with_cases(tolerate: Tolerate, cases: Iterable[ToleratedCase]) -> Tolerate:

@@ -101,7 +101,7 @@ def between_hubs(topology: Topology) -> Topology:
     for topic in required_topics(topology):
         publishers = sorted({hub for broker in topic.publishers for hub in first_hubs[broker]})
         subscribers = sorted({hub for broker in topic.subscribers for hub in last_hubs[broker]})
-        topics.append(Topic(topic.name, topic.place, tuple(publishers), tuple(subscribers)))
+        topics.append(Topic(topic.name, topic.place, tuple(publishers), tuple(subscribers), tolerate=topic.tolerate))
     return replace(topology, topics=topics, uplinks="best")
 
 

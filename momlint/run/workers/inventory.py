@@ -44,6 +44,7 @@ from momlint.run.workers.inventory_rows import (
     InputRow,
     LinkRow,
     RequirementRow,
+    ServiceLevelRow,
     SubscriptionRow,
     TopicRow,
 )
@@ -153,6 +154,10 @@ def _add_opened(tables: FileTables, file: str, opened: Opened) -> None:
 
 
 def _add_requirements(tables: FileTables, file: str, report: Report) -> None:
+    for level in report.verdict.service_levels:
+        tables.service_levels += [
+            ServiceLevelRow(file, mask(key), mask(level.survives) or None) for key in level.topics
+        ]
     for requirement in report.verdict.requirements:
         tables.requirements.append(
             RequirementRow(

@@ -158,6 +158,15 @@ class RequirementRow:
     exempt: int
 
 
+@dataclass(frozen=True, slots=True)
+class ServiceLevelRow:
+    """One row of the `service_levels` table: the failures that a topic must survive, as the verdict words them."""
+
+    file: str
+    topic: str
+    survives: str | None
+
+
 @dataclass(slots=True)
 class FileTables:
     """The table rows of one unit. `failure` holds a read error, and `wanted` the URLs of tables to fetch."""
@@ -172,6 +181,7 @@ class FileTables:
     subscriptions: list[SubscriptionRow] = field(default_factory=list)
     inputs: list[InputRow] = field(default_factory=list)
     requirements: list[RequirementRow] = field(default_factory=list)
+    service_levels: list[ServiceLevelRow] = field(default_factory=list)
     failure: str | None = None
     wanted: list[str] = field(default_factory=list)
 

@@ -57,7 +57,8 @@ class HarmlessEdits:
     def __init__(self, old: OpenedTopology, new: OpenedTopology) -> None:
         self._old, self._new = _NamedTopology(old), _NamedTopology(new)
         # What a return to the old version would weaken, the edit has strengthened.
-        has_new_failures = any(FailureComparison(new.loaded, old.loaded).weakenings())
+        self._reversed = FailureComparison(new.loaded, old.loaded)
+        has_new_failures = any(self._reversed.weakenings())
         self._is_comparable = (
             not has_new_failures
             and self._new.colours <= self._old.colours
@@ -86,6 +87,8 @@ class HarmlessEdits:
         if key not in self._new.topics:  # Without topics, any two brokers need a route.
             return self._new.brokers.keys() <= self._old.brokers.keys()
         old, new = self._old.topics[key], self._new.topics[key]
+        if self._reversed.lost_by(new, old):
+            return False
         for role in ("publishers", "subscribers", "never"):
             if not {*self._new.names(getattr(new, role))}.issubset(self._old.names(getattr(old, role))):
                 return False

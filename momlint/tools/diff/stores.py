@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping
+from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
+from momlint.analysers.bridged.answers.store_levels import StoreLevels
 from momlint.analysers.stores.declared import declared_outages
 from momlint.analysers.stores.domains import domain_outages, judge_store
 from momlint.analysers.stores.outages import placement_of, stopping_failure
@@ -32,7 +34,7 @@ def weakened_stores(old: OpenedTopology, new: OpenedTopology, renamed: Mapping[s
 
     Stores that one setting weakens in the same way share a change. `renamed` maps old broker names to new ones.
     """
-    return _compared(old, new, renamed, _losses)
+    return _compared(old, new, renamed, partial(_losses, StoreLevels(new.topology, _BY_DEFAULT)))
 
 
 def strengthened_stores(old: OpenedTopology, new: OpenedTopology, renamed: Mapping[str, str]) -> list[StoreChange]:
@@ -89,17 +91,20 @@ def _change(new: OpenedTopology, cluster: Cluster, store: Store, location: Locat
     )
 
 
-def _losses(new: OpenedTopology, cluster: Cluster, store: Store, former: _Former) -> Iterator[StoreChange]:
+def _losses(
+    levels: StoreLevels, new: OpenedTopology, cluster: Cluster, store: Store, former: _Former
+) -> Iterator[StoreChange]:
     """Yield a change if a store survives fewer failures than before, and another if a restart now loses its messages.
 
     A change is breaking if the store no longer meets the tolerance.
     """
-    was, now, tolerance = former.strength, strength_of(cluster, store), new.topology.tolerate or _BY_DEFAULT
+    was, now, tolerance = former.strength, strength_of(cluster, store), levels.of(cluster, store)
     change = partial(_change, new, cluster, store)
     is_subscribers = store is cluster.subscriber_store
     # Both numbers must be known. The store in which messages wait for subscribers counts only for restarts.
     if was.failures is not None and now.failures is not None and now.failures < was.failures and not is_subscribers:
-        is_breaking = now.failures < tolerance.brokers or _stops(new.topology, cluster, store)
+        topology = replace(new.topology, tolerate=tolerance)
+        is_breaking = now.failures < tolerance.brokers or _stops(topology, cluster, store)
         weakening = change(_deciding_setting(cluster, store, former.store), breaking=is_breaking)
         yield weakening._replace(old_failures=was.failures, new_failures=now.failures)
     is_built_in = store in cluster.own_stores or store is cluster.quorum

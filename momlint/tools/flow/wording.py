@@ -108,3 +108,10 @@ def describe_sharing(topology: Topology, sharing: Sharing) -> str:
         return f"The subscribers of {sharing.filter} may compete for each message at {names} (MOM309)."
     cause = f"the distribution is {sharing.rule} at {names}"
     return f"The subscribers of {sharing.filter} compete for each message, because {cause} (MOM309)."
+
+
+def describe_exemption(answer: RouteAnswer) -> str:
+    """Say why a route that loses its message is exempt."""
+    if answer.is_unbound:
+        return "The route is exempt in this failure, because the `tolerate` of its topics does not cover it."
+    return "The route is exempt in this failure, because `failures.unprotected` lists one of its ends."

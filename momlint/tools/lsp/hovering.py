@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 
 from momlint.analysers.answers import Route, RouteAnswer, describe_uplinks
 from momlint.analysers.catalogue import Rule
+from momlint.analysers.scopes import described_level
 from momlint.base.errors import InputTooLarge
 from momlint.base.nouns import BROKER
 from momlint.base.phrasing import arrow, counted, listed
@@ -73,7 +74,7 @@ def _on_client(topology: Topology, name: str) -> str:
 
 
 def on_topic(topology: Topology, name: str) -> str:
-    """Return Markdown that lists a topic's publishers, subscribers and budgets."""
+    """Return Markdown that lists a topic's publishers, subscribers, budgets and own ``tolerate``."""
     topic = next((declared for declared in topology.topics if declared.name == name), None)
     if topic is None:
         return f"topic {_code(name)} is not declared"
@@ -89,7 +90,11 @@ def on_topic(topology: Topology, name: str) -> str:
         budgets.append(f"at most {topic.max_latency_ms:g} ms")
     if topic.allows_duplicates:
         budgets.append("duplicates allowed")
-    return "\n\n".join([*parts, *([", ".join(budgets)] if budgets else [])])
+    if budgets:
+        parts.append(", ".join(budgets))
+    if topic.tolerate is not None:
+        parts.append(f"must survive {described_level(topology, topic.tolerate) or 'no further failure'}")
+    return "\n\n".join(parts)
 
 
 # Routed

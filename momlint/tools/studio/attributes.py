@@ -8,10 +8,13 @@ from typing import TYPE_CHECKING, TypeAlias
 from momlint.source.quoting import yaml_name
 
 if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Broker, Link, LinkFilter, Topic
 
 #: YAML values by attribute name. None means that the attribute is omitted.
 Attributes: TypeAlias = "dict[str, str | None]"
+#: The form's value for a ``tolerate`` that is no single word. The form leaves that unchanged.
+AS_WRITTEN = "as-written"
 
 
 def broker_attributes(broker: Broker) -> Attributes:
@@ -47,6 +50,15 @@ def topic_attributes(topic: Topic) -> Attributes:
         "max_hops": figure(topic.max_hops, None),
         "duplicates": "allow" if topic.allows_duplicates else None,
     }
+
+
+def written_tolerate(loaded: LoadedTopology, topic: Topic) -> str | None:
+    """Return the word that a topic has as its ``tolerate``, `AS_WRITTEN` for any other form, or None."""
+    model = loaded.checked[topic.place.document].model
+    entry = (model.topics or {}).get(topic.name) if model else None
+    if entry is None or entry.tolerate is None:
+        return None
+    return entry.tolerate if isinstance(entry.tolerate, str) else AS_WRITTEN
 
 
 def filter_of(pattern: str, strip: str, add: str, *, deny: bool, to: str = "", to_syntax: str = "") -> Attributes:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
-from momlint.tools.studio.attributes import figure
+from momlint.tools.studio.attributes import figure, written_tolerate
 from momlint.tools.studio.overrides import overridable_links
 from momlint.tools.studio.removing import has_id
 from momlint.tools.studio.requests import INTERESTS
@@ -51,6 +51,7 @@ def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[
                 "max_latency_ms": _shown(topic.max_latency_ms, None),
                 "max_hops": _shown(topic.max_hops, None),
                 "duplicates": topic.allows_duplicates,
+                "tolerate": written_tolerate(loaded, topic) or "",
             }
             for topic in topology.topics
         ],

@@ -8,10 +8,12 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, get_args
 
 from momlint.base.errors import MomlintError
+from momlint.model.topology.sections.failures_model import ToleratedWord
 from momlint.tools.studio.attributes import (
+    AS_WRITTEN,
     Attributes,
     broker_attributes,
     figure,
@@ -22,6 +24,7 @@ from momlint.tools.studio.attributes import (
     per_direction,
     quoted,
     topic_attributes,
+    written_tolerate,
 )
 from momlint.tools.studio.editing import Editing
 
@@ -196,7 +199,8 @@ def _change_topic(request: Mapping[str, Any]) -> EditRequest:
     attributes = _topic_from_request(request)
 
     def do(editing: Editing) -> None:
-        known = (topic_attributes(topic) for topic in editing.topology.topics if topic.name == name)
+        topics = (topic for topic in editing.topology.topics if topic.name == name)
+        known = (topic_attributes(topic) | {"tolerate": written_tolerate(editing.loaded, topic)} for topic in topics)
         editing.change_topic(name, publishers, subscribers, _new(attributes, known))
 
     return EditRequest(f"Topic {name} changed", do, Renamed("topic", old, name))
@@ -208,7 +212,12 @@ def _topic_from_request(request: Mapping[str, Any]) -> Attributes:
     attributes = {key: figure(_number(request, key, None), None) for key in limits}
     if "duplicates" in request:
         attributes["duplicates"] = "allow" if request["duplicates"] is True else None
-    return attributes
+    tolerate = word(request, "tolerate")
+    if "tolerate" not in request or tolerate == AS_WRITTEN:
+        return attributes
+    if tolerate and tolerate not in get_args(ToleratedWord):
+        raise RequestRefused(400, f"`tolerate` must be empty, or one of {', '.join(get_args(ToleratedWord))}")
+    return attributes | {"tolerate": tolerate or None}
 
 
 def _interest(request: Mapping[str, Any]) -> tuple[str, str, str]:

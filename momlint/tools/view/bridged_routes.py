@@ -208,6 +208,8 @@ class BridgedRoutes:
         if answer.down:
             failed = joined([*map(self._name, answer.down)])
             return DrawnPath((), (), (), f"exempt: no broker takes over the clients of {failed}", arrives=True)
+        if answer.status == "exempt" and answer.is_unbound:
+            return DrawnPath((), (), (), "exempt: it does not arrive, and need not survive this failure", arrives=True)
         if answer.status == "exempt":
             return DrawnPath((), (), (), "exempt: the scenario leaves no links between its ends", arrives=True)
         walk, destination = answer.worst, self._name(answer.dest)

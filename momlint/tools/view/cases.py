@@ -10,13 +10,16 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.answers import Length
+from momlint.analysers.scopes import described_level
 from momlint.findings.verdict import REQUIRED, State
+from momlint.model.topology.service_levels import has_service_levels, service_levels
 from momlint.tools.view.form import Picture
 from momlint.tools.view.requirements import is_over_budget
 from momlint.tools.view.results import DrawnRequirement, RequirementSummary, Result, WorstCase
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Report
+    from momlint.model.topology.resolved import Topology
 
 _SEVERITIES: Final[dict[Result, int]] = {"exempt": 0, "holds": 1, "open": 2, "fails": 3}
 #: These rules report what one colour cuts off, which says nothing about the others.
@@ -43,9 +46,27 @@ def add_worst_cases(
             others = {state: _unproved(summary) for state, summary in requirement.others.items()}
             settled = requirement._replace(usual=_unproved(requirement.usual), others=others)
         if picture.tolerated != "none":
-            worst = _worst_traced(picture, settled, traced)
+            # A forbidden route must stay closed in every failure.
+            bound = [state for state in traced if topic not in picture.states[state].unbound or _fails(settled, state)]
+            worst = _worst_traced(picture, settled, bound)
             settled = settled._replace(worst=_with_verdict(settled, worst, refuting.get(topic), is_whole=is_whole))
         picture.requirements[number] = settled
+
+
+def add_service_levels(picture: Picture, topologies: Sequence[Topology]) -> None:
+    """Name the failures that each requirement must survive, if an entry has its own ``tolerate``."""
+    if not any(map(has_service_levels, topologies)):
+        return
+    survives: dict[str, str] = {}
+    for topology in topologies:
+        for level in service_levels(topology):
+            names = (topic.name for topic in level.topics)
+            survives.update(dict.fromkeys(names, described_level(topology, level.tolerate)))
+    picture.requirements = [drawn._replace(survives=survives[drawn.record.topic]) for drawn in picture.requirements]
+
+
+def _fails(requirement: DrawnRequirement, state: int) -> bool:
+    return state in requirement.others and requirement.others[state].result == "fails"
 
 
 def _unsettled(picture: Picture, findings: Sequence[Finding], report: Report) -> set[str]:

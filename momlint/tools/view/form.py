@@ -368,6 +368,8 @@ class DrawnScenario(NamedTuple):
     faults: tuple[tuple[int, ...], tuple[int, ...]] | None = None
     #: Whether something fails, and ``tolerate`` covers that.
     is_tolerated: bool = False
+    #: The keys of the entries that need not survive it.
+    unbound: frozenset[str | None] = frozenset()
 
 
 class DrawnPath(NamedTuple):

@@ -33,7 +33,7 @@ from momlint.model.units import first_file
 from momlint.report.causes import by_cause
 from momlint.source.collector import collector_paused
 from momlint.tools.view.broker_sets import add_broker_sets
-from momlint.tools.view.cases import add_worst_cases
+from momlint.tools.view.cases import add_service_levels, add_worst_cases
 from momlint.tools.view.clients import add_clients
 from momlint.tools.view.finding_cases import case_of
 from momlint.tools.view.form import DrawOptions, Picture, SourceLocations
@@ -306,6 +306,7 @@ def _diagram(
         picture = merged(opened.network_name(topologies[0]), pictures, groups)
     mark_faults(picture, findings)
     add_worst_cases(picture, findings, report, content.unfiltered[number])
+    add_service_levels(picture, topologies)
     if picture.brokers and opened is not None:
         indices = count()
         brokers = [{broker.id: next(indices) for broker in topology.brokers} for topology in topologies]

@@ -204,6 +204,7 @@ def _joined_scenario(parts: Sequence[_Part], number: int, key: _ScenarioKey) -> 
         takeover=tuple((shift + broker, shift + target, clients) for shift, (broker, target, clients) in moves),
         members=tuple(member for _, state in drawn for member in state.members),
         failed=failed,
+        unbound=frozenset().union(*(state.unbound for _, state in drawn)),
         lost=lost,
         lacks_pairs=is_partial or any(state.lacks_pairs for _, state in drawn),
         lacks_routes=is_partial or any(state.lacks_routes for _, state in drawn),

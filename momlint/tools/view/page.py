@@ -171,6 +171,8 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
             entry |= {"estate": number, "routes": requirement.routes, "omitted": requirement.omitted}
             entry |= {"usual": requirement.usual, "others": requirement.others}
             entry["worst"] = requirement.worst and _set_fields(requirement.worst)
+            if requirement.survives is not None:
+                entry["survives"] = mask(requirement.survives)
             if requirement.worst and requirement.worst.finding is not None:
                 # The page folds the findings of one cause, so their positions differ from those in the report.
                 cited = gathered.report.findings[requirement.worst.finding]
@@ -206,7 +208,7 @@ def _topology(picture: Picture, deployment_name: str) -> dict[str, Any]:
         "brokers": [broker._asdict() for broker in picture.brokers],
         "links": [link._asdict() for link in picture.links],
         "topics": [topic._asdict() for topic in picture.topics],
-        "states": [_set_fields(state) for state in picture.states],
+        **_states(picture.states),
         # Lists are smaller than objects, and there are many paths.
         "ways": [list(path) for path in picture.ways],
         "pairs": [*map(_pair, picture.pairs)],
@@ -214,6 +216,17 @@ def _topology(picture: Picture, deployment_name: str) -> dict[str, Any]:
         "covered": [number for number, pair in enumerate(picture.pairs) if pair.is_covered],
         **({"clients": [client._asdict() for client in picture.clients]} if picture.clients else {}),
     }
+
+
+def _states(states: Sequence[DrawnScenario]) -> dict[str, Any]:
+    """Serialise the scenarios. Many share their `unbound` topics, so each has only an index into a list of those."""
+    numbers: dict[frozenset[str | None], int] = {}
+    entries = [_set_fields(state) for state in states]
+    for entry in entries:
+        if "unbound" in entry:
+            entry["unbound"] = numbers.setdefault(entry["unbound"], len(numbers))
+    unbound = [sorted(mask(key) for key in keys if key is not None) for keys in numbers]
+    return {"states": entries, **({"unboundTopics": unbound} if unbound else {})}
 
 
 def _pair(pair: Pair) -> list[object]:

@@ -56,3 +56,5 @@ class DrawnRequirement(NamedTuple):
     others: dict[int, RequirementSummary]
     omitted: int = 0
     worst: WorstCase | None = None
+    #: The tolerated failures that it must survive, if the entries of its topology have their own ``tolerate``.
+    survives: str | None = None

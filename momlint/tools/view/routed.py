@@ -199,7 +199,8 @@ def _drawn_scenario(
         colour = loaded.topology.colours[scenario.colour]
         name, at = colour.name, places.of(loaded, colour.place.key)
     links, brokers = (tuple(sorted(elements)) for elements in scenario.failure)
-    return DrawnScenario(name, kind, links, brokers, at, takeover=scenario.moves, is_tolerated=scenario.is_tolerated)
+    drawn_scenario = DrawnScenario(name, kind, links, brokers, at, takeover=scenario.moves)
+    return drawn_scenario._replace(is_tolerated=scenario.is_tolerated, unbound=scenario.unbound)
 
 
 def _shown_routes(
@@ -250,6 +251,8 @@ class _PairDrawer:
         """Draw an answer, and compare its path with the `usual` one."""
         path = self._path(answer)
         ways = (self._picture.way(path),)
+        if answer.is_unbound and answer.status == "exempt":
+            return PairDelivery("exempt", ways, is_exempt=True)
         if answer.down or answer.is_cut:
             return PairDelivery("cut", ways, is_exempt=answer.status in ("down", "exempt"))
         if answer.status == "lost":

@@ -41,4 +41,5 @@ def state_of(
         members=scenario.members,
         failed=scenario.names,
         is_tolerated=kind == "promised",
+        unbound=scenario.unbound,
     )

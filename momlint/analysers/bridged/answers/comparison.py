@@ -16,6 +16,7 @@ from momlint.analysers.bridged.answers.clients import Clients
 from momlint.analysers.bridged.answers.difference import Difference
 from momlint.analysers.bridged.answers.message import TracedMessage
 from momlint.analysers.bridged.answers.network import comparable_relays
+from momlint.analysers.bridged.answers.scenarios import Scenarios
 from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
@@ -44,7 +45,7 @@ class VersionComparison:
 
     def __init__(self, old: Topology, new: Topology, renamed: Mapping[str, str]) -> None:
         self._old, self._new = comparable_relays(old, new)
-        self._renamed = renamed
+        self._renamed, self._scenarios = renamed, Scenarios(self._new)
         self._normal = Difference(self._old, self._new, renamed)
 
     @property
@@ -104,7 +105,8 @@ class VersionComparison:
             raise TooLarge
 
     def _changes(self, scenario: Scenario) -> Iterator[FlowChange]:
-        difference = Difference(self._in_old(scenario).working, scenario.working, self._renamed)
+        unbound = self._scenarios.unbound(scenario)
+        difference = Difference(self._in_old(scenario).working, scenario.working, self._renamed, unbound)
         colour = None if scenario.colour is None else scenario.colour.name
         failure = FailureScenario(scenario.names, colour)
         may_cut_off = self._new.topology.unprotected and scenario.failed and is_tolerated(scenario)

@@ -113,9 +113,15 @@ class _Version:
 
 
 class Difference:
-    """Compares two topologies from `comparable_relays`. `renamed` maps old broker names to new ones."""
+    """Compares two topologies from `comparable_relays`. `renamed` maps old broker names to new ones.
 
-    def __init__(self, before: Relay, after: Relay, renamed: Mapping[str, str]) -> None:
+    A loss is not breaking for the entries with the `unbound` keys. None among them stands for all other subscribers.
+    """
+
+    def __init__(
+        self, before: Relay, after: Relay, renamed: Mapping[str, str], unbound: Collection[str | None] = ()
+    ) -> None:
+        self._unbound = unbound
         self._old, self._new = _Version(before, renamed), _Version(after, {})
         self._filters = FilterDescriber(self._new.relay.language)
         self._affected = affected_topics(
@@ -342,9 +348,13 @@ class Difference:
         because that changes the broker's behaviour.
         """
         latest = self._new if broker in self._new.index else self._old
-        if latest.may_subscribe(broker) or latest.matching(broker, example, rewrite):
+        if latest.may_subscribe(broker) and None not in self._unbound:
             return True
-        return any(need.local for need in self._old.matching(broker, example, rewrite))
+        if any(need.entry not in self._unbound for need in latest.matching(broker, example, rewrite)):
+            return True
+        return any(
+            need.local and need.entry not in self._unbound for need in self._old.matching(broker, example, rewrite)
+        )
 
     def _still_served(
         self, broker: str, example: Tokens, lost: Sequence[Rewritten], gained: Sequence[Rewritten]

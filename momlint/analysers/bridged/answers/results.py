@@ -7,7 +7,7 @@ is an integer with one bit per broker.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from functools import cached_property
@@ -40,6 +40,7 @@ _STATUSES: Final[dict[Result, Status]] = {
     "leaks": "leaks",
     "unknown": "in doubt",
 }
+_IF_UNBOUND: Final[dict[Status, Status]] = {"lost": "exempt", "late": "holds"}
 
 
 class RequiredAnswers:
@@ -77,16 +78,16 @@ class RequiredAnswers:
         """Return the topic of a route's requirement. An entry has several if it shares the publishers of others."""
         return self.checker.sets[route.group].requirement.topic
 
-    def in_scenario(self, scenario: Scenario) -> ScenarioAnswers:
-        """Check all routes in a scenario."""
-        return ScenarioAnswers(self, scenario)
+    def in_scenario(self, scenario: Scenario, unbound: Container[str | None] = ()) -> ScenarioAnswers:
+        """Check all routes in a scenario. The entries with the `unbound` keys need not survive it."""
+        return ScenarioAnswers(self, scenario, unbound)
 
 
 class ScenarioAnswers:
     """The answers for all routes in one scenario."""
 
-    def __init__(self, required: RequiredAnswers, scenario: Scenario) -> None:
-        self._required, self._checker = required, required.checker
+    def __init__(self, required: RequiredAnswers, scenario: Scenario, unbound: Container[str | None]) -> None:
+        self._required, self._checker, self._unbound_keys = required, required.checker, unbound
         # The copies of a scenario cache the topology that it leaves, so that is not kept.
         self.results, self.scenario = required.checker.of(replace(scenario)), scenario
 
@@ -94,6 +95,13 @@ class ScenarioAnswers:
         # A later scenario may have added the routes on which it leaks.
         is_known = group < len(self.results.publishers)
         return self.results.publishers[group] if is_known else {"blocked": self._checker.sets[group].publishers}
+
+    def _is_unbound(self, routes: RouteSet) -> bool:
+        return not routes.is_forbidden and routes.requirement.entry in self._unbound_keys
+
+    def _status(self, routes: RouteSet, result: Result) -> Status:
+        status = _STATUSES[result]
+        return _IF_UNBOUND.get(status, status) if self._is_unbound(routes) else status
 
     def statuses(self) -> Iterator[tuple[int, Status, int]]:
         """Yield each group with each status of its routes, and the set of the publishers that have it."""
@@ -107,7 +115,7 @@ class ScenarioAnswers:
                 if down:
                     yield group, "down", down
                 if publishers != down:
-                    yield group, _STATUSES[result], publishers ^ down
+                    yield group, self._status(routes, result), publishers ^ down
 
     def counts(self) -> dict[str | None, Counter[Status]]:
         """Count the routes of each entry of ``topics`` with each status. None stands for ``subscriptions``."""
@@ -131,10 +139,11 @@ class ScenarioAnswers:
         down = [route.publisher] if publisher is None else []
         if subscriber is None and not route.is_forbidden:
             down.append(route.subscriber)
-        status = "down" if result == "exempt" and down else _STATUSES[result]
+        status = "down" if result == "exempt" and down else self._status(routes, result)
         stop = self._stop(routes, route.publisher, result, dest)
         walks = () if stop is None else (Walk(source, stop=stop),)
-        return RouteAnswer(status, source, dest, walks, down=tuple(dict.fromkeys(down)), is_cut=status == "exempt")
+        answer = RouteAnswer(status, source, dest, walks, down=tuple(dict.fromkeys(down)))
+        return answer._replace(is_cut=result == "exempt" and not down, is_unbound=self._is_unbound(routes))
 
     def _stop(self, routes: RouteSet, publisher: int, result: Result, dest: int) -> Stop | None:
         key, verdict = routes.requirement.topic.name, self.results.verdict

@@ -67,7 +67,7 @@ class BridgedAnswers(Scenarios, Answers):
     def prepare(self, scenario: Scenario) -> ScenarioAnswers:
         """Check all routes in a scenario, unless that is done. This takes most of the time of an answer."""
         if scenario not in self._checked:
-            self._checked[scenario] = self.required.in_scenario(self.applied(scenario))
+            self._checked[scenario] = self.required.in_scenario(self.applied(scenario), scenario.unbound)
         return self._checked[scenario]
 
     def routes(self) -> Iterator[Route]:

@@ -15,10 +15,12 @@ from momlint.analysers.answers import Crossable, Failure, Move, Scenario
 from momlint.analysers.bridged.model import scenarios
 from momlint.analysers.bridged.model.scenarios import FailureUnit, colours_of, elements, scenario_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.model.topology.service_levels import IntolerantEntries
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import Relay
     from momlint.findings import Witness
+    from momlint.model.topology.resolved import Tolerate
 
 #: A sample has `_WORK` divided by the cost of one tolerated failure, but at least `_FEWEST` and at most `_MOST`.
 _FEWEST, _MOST, _WORK = 5, 100, 400_000
@@ -31,6 +33,7 @@ class Scenarios:
 
     def __init__(self, relay: Relay) -> None:
         self.relay, self.topology = relay, relay.topology
+        self._intolerant = IntolerantEntries(self.topology)
 
     @cached_property
     def outcomes(self) -> Outcomes:
@@ -63,6 +66,7 @@ class Scenarios:
         units, down = scenario.units, scenario.down
         links = (arc.link for arc in self.relay.arcs if arc.is_cut(units))
         takeovers = ((broker, takeover) for broker in sorted(down) for takeover in scenario.moved.takeovers(broker))
+        intolerant, is_written = self._binding(scenario)
         return Scenario(
             Failure.of(links, down),
             colour=None if scenario.colour is None else self.topology.colours.index(scenario.colour),
@@ -71,7 +75,30 @@ class Scenarios:
             is_tolerated=bool(scenario.failed) and scenarios.is_tolerated(scenario),
             members=scenario.members,
             units=scenario.failed,
+            intolerant=intolerant,
+            is_written=is_written,
         )
+
+    def unbound(self, scenario: scenarios.Scenario) -> frozenset[str | None]:
+        """Return `Scenario.unbound` for the analyser's own record."""
+        intolerant, is_written = self._binding(scenario)
+        return frozenset() if is_written else intolerant
+
+    def _binding(self, scenario: scenarios.Scenario) -> tuple[frozenset[str | None], bool]:
+        """Return the entries whose service level lacks a failure, and whether a colour has that failure."""
+        if not scenario.failed:
+            return frozenset(), False
+        # A machine, a zone or a drain may take any number of members.
+        has_only_members = all(unit.members and unit.kind != "group" for unit in scenario.failed)
+
+        def covers(tolerate: Tolerate) -> bool:
+            return (has_only_members and bool(tolerate.domain_counts)) or scenarios.is_tolerated_by(tolerate, scenario)
+
+        return self._intolerant.of(covers), _effect(scenario) in self._written
+
+    @cached_property
+    def _written(self) -> set[object]:
+        return {*map(_effect, colours_of(self.relay))}
 
     def links_in_use(self, scenario: Scenario) -> Sequence[Crossable]:
         """Return each direction of a link that works in a scenario, between the brokers that it then connects."""

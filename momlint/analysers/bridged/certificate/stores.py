@@ -8,6 +8,7 @@ again, without the code that searches for failures.
 from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import combinations
 from typing import Any, NamedTuple
 
@@ -18,6 +19,7 @@ from momlint.analysers.bridged.model.required_stores import ClusterStore, Requir
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.service_levels import service_levels
 
 
 class _Name(NamedTuple):
@@ -100,11 +102,23 @@ def required_stores(relay: Relay, keys: Collection[str]) -> list[ClusterStore]:
 
 
 def _counts(relay: Relay, keys: Collection[str]) -> dict[_Name, _Count]:
-    """Count the copies of each store that some requirements need, if its cluster has several members that can fail."""
-    topology = relay.topology
+    """Count the copies of each store that some requirements need, in the worst failure of their service levels."""
+    counts: dict[_Name, _Count] = {}
+    for level in service_levels(relay.topology):
+        own = {topic.name for topic in level.topics if topic.name in keys}
+        stores = required_stores(relay, own)
+        for name, count in _counts_in_level(replace(relay.topology, tolerate=level.tolerate), stores).items():
+            known = counts.get(name)
+            if known is None or not count.is_enough or (known.is_enough and count.lost > known.lost):
+                counts[name] = count
+    return counts
+
+
+def _counts_in_level(topology: Topology, stores: Sequence[ClusterStore]) -> dict[_Name, _Count]:
+    """Count the copies of each of some stores, if its cluster has several members that can fail."""
     counts: dict[_Name, _Count] = {}
     by_kind: dict[Hashable, _Count | None] = {}
-    for held in required_stores(relay, keys):
+    for held in stores:
         cluster, store = topology.clusters[held.cluster], held.store
         # A count needs the store's copies, the copies that a write needs, and a known cluster size of at least two.
         if store.copies is None or not store.needs or not cluster.is_size_known or len(cluster.members) < 2:

@@ -524,9 +524,13 @@ def tolerance_of(relay: Relay) -> FailureCounter:
 
 def is_tolerated(colour: Scenario) -> bool:
     """Return whether a colour repeats a failure that ``tolerate`` covers."""
-    relay, tolerate = colour.normal, colour.normal.topology.tolerate
-    if tolerate is None:
-        return False
+    tolerate = colour.normal.topology.tolerate
+    return tolerate is not None and is_tolerated_by(tolerate, colour)
+
+
+def is_tolerated_by(tolerate: Tolerate, colour: Scenario) -> bool:
+    """Like `is_tolerated`, for the ``tolerate`` of one service level."""
+    relay = colour.normal
     if any(covers(case, colour.failed) for case in tolerate.cases):
         return True
     if not tolerate.groups:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -13,6 +14,7 @@ from momlint.analysers.routed.answers.tallies import Tallies
 from momlint.analysers.routed.answers.walks import Walks
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.walk_ends import served_ends
+from momlint.model.topology.service_levels import service_levels
 
 if TYPE_CHECKING:
     from momlint.analysers.explanations import Sharing
@@ -59,9 +61,11 @@ class RoutedAnswers(Scenarios, Answers):
     def _needs(self) -> Needs:
         return Needs.of(len(self.topology.brokers), self.topology.topics)
 
-    def topics_of(self, route: Route) -> list[Topic]:
-        """Return the entries of ``topics`` that a route stands for, in file order."""
+    def topics_of(self, route: Route, scenario: Scenario | None = None) -> list[Topic]:
+        """Return the entries of ``topics`` that a route stands for, in file order. A `scenario` must bind them."""
         topics = self._topics.of(route.publisher, route.subscriber)
+        if scenario is not None and scenario.unbound:
+            topics = [topic for topic in topics if topic.name not in scenario.unbound]
         return topics if route.topic is None else [topic for topic in topics if topic.name == route.topic]
 
     def prepare(self, routes: Iterable[Route], scenarios: Sequence[Scenario], topics: Sequence[Topic] = ()) -> None:
@@ -84,16 +88,25 @@ class RoutedAnswers(Scenarios, Answers):
 
         An answer that `is_brief` suits many routes. It has no ties, and has the other uplinks only if one is faulty.
         """
+        topics = self.topics_of(route, scenario)
+        answer = self._for_topics(route, scenario, topics, is_brief=is_brief)
+        if topics or not (scenario.unbound and self.topics_of(route)):
+            return answer
+        if answer.status == "in doubt":
+            answer = answer._replace(status="holds", walks=tuple(walk for walk in answer.walks if not walk.is_tie))
+        return answer._replace(status="exempt" if answer.status == "lost" else answer.status, is_unbound=True)
+
+    def _for_topics(self, route: Route, scenario: Scenario, topics: Sequence[Topic], *, is_brief: bool) -> RouteAnswer:
         walks = self.walks_for(route, scenario)
         table, colour = walks.table, walks.table.colour_of(scenario)
         source, dest, moves = served_ends(self.topology, table.overlay, colour, route.publisher, route.subscriber)
         if down := tuple(end for end in dict.fromkeys((source, dest)) if end in scenario.failure.brokers):
             return RouteAnswer("down", source, dest, moves=moves, down=down)
 
-        topics = self.topics_of(route)
         usual = walks.usual(source, dest, scenario, topics)
         if not usual.arrives and dest not in table.reached(colour, source):
-            status: Status = "exempt" if table.is_exempt(route, scenario) else "lost"
+            may_exempt = all(scenario.may_exempt(topic.name) for topic in topics)
+            status: Status = "exempt" if may_exempt and table.is_exempt(route, scenario) else "lost"
             return RouteAnswer(status, source, dest, (usual,), moves, is_cut=True)
 
         paths = [usual]
@@ -168,7 +181,13 @@ class RoutedAnswers(Scenarios, Answers):
         """Return the worst tolerated failure of each topic with a budget, if the search of ``check`` finds it."""
         from momlint.analysers.routed.answers.failure_search import worst_failures
 
-        return worst_failures(self.topology, topics, seconds)
+        worst: dict[str, WorstFailure] = {}
+        for level in service_levels(self.topology):
+            keys = level.keys
+            own = [topic for topic in topics if topic.name in keys]
+            if level.tolerate is not None:
+                worst |= worst_failures(replace(self.topology, tolerate=level.tolerate), own, seconds)
+        return worst
 
     def sharing(self, topic: str | None, publisher: int, subscriber: int | None) -> list[Sharing]:
         """Return how the routers distribute a topic, or else the topics that lead from one broker to another."""

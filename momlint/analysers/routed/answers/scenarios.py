@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from momlint.analysers.answers import Failure, Move, Scenario
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.recovery.colours import count_tolerated, groups_of, tolerated
+from momlint.model.topology.service_levels import IntolerantEntries
 from momlint.model.topology.takeover import ROLES, server_of
 
 if TYPE_CHECKING:
@@ -21,6 +22,7 @@ class Scenarios:
     def __init__(self, topology: Topology) -> None:
         self.topology = topology
         self._elements = Elements.of(topology)
+        self._intolerant = IntolerantEntries(topology)
 
     def scenario(self, failed: Sequence[str] = (), colour: str | None = None) -> Scenario:
         """Return a declared scenario, or else the one in which some links, brokers and groups are down."""
@@ -74,7 +76,22 @@ class Scenarios:
             for role in ROLES:
                 if (target := server_of(topology.takeover, failed, role, failure.brokers.__contains__)) is not None:
                     moves.append(Move(failed, target, topology.takeover[failed].noun(role)))
-        return Scenario(failure, colour, names, tuple(dict.fromkeys(moves)), any(failure) and self._tolerates(failure))
+        scenario = Scenario(failure, colour, names, tuple(dict.fromkeys(moves)))
+        if not any(failure):
+            return scenario
+        is_written = failure in self._written
+        intolerant = self._intolerant.of(
+            lambda tolerate: self._elements.promises(tolerate, *failure),
+            is_planned=colour is not None and not is_written,
+        )
+        return scenario._replace(is_tolerated=self._tolerates(failure), intolerant=intolerant, is_written=is_written)
+
+    @cached_property
+    def _written(self) -> set[Failure]:
+        """Return the failures of the colours that ``plan`` has not added."""
+        planned = self.topology.planned.scenarios if self.topology.planned else frozenset()
+        colours = (colour for colour in self.topology.colours if colour.name not in planned)
+        return {Failure.of(colour.failed_links, colour.failed_brokers) for colour in colours}
 
     def _tolerates(self, failure: Failure) -> bool:
         return self.topology.tolerate is not None and self._elements.promises(self.topology.tolerate, *failure)

@@ -36,6 +36,7 @@ class Tallies:
         self._starts = np.searchsorted(needs.topic, np.arange(len(topics) + 1))
         #: The verdict counts a route within one broker only if it is the topic's only route.
         self._is_counted = (self._sources != self._dests) | (np.diff(self._starts) == 1)[needs.topic]
+        self._masks: dict[frozenset[str | None], NDArray[np.bool_]] = {}
 
     def in_scenarios(self, scenarios: Sequence[Scenario]) -> list[dict[int, Tally]]:
         """Return the tally of each topic in the first scenario and in each that differs, by their positions."""
@@ -60,10 +61,21 @@ class Tallies:
         measured = table.outcomes.measure(table.colour_of(scenario))
         statuses = np.where(measured.arrives[positions], _HOLDS, _LOST)
         statuses[lengths.is_late] = _LATE
+        is_unbound = self._needs_of(scenario.unbound)
+        statuses[lengths.is_late & is_unbound] = _HOLDS
         if not measured.arrives.all():
-            statuses[table.exempt(scenario)[positions]] = _EXEMPT
+            is_cut_off = table.exempt(scenario)[positions]
+            if not scenario.accepts_cuts:
+                is_cut_off &= ~self._needs_of(scenario.intolerant)
+            statuses[is_cut_off | (is_unbound & (statuses == _LOST))] = _EXEMPT
             statuses[measured.is_down[positions]] = _DOWN
         return statuses
+
+    def _needs_of(self, keys: frozenset[str | None]) -> NDArray[np.bool_]:
+        """Mark the needs of the topics with some keys."""
+        if keys not in self._masks:
+            self._masks[keys] = np.array([topic.name in keys for topic in self._topics], np.bool_)[self._needs.topic]
+        return self._masks[keys]
 
     def _tally(self, number: int, statuses: NDArray[np.int64], measured: NeedLengths, scenario: Scenario) -> Tally:
         topic, own = self._topics[number], slice(*self._starts[number : number + 2])

@@ -9,11 +9,11 @@ links and brokers, and a *colour* is a state that the topology declares as a fai
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
-from itertools import chain, combinations, product
+from itertools import chain, combinations, compress, product
 from math import comb, prod
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
@@ -21,10 +21,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.routed.certificate.form import CUT, NONE, InvalidCertificate
+from momlint.model.topology.service_levels import has_service_levels, service_levels
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.super_tables import RecoveryTable
-    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.resolved import Tolerate, Topic, Topology
 
 Ints = NDArray[np.int64]
 Bools = NDArray[np.bool_]
@@ -79,7 +80,7 @@ class States(NamedTuple):
         colours_only = colours_only or topology.recovery_rows is not None
         declared = [(tuple(colour.failed_links), tuple(colour.failed_brokers)) for colour in topology.colours]
         nothing: Failed = ((), ())
-        tolerated = _tolerated_failures(topology)
+        tolerated = _tolerated_failures(topology, topology.tolerate)
         lacking = None if tolerated is None else sorted({nothing, *tolerated}.difference(declared))
         if colours_only and declared:
             return cls(declared, len(declared), 0, 0, None if lacking is None else len(lacking))
@@ -90,9 +91,41 @@ class States(NamedTuple):
         return cls(declared + [nothing] * intact + covered, len(declared), intact, len(covered), unspoken)
 
 
-def _tolerated_failures(topology: Topology) -> set[Failed] | None:
-    """Return the failure states that ``tolerate`` covers, including no failure. Return None if there are too many."""
-    tolerate = topology.tolerate
+def needed_cells(topology: Topology, states: States) -> list[Bools]:
+    """Mark the pairs that each state requires (bool[N * N]). States with the same service levels share an array.
+
+    A tolerated failure or a planned colour requires only the topics that tolerate it.
+    """
+    n = len(topology.brokers)
+    if not has_service_levels(topology):
+        return [_required_by(topology.topics, n)] * len(states.failed)
+    levels = [(level.topics, _tolerated_failures(topology, level.tolerate)) for level in service_levels(topology)]
+    planned = topology.planned.scenarios if topology.planned else frozenset()
+    written = {state for state, colour in enumerate(topology.colours) if colour.name not in planned}
+    shared: dict[tuple[bool, ...], Bools] = {}
+    needed = []
+    for state, failed in enumerate(states.failed):
+        binds_all = state in written or not any(failed)
+        # A level with too many failures to list counts as bound. That can only refuse a record.
+        is_bound = tuple(binds_all or failures is None or failed in failures for _, failures in levels)
+        if is_bound not in shared:
+            topics = [topic for own, _ in compress(levels, is_bound) for topic in own]
+            shared[is_bound] = _required_by(topics, n) if topics else np.zeros(n * n, bool)
+        needed.append(shared[is_bound])
+    return needed
+
+
+def _required_by(topics: Sequence[Topic], n: int) -> Bools:
+    """Mark the cells of the pairs that some topics require. Without topics, these are all pairs."""
+    needed = np.full((n, n), not topics)
+    for topic in topics:
+        needed[np.ix_(topic.subscribers, topic.publishers)] = True
+    np.fill_diagonal(needed, False)
+    return needed.reshape(-1)
+
+
+def _tolerated_failures(topology: Topology, tolerate: Tolerate | None) -> set[Failed] | None:
+    """Return the failure states that a ``tolerate`` covers, including no failure. Return None if there are too many."""
     if tolerate is None:
         return set()
     singles: dict[str, list[Failed]] = {
@@ -175,15 +208,17 @@ class CheckerInput:
             raise InvalidCertificate(f"the unit of cost, {unit}, does not divide the costs of all links")
         tail, head, link = (np.array([arc[place] for arc in arcs], np.int64) for place in range(3))
         n = len(topology.brokers)
-        needed = np.full((n, n), not topology.topics)
-        for topic in topology.topics:
-            needed[np.ix_(topic.subscribers, topic.publishers)] = True
-        np.fill_diagonal(needed, False)
+        needed = _required_by(topology.topics, n).reshape(n, n)
         stub = np.array([not broker.transit for broker in topology.brokers], bool)
         integer_costs = [cost.numerator for *_, cost in arcs]
         covered = needed | ~stub if only_required else np.ones((n, n), bool)
         np.fill_diagonal(covered, True)
         return cls(topology, n, tail, head, link, integer_costs, stub, states, needed.reshape(-1), covered.reshape(-1))
+
+    @cached_property
+    def needed_in(self) -> list[Bools]:
+        """Return the part of `needed` that each state requires."""
+        return needed_cells(self.topology, self.states)
 
     def down(self, state: int) -> tuple[Bools, Bools]:
         """Return the failed brokers (bool[N]) and the unusable directed links (bool[A]) of a state."""

@@ -28,7 +28,7 @@ from momlint.analysers.routed.certificate.form import (
     pack,
     write_potentials,
 )
-from momlint.analysers.routed.certificate.given import States
+from momlint.analysers.routed.certificate.given import States, needed_cells
 from momlint.analysers.routed.overlay.build import build, failure_masks
 from momlint.analysers.routed.overlay.columns import LinkData, blocks
 from momlint.analysers.routed.overlay.disconnections import disconnected_cells
@@ -135,7 +135,7 @@ def _claims(topology: Topology, overlay: Overlay, covered: NDArray[np.bool_]) ->
     else:
         walks = _path_costs(overlay, covered)
     levels = None if walks is None else _levels(overlay, walks, best, solved, healed, everywhere=everywhere)
-    cut = _cut_pairs(overlay, covered)
+    cut = _cut_pairs(overlay, covered, needed_cells(topology, states))
     declared = np.arange(overlay.colours) < states.colours
     return {
         "unit": str(solved.costs.unit),
@@ -249,13 +249,11 @@ def _cut_cells(overlay: Overlay, covered: NDArray[np.bool_]) -> Iterator[tuple[i
         yield colour, cells[covered[dest, loc] & ~(failed[dest] | failed[loc])]
 
 
-def _cut_pairs(overlay: Overlay, covered: NDArray[np.bool_]) -> NDArray[np.int64]:
-    """Count the required broker pairs that each colour disconnects while both ends are up (int64[C])."""
-    needed = np.zeros(overlay.keys.cells, bool)
-    needed[overlay.keys.cell(overlay.pair_dest, overlay.pair_source)] = True
+def _cut_pairs(overlay: Overlay, covered: NDArray[np.bool_], needed: Sequence[NDArray[np.bool_]]) -> NDArray[np.int64]:
+    """Count the `needed` broker pairs that each colour disconnects while both ends are up (int64[C])."""
     count = np.zeros(overlay.colours, np.int64)
     for colour, cells in _cut_cells(overlay, covered):
-        count[colour] = np.count_nonzero(needed[cells])
+        count[colour] = np.count_nonzero(needed[colour][cells])
     return count
 
 

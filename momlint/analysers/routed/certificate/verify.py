@@ -65,7 +65,7 @@ def verify(
         # Apply the state's path costs and next hops to the checker.
         part = slice(*claim.bounds[state : state + 2])
         changed = rerouted = claim.cells[part]
-        checker.value[changed] = values[part]
+        checker.value[changed], checker.needed = values[part], given.needed_in[state]
         if hops is not None and checker.hop is not None:
             state_hops = slice(*np.searchsorted(hops.key, (state * n * n, (state + 1) * n * n)))
             rerouted = hops.key[state_hops] - state * n * n
@@ -82,7 +82,7 @@ def verify(
         if (is_unproved := grade < levels[recheck // n]).any():
             wrong = np.argmax(is_unproved)
             given.refuse(state, int(recheck[wrong]), int(grade[wrong]), int(checker.value[recheck[wrong]]))
-        cut.append(np.count_nonzero(given.needed[recheck] & (checker.value[recheck] == CUT)))
+        cut.append(np.count_nonzero(checker.needed[recheck] & (checker.value[recheck] == CUT)))
         differs = hop != nearest[recheck]
         keys.append(state * n * n + recheck[differs])
         changed_hops.append(hop[differs])
@@ -103,6 +103,8 @@ class _CellChecker:
         self, given: CheckerInput, value: NDArray[Any], hop: Ints | None, cost: NDArray[Any], never: int
     ) -> None:
         self.given, self.value, self.hop, self.cost, self.never = given, value, hop, cost, never
+        #: The pairs that the state requires.
+        self.needed = given.needed
 
     def __call__(self, cells: Ints, dead: Bools) -> tuple[Ints, Ints]:
         """Check the claimed path costs, and return what they prove and the best next hop for each routing entry.
@@ -130,7 +132,7 @@ class _CellChecker:
             via_hop = _group_minimum(cells.size, owner[along], through[along], self.never)
         # Test the claims, weakest first. Each one that holds raises the level by one, starting from -1.
         is_cut = (claimed == CUT) & (np.bincount(owner[head_cost != CUT], minlength=cells.size) == 0)
-        holds = np.where(claimed >= 0, via_hop == claimed, is_cut | ((claimed == NONE) & ~self.given.needed[cells]))
+        holds = np.where(claimed >= 0, via_hop == claimed, is_cut | ((claimed == NONE) & ~self.needed[cells]))
         shortest = holds & np.where(claimed >= 0, best == claimed, is_cut)
         smallest = shortest & (is_cut | (nearest == hop))
         nearest[nearest == self.given.n] = NO_HOP

@@ -11,6 +11,7 @@ from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.recovery.colours import FailedElements, PlannedColour
 from momlint.model.topology.resolved import Colour, Tolerate, Topology
 from momlint.model.topology.resolved_plans import PlanRecord
+from momlint.model.topology.service_levels import has_service_levels
 from momlint.source.quoting import yaml_name
 
 
@@ -24,8 +25,9 @@ def network_digest(topology: Topology, colours: Iterable[PlannedColour]) -> str:
         (tolerate.links, tolerate.brokers, tolerate.groups),
         sorted((colour.name, colour.failure) for colour in colours),
     ]
-    for case in tolerate.alternatives:
-        network.append([(limit.most, sorted(limit.among or ())) for limit in case])
+    cases = [[(limit.most, sorted(limit.among or ())) for limit in case] for case in tolerate.alternatives]
+    # The order of the entries of `topics` changes no route.
+    network += sorted(cases) if has_service_levels(topology) else cases
     return hashlib.sha256(json.dumps(network).encode()).hexdigest()[:12]
 
 

@@ -25,13 +25,14 @@ from momlint.base.errors import UsageError
 from momlint.base.progress import announce_step
 from momlint.base.writing import atomic_replacement
 from momlint.model.topology.resolution.recovery_patterns import ColourMasks
+from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.spellings import scenario_key
 from momlint.model.topology.takeover import FailoverTargets
 from momlint.source.quoting import broker_cell, cell_name, yaml_name
 
 if TYPE_CHECKING:
+    from momlint.model.tolerated import ToleratedCase
     from momlint.model.topology.resolved import Link, Topology
-    from momlint.model.topology.tolerated import ToleratedCase
 
 #: The maximum number of listed colours in one Parquet row group.
 _GROUP = 1 << 22
@@ -229,15 +230,16 @@ def failures_yaml(
 ) -> Iterator[str]:
     """Yield the YAML text of a ``failures`` section that replaces the topology's own.
 
-    The section contains ``tolerate``, the planned colours, the rows of `table` (or a reference to `file`) and
-    ``takeover``. Raise `UsageError` if the name of a failed element is ambiguous (see `failure_names`).
+    The section contains the file's ``tolerate``, the planned colours, the rows of `table` (or a reference to `file`)
+    and ``takeover``. Raise `UsageError` if the name of a failed element is ambiguous (see `failure_names`).
     """
     yield "failures:\n"
-    if topology.tolerate is not None and topology.tolerate.alternatives:
-        yield f"  tolerate: [{', '.join(map(_tolerated_case, topology.tolerate.alternatives))}]\n"
-    elif topology.tolerate is not None:
-        groups = f", groups: {topology.tolerate.groups}" if topology.tolerate.groups else ""
-        yield f"  tolerate: {{links: {topology.tolerate.links}, brokers: {topology.tolerate.brokers}{groups}}}\n"
+    tolerate = default_tolerate(topology)
+    if tolerate is not None and tolerate.alternatives:
+        yield f"  tolerate: [{', '.join(map(_tolerated_case, tolerate.alternatives))}]\n"
+    elif tolerate is not None:
+        groups = f", groups: {tolerate.groups}" if tolerate.groups else ""
+        yield f"  tolerate: {{links: {tolerate.links}, brokers: {tolerate.brokers}{groups}}}\n"
     key = scenario_key(topology)
     if with_colours:
         yield f"  {key}:\n"

@@ -10,7 +10,7 @@ from __future__ import annotations
 import dataclasses
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import combinations
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
@@ -59,6 +59,12 @@ class ArrivalSpec:
     source: int
     dest: int
     exempt: tuple[int, ...] = ()
+
+
+def _only_in(budget: RoutingQuery, arrival: ArrivalSpec, colours: int) -> ArrivalSpec:
+    """Exempt a pair in those of all `colours` to which a budget does not apply."""
+    others = set(range(colours)).difference(budget.colours.tolist())
+    return replace(arrival, exempt=tuple(sorted(others.union(arrival.exempt))))
 
 
 def render_overlay(
@@ -132,7 +138,7 @@ def render_overlay(
         arrivals=[model.arrival(arrival, literal=literal) for arrival in arrivals],
         loops=loop_specs,
         budgets=[
-            model.arrival(arrival, literal=literal, hops=budget.bound)
+            model.arrival(_only_in(budget, arrival, overlay.colours), literal=literal, hops=budget.bound)
             for budget in budgets
             for arrival in model.arrivals_between(budget.sources, budget.dests)
         ],

@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.config_lines import ConfigLine, Lines
+from momlint.analysers.routed.levels import level_topologies
 from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW, Overlay
 from momlint.analysers.routed.overlay.tables import NEVER, count_hops, next_hops, usable_hops
@@ -45,6 +46,10 @@ class Covered:
     links: frozenset[int]
     colours: frozenset[int]
 
+    def union(self, other: Covered) -> Covered:
+        """Return what either covers."""
+        return Covered(self.rows | other.rows, self.links | other.links, self.colours | other.colours)
+
 
 def covered(topology: Topology, overlay: Overlay) -> Covered:
     """Return the routes, links and colours that deliveries depend on. `overlay` must include implied colours."""
@@ -52,7 +57,10 @@ def covered(topology: Topology, overlay: Overlay) -> Covered:
     links: set[int] = set()
     colours: set[int] = set()
     mixed_colours: list[int] = []
+    unbound = {number for number, colour in enumerate(topology.colours) if not colour.is_binding}
     for colour in range(overlay.colours):
+        if colour in unbound:
+            continue
         decided_by = basis(topology, overlay, colour)
         hop = usable_hops(overlay, colour)
         marked = _arriving(overlay, hop)
@@ -148,9 +156,12 @@ def section(loaded: LoadedTopology) -> ReportSection:
     title = f"Coverage of {topology.name} ({loaded.source.file})"
     if not topology.incomplete.isdisjoint(_NEEDED):
         return ReportSection(title, ("unknown: part of the topology could not be read",))
-    implied = implied_failures(topology, _MAX_TOLERATED, walks=True)
-    overlay = build(topology, None, implied.failures)[0]
-    all_lines = list(_lines(loaded, topology, covered(topology, overlay)))
+    coverage, beyond = Covered(frozenset(), frozenset(), frozenset()), 0
+    for level in level_topologies(topology):
+        implied = implied_failures(level, _MAX_TOLERATED, walks=True)
+        coverage = coverage.union(covered(level, build(level, None, implied.failures)[0]))
+        beyond = max(beyond, implied.beyond)
+    all_lines = list(_lines(loaded, topology, coverage))
     uncovered = sorted((line for line, is_covered in all_lines if not is_covered), key=lambda line: line.order)
     table = list(_table(all_lines))
     data = {
@@ -163,8 +174,8 @@ def section(loaded: LoadedTopology) -> ReportSection:
         "uncovered": [line.plain() for line in uncovered],
     }
     text = list(_report_lines(table, uncovered))
-    if implied.beyond:
-        text.append(f"not checked: `tolerate` covers {implied.beyond:,} failures, which is too many")
+    if beyond:
+        text.append(f"not checked: `tolerate` covers {beyond:,} failures, which is too many")
     return ReportSection(title, tuple(text), data)
 
 

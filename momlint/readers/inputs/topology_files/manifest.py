@@ -227,10 +227,10 @@ def _required_subscriptions(
             continue
         # The topic syntax is not known yet.
         is_filter = any(has_wildcards(key, syntax) for syntax in WILDCARDS)
-        # A plain topic has no wildcard, `arrives_as`, `never` or budget. With `is_partial`, it counts too.
+        # A plain topic has no wildcard, `arrives_as`, `never`, budget or `tolerate`. With `is_partial`, it counts too.
         forbids = topic.never or topic.never_others
         has_budget = topic.max_hops is not None or topic.max_latency_ms is not None
-        if is_partial or is_filter or topic.arrives_as or forbids or has_budget:
+        if is_partial or is_filter or topic.arrives_as or forbids or has_budget or topic.tolerate:
             yield from (
                 (end.broker, topic.arrives_as or key) for end in clients.ends(topic.subscribers) if not end.queue
             )

@@ -37,6 +37,9 @@ FAILING_ROUTES: tuple[Route, ...] = (
 )
 _TAKEOVER_ROLES: tuple[Route, ...] = ((), ("publishers",), ("subscribers",))
 _SELECTOR_KEYS: tuple[Route, ...] = (("name",), ("except", "-"), ("except", "-", "name"))
+_TOLERATING: tuple[Route, ...] = (("failures",), ("topics", "*"))
+#: A value itself, or each of its items.
+_ITEMS: tuple[Route, ...] = ((), ("-",))
 #: The paths that take a name or a selector.
 _SELECTOR_ROUTES: tuple[Route, ...] = (
     ("brokers", "*", "except", "-"),
@@ -56,8 +59,8 @@ _SELECTOR_ROUTES: tuple[Route, ...] = (
     ("topics", "*", "never_others", "*"),
     ("topics", "*", "except", "*"),
     ("failures", "unprotected", "-"),
-    *(("failures", "tolerate", *case, "among", *item) for case, item in product([(), ("-",)], repeat=2)),
-    *(("failures", "takeover", "*", *role, *item) for role, item in product(_TAKEOVER_ROLES, [(), ("-",)])),
+    *((*owner, "tolerate", *case, "among", *item) for owner, case, item in product(_TOLERATING, _ITEMS, _ITEMS)),
+    *(("failures", "takeover", "*", *role, *item) for role, item in product(_TAKEOVER_ROLES, _ITEMS)),
 )
 _BETWEEN_ROUTES = tuple((*route, "between", *end) for route, end in product(FAILING_ROUTES, [("-",), ("-", "-")]))
 #: The paths of the names inside a selector, such as ``{tag: hub, except: [a]}`` or ``{between: [a, b]}``.
