@@ -18,10 +18,13 @@ def tolerated_loss(topology: Topology) -> str:
     return described_loss(topology, topology.tolerate)
 
 
-def described_level(topology: Topology, tolerate: Tolerate | None) -> str:
-    """Like `described_loss`, but with the keys about machines and zones."""
-    domains = (f"`{key}: {count}`" for key, count in (tolerate.domain_counts if tolerate else {}).items())
-    return ", and ".join(filter(None, (described_loss(topology, tolerate), *domains)))
+def described_level(topology: Topology, tolerate: Tolerate | None, *, is_durable: bool = False) -> str:
+    """Like `described_loss`, but with the keys about machines and zones. Only a durable entry has ``restarts``."""
+    if tolerate is None:
+        return ""
+    counts = tolerate.domain_counts | {"restarts": tolerate.restarts if is_durable else 0}
+    keys = (f"`{key}: {count}`" for key, count in counts.items() if count)
+    return ", and ".join(filter(None, (described_loss(topology, tolerate), *keys)))
 
 
 def described_loss(topology: Topology, tolerate: Tolerate | None) -> str:

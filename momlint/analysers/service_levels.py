@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from momlint.analysers.scopes import described_loss
+from momlint.analysers.scopes import described_level, described_loss
 from momlint.base.phrasing import reason_of
 from momlint.findings import Affected, Draft
 from momlint.findings.verdict import LevelScope
@@ -93,9 +93,10 @@ def level_scopes(topology: Topology) -> tuple[LevelScope, ...]:
         if level.is_default and has_subscriptions:
             loss_of_subscriptions = loss
             names_by_loss.setdefault(loss, [])
+        usual, durable = (described_level(topology, level.tolerate, is_durable=flag) for flag in (False, True))
         for topic in level.topics:
             if topic.subscribers or topic.queues:
-                names_by_loss.setdefault(loss, []).append(topic.name)
+                names_by_loss.setdefault(durable if topic.durable else usual, []).append(topic.name)
     return tuple(
         LevelScope(tuple(names), loss, has_subscriptions=loss == loss_of_subscriptions)
         for loss, names in names_by_loss.items()

@@ -16,7 +16,7 @@ from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.credits import credits_of
 from momlint.analysers.checks import checks_of
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
-from momlint.analysers.scopes import specifications_without_failures
+from momlint.analysers.scopes import specifications_without_failures, tolerated_loss
 from momlint.analysers.service_levels import level_scopes
 from momlint.analysers.stopping import stopped_analysis
 from momlint.base.errors import ReplayError
@@ -132,7 +132,8 @@ class _BridgedAnalysis:
             topology, context.durable_routes, context.writable_stores, has_restarts=has_restarts
         )
         scopes = level_scopes(topology) if context.followed is not None else ()
-        has_failures = context.scenarios or context.domain_outages or any(scope.survives for scope in scopes)
+        has_tolerant_level = any(scope.survives for scope in scopes) and bool(tolerated_loss(topology))
+        has_failures = context.scenarios or context.domain_outages or has_tolerant_level
         has_budget = any(topic.has_latency_budget or topic.max_hops is not None for topic in topology.topics)
         checked = {
             Property.LOOP_FREEDOM: topology.links,

@@ -93,7 +93,8 @@ def on_topic(topology: Topology, name: str) -> str:
     if budgets:
         parts.append(", ".join(budgets))
     if topic.tolerate is not None:
-        parts.append(f"must survive {described_level(topology, topic.tolerate) or 'no further failure'}")
+        survives = described_level(topology, topic.tolerate, is_durable=topic.durable)
+        parts.append(f"must survive {survives or 'no further failure'}")
     return "\n\n".join(parts)
 
 

@@ -10,15 +10,18 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.required_stores import RequiredStores
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.base.errors import TooLarge
+from momlint.model.topology.resolved import Tolerate, Topology
 from momlint.model.topology.service_levels import default_tolerate, has_service_levels, union_of
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster, Store
-    from momlint.model.topology.resolved import Tolerate, Topology
 
 
 class StoreLevels:
-    """The service levels of the stores in one topology. The `fallback` replaces a ``tolerate`` that the file lacks."""
+    """The service levels of the stores in one topology.
+
+    If the file has no ``tolerate``, the `fallback` applies to the stores that no entry's service level decides.
+    """
 
     def __init__(self, topology: Topology, fallback: Tolerate) -> None:
         self._topology, self._default = topology, default_tolerate(topology) or fallback
@@ -38,13 +41,13 @@ class StoreLevels:
     def _by_store(self) -> dict[tuple[str, str, str], dict[Tolerate, None]] | None:
         """Return the levels of each required store, or None if the filters that select them are too complex."""
         relay = relay_of(self._topology)
-        required = RequiredStores(relay)
+        required, of_file = RequiredStores(relay), default_tolerate(self._topology) or Tolerate()
         levels: dict[tuple[str, str, str], dict[Tolerate, None]] = defaultdict(dict)
         try:
             for requirement in requirements_of(relay):
                 for held in required.of(requirement):
                     name = self._topology.clusters[held.cluster].name, held.store.node, held.store.name
-                    levels[name][requirement.topic.tolerate or self._default] = None
+                    levels[name][requirement.topic.tolerate or of_file] = None
         except TooLarge:
             return None
         return levels

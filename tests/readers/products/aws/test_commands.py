@@ -142,6 +142,7 @@ def test_diff_reports_a_removed_grant():
         ("shop.till/#: {publishers: [bus/shop], never: ['queue/*']}", ["MOM819 error"]),
         ("shop.till: {publishers: [bus/shop], subscribers: [queue/review], max_hops: 1}", ["MOM602 error"]),
         ("shop.till/#: {publishers: [bus/shop], subscribers: [queue/review], durable: true}", ["MOM102 error"]),
+        ("shop.till/#: {publishers: [bus/shop], subscribers: [queue/review], tolerate: single-link}", ["MOM102 error"]),
     ],
 )
 @pytest.mark.slow
