@@ -19,8 +19,8 @@ from momlint.source import read_source
 from momlint.tools.lsp.completing import DeclaredNames, offers
 from momlint.tools.lsp.hovering import on_topic
 from momlint.tools.studio.requests import parse_edit
-from tests.analysers.test_service_levels import BRIDGED, ROUTED, both_kinds, topology
 from tests.support.repositories import run, write
+from tests.support.service_levels import BRIDGED, ROUTED, both_kinds, topology
 from tests.tools.lsp.renaming import renamed
 from tests.tools.studio.editing import edited
 from tests.tools.view.deployments import journey

@@ -8,9 +8,9 @@ import pytest
 from momlint.comparison.promises.weakening import weaker_promises
 from momlint.model.topology import load_source
 from momlint.source import read_source
-from tests.analysers.test_service_levels import BRIDGED, ROUTED, both_kinds, topology
 from tests.deployments.changes.effects.histories import commit
 from tests.support.repositories import run, write
+from tests.support.service_levels import BRIDGED, ROUTED, both_kinds, topology
 
 LINK = "single-link"
 FILE = "failures: {tolerate: single-link}\n"

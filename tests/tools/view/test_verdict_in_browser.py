@@ -12,6 +12,7 @@ import pytest
 from momlint.tools.view.gathering import PageContent
 from momlint.tools.view.page import page
 from momlint.tools.view.titles import title_of
+from tests.support.service_levels import ROUTED, topology
 from tests.tools.view.browsers import Browser, needed, open_browser
 from tests.tools.view.deployments import (
     SECRET,
@@ -306,3 +307,16 @@ def test_a_shared_fault_shows_each_environment_and_the_wrong_value(
     assert texts(browser, "#estate option") == [f"{environments[0]} (compose.yaml)", environments[1]]
     excerpt, value = (browser.find_element("css selector", f"#detail {tag}").rect for tag in ("pre", "mark"))
     assert value["x"] + value["width"] <= excerpt["x"] + excerpt["width"]
+
+
+def test_the_table_shows_which_failures_each_topic_must_survive(browser: Browser, tmp_path: Path) -> None:
+    planned = "colours: {calm: [], cut: [bern--lab]}\nfailures: {planned: {network: '000000000000', added: [cut]}}"
+    show(browser, tmp_path, {"topology.yaml": topology(ROUTED, alarms="single-link", more=planned)})
+    rows = 'document.querySelectorAll("#case-table tr")'
+    assert browser.execute_script(
+        f"return [...{rows}].map((row) => [...row.cells].map((cell) => cell.textContent))"
+    ) == [
+        ["Topic", "Must also survive", "calm", "cut", "Worst tolerated failure"],
+        ["alarms", "the loss of any one link", "holds", "holds", "holds"],
+        ["logs", "no further failure", "holds", "not required", "not required"],
+    ]
