@@ -31,8 +31,8 @@ from momlint.model.topology.takeover import FailoverTargets
 from momlint.source.quoting import broker_cell, cell_name, yaml_name
 
 if TYPE_CHECKING:
-    from momlint.model.tolerated import ToleratedCase
     from momlint.model.topology.resolved import Link, Topology
+    from momlint.model.topology.tolerated import ToleratedCase
 
 #: The maximum number of listed colours in one Parquet row group.
 _GROUP = 1 << 22
