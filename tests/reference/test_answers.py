@@ -1,13 +1,14 @@
 """Runs a sample of the series of answers, and compares the answers with ``check``, which asks for no single route."""
 
 from collections import Counter, defaultdict
+from random import Random
 
 import pytest
 
 from momlint.analysers.answers import VIOLATIONS
 from momlint.analysers.bridged.answers.routes import BridgedAnswers
 from momlint.analysers.routed.answers.routes import RoutedAnswers
-from tests.reference import bridged_comparison, routed_series
+from tests.reference import bridged_comparison, bridged_levels, routed_levels, routed_series
 from tests.reference.answers_series import KINDS, disagreements, topology_from
 from tests.support.budget import ALL
 
@@ -43,9 +44,15 @@ def assert_agrees(report, statuses):
             assert not statuses[record.topic].isdisjoint({*VIOLATIONS, "in doubt"}), record.topic
 
 
-@pytest.mark.parametrize("seed", range(500 if ALL else 30))
-def test_check_agrees_with_the_routed_answers(seed):
+#: The seeds of the files with one ``tolerate``, and of those whose entries have their own.
+_SEEDS = [(seed, False) for seed in range(500 if ALL else 30)] + [(seed, True) for seed in range(500 if ALL else 10)]
+
+
+@pytest.mark.parametrize(("seed", "has_levels"), _SEEDS)
+def test_check_agrees_with_the_routed_answers(seed, has_levels):
     document = routed_series.topology_of(seed)
+    if has_levels:
+        document = routed_levels.with_levels(Random(seed), document)
     answers = RoutedAnswers(topology_from(routed_series.text_of(document)))
     scenarios = [*answers.declared(), answers.scenario(), *map(answers.scenario_of, answers.tolerated())]
     followed = [scenario for scenario in scenarios if answers.has_next_hops(scenario)]
@@ -55,9 +62,9 @@ def test_check_agrees_with_the_routed_answers(seed):
     assert_agrees(routed_series.checked(document, is_reduced=seed % 2 == 0), statuses_by_topic(answers, scenarios))
 
 
-@pytest.mark.parametrize("seed", range(500 if ALL else 30))
-def test_check_agrees_with_the_bridged_answers(seed):
-    document = KINDS["bridged"][0](seed)
+@pytest.mark.parametrize(("seed", "has_levels"), _SEEDS)
+def test_check_agrees_with_the_bridged_answers(seed, has_levels):
+    document = bridged_levels.with_levels(seed) if has_levels else KINDS["bridged"][0](seed)
     answers = BridgedAnswers(topology_from(bridged_comparison.text_of(document)))
     tolerated, has_more = answers.sample_of_tolerated([])
     if has_more:

@@ -76,6 +76,8 @@ def further_loops(loops: Sequence[Draft], of_levels: Sequence[Draft]) -> list[Dr
         if not any(draft.place == loop.place or not all(map(subjects.isdisjoint, draft.about)) for draft in as_severe):
             further.append(loop)
     return further
+
+
 def level_topologies(topology: Topology) -> list[Topology]:
     """Return the `level_topology` of each level with topics, or the topology itself if it has only one ``tolerate``."""
     if not has_service_levels(topology):
