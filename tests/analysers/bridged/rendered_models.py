@@ -137,7 +137,9 @@ def compare(path: Path, seen: Counter[str]) -> None:
     # A warning is about a move to a standby address that no colour causes.
     errors = {finding.code for finding in report.findings if finding.severity is Severity.ERROR}
     assert is_loop_free == ("MOM801" not in errors)
-    assert not is_loop_free or is_single == ("MOM804" not in codes)
+    # The encodings count the copies of each name, and not those that one subscriber reads under several.
+    duplicates = [finding for finding in report.findings if finding.code == "MOM804"]
+    assert not is_loop_free or is_single == all("matches both" in finding.message for finding in duplicates)
     failed = {claim.arrives for claim, holds in zip(export.claims, claims, strict=True) if not holds}
     assert (False in failed) == ("MOM819" in errors)
     # The encodings omit the parts of a publication whose loss is only a warning.

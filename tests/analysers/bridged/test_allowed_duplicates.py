@@ -2,10 +2,13 @@
 
 import json
 from contextlib import nullcontext
+from functools import partialmethod
 
 import pytest
 
 import momlint
+from momlint.model.topology.resolution.resolve import Resolver
+from tests.analysers.bridged.requirements.client_hops import RUN, hop
 from tests.support.reductions import forced_reductions
 from tests.support.repositories import check, mosquitto, verdict, write
 
@@ -203,3 +206,30 @@ def test_a_queue_counts_the_copies_of_all_its_bindings(targets, keys):
     entry = f"t.x: {{publishers: [a], subscribers: [{{broker: c, queue: q}}]{keys}}}"
     report = checked(f"momlint: 1\ndeployment: deploy\ntopics: {{{entry}}}\n")
     assert [finding.code for finding in faults(report)] == ([] if keys else ["MOM804"])
+
+
+def test_a_queue_does_not_count_a_copy_for_another_queue():
+    source = {"src-uri": "amqp://", "src-exchange": "t", "src-exchange-key": "x", "dest-uri": "amqp://c"}
+    shovel = {"vhost": "/", "component": "shovel"}
+    shovels = [shovel | {"name": name, "value": source | {"dest-exchange": name}} for name in "tu"]
+    binding = {"vhost": "/", "destination_type": "queue", "routing_key": "#"}
+    bindings = [binding | {"source": name, "destination": f"of-{name}"} for name in "tu"]
+    queues = [{"vhost": "/", "name": f"of-{name}", "durable": True} for name in "tu"]
+    write({"a.json": rabbitmq(parameters=shovels), "c.json": rabbitmq(queues=queues, bindings=bindings)}, "deploy")
+    entry = 't.x: {publishers: [a], subscribers: [{broker: c, queue: of-t}], arrives_as: "#"}'
+    assert faults(checked(f"momlint: 1\ndeployment: deploy\ntopics: {{{entry}}}\n")) == []
+
+
+@pytest.mark.parametrize(
+    ("readable", "codes"),
+    [
+        (None, ["MOM804"]),
+        ((("t/#", False), ("b/#", False)), ["MOM804"]),
+        ((("t/#", False),), []),
+        ((("b/#", True), ("#", False)), []),
+    ],
+)
+def test_a_client_counts_only_the_names_that_it_may_read(monkeypatch, readable, codes):
+    monkeypatch.setattr(Resolver, "run", partialmethod(RUN, client_hops=[hop("reader", "c", readable=readable)]))
+    report = checked(topology(two_names(), WIDE.replace("[c]", "[{client: reader}]")))
+    assert [finding.code for finding in faults(report) if finding.code != "MOM816"] == codes

@@ -9,6 +9,7 @@ from momlint.analysers.bridged.matching.patterns import Language, Pattern, Topic
 from momlint.analysers.bridged.matching.tokenising import unshared
 from momlint.findings import Place
 from momlint.model.topology.resolved import QueueSubscriber, Topic, Topology
+from momlint.model.topology.resolved_clients import ClientEnd
 
 
 class Need(NamedTuple):
@@ -20,8 +21,11 @@ class Need(NamedTuple):
     lists its broker.
 
     A subscription `is_implied` if it only stands for whoever consumes at a broker, as a configured binding does. Its
-    copies are counted by name, and an entry that `allows_duplicates` speaks for it. One that has `published` is one
-    of the filters of a queue. It counts only the messages that are published on those topics, together with the others.
+    copies are counted by name, and an entry that `allows_duplicates` speaks for it.
+
+    One that `is_part` is one of the filters of a queue, or of a client's rights. The copies of all its parts count
+    together. A part applies only to the messages that are `published` on some topics, and to the names that match
+    `arriving` and none of `denied`.
     """
 
     broker: int
@@ -35,6 +39,13 @@ class Need(NamedTuple):
     allows_duplicates: bool = False
     is_implied: bool = False
     published: Pattern | None = None
+    arriving: Pattern | None = None
+    denied: tuple[Pattern, ...] = ()
+
+    @property
+    def is_part(self) -> bool:
+        """Return whether this is one of several filters of a subscriber."""
+        return self.published is not None or self.arriving is not None
 
     @property
     def needs_one_copy(self) -> bool:
@@ -84,7 +95,7 @@ def needs_of(topology: Topology, language: Language) -> tuple[tuple[Need, ...], 
     """Return the publications and the subscriptions, from ``topics``, ``publications`` and ``subscriptions``."""
     published, wanted = [], []
     need = _PrefixedNeeds(topology, language).at
-    topics = declared_topics(topology)
+    topics, renames = declared_topics(topology), _renames(topology)
     # An entry for an overlap has only a part of its subscribers' filter. The rest can also create demand, or get copies
     # of an entry that shares no publishers.
     needs_whole_filters = any(link.demand_hops is not None for link in topology.links)
@@ -94,6 +105,7 @@ def needs_of(topology: Topology, language: Language) -> tuple[tuple[Need, ...], 
         for broker in topic.publishers:
             publication = need(broker, topic.filter, topic.place, read, publishes=True)
             published.append(publication._replace(name=topic.name, entry=topic.name))
+        restricted = _restricted_clients(topic) if renames else {}
         other_filter = topic.arrives_as or (needs_whole_filters and overlapping_filter(topology, topic.name))
         for broker, place in topic.subscriber_places():
             text = other_filter or topic.filter
@@ -105,6 +117,7 @@ def needs_of(topology: Topology, language: Language) -> tuple[tuple[Need, ...], 
                     required=bool(topic.publishers),
                     entry=topic.name,
                     allows_duplicates=topic.allows_duplicates,
+                    is_implied=broker in restricted,
                 )
             )
         for queue in topic.queues:
@@ -128,17 +141,23 @@ def needs_of(topology: Topology, language: Language) -> tuple[tuple[Need, ...], 
 def entry_subscribers(topology: Topology, language: Language) -> Iterator[Need]:
     """Yield the subscribers of entries that `needs_of` does not list with the filter of their entry.
 
-    Those are the queues, and the subscribers in the requirements of a deployment. They create no demand.
+    Those are the queues, the clients with known rights, and the subscribers in the requirements of a deployment. They
+    create no demand.
     """
-    prefixed = _PrefixedNeeds(topology, language)
+    prefixed, renames = _PrefixedNeeds(topology, language), _renames(topology)
     for topic in topology.topics:
-        if not (topology.partial_topics or topic.queues):
+        if not (topology.partial_topics or topic.queues or topic.clients):
             continue
         text = topic.arrives_as or topic.filter
         read = language.filter if topic.is_filter or topic.arrives_as else language.topic
+        restricted = _restricted_clients(topic) if renames else {}
         needs = []
-        if topology.partial_topics:
-            needs += [prefixed.at(broker, text, place, read) for broker, place in topic.subscriber_places()]
+        for broker, place in topic.subscriber_places():
+            if broker in restricted:
+                for client in restricted[broker]:
+                    needs += _readable_parts(prefixed.at(broker, text, client.place, read), client, language)
+            elif topology.partial_topics:
+                needs.append(prefixed.at(broker, text, place, read))
         for queue in topic.queues:
             own = prefixed.at(queue.node, text, queue.place, read)
             needs += _queue_needs(own, queue, topic, topology, language)
@@ -146,23 +165,51 @@ def entry_subscribers(topology: Topology, language: Language) -> Iterator[Need]:
             yield need._replace(entry=topic.name, allows_duplicates=topic.allows_duplicates)
 
 
+def _renames(topology: Topology) -> bool:
+    return any(entry.strip or entry.add or entry.to for link in topology.links for entry in link.filters or ())
+
+
+def _restricted_clients(topic: Topic) -> dict[int, list[ClientEnd]]:
+    """Return the subscribing clients whose rights may hide a name, at each broker that has no other subscriber."""
+    if not topic.clients or topic.allows_duplicates or not (topic.arrives_as or topic.is_filter):
+        return {}
+    clients_at: dict[int, list[ClientEnd]] = {}
+    for client in topic.clients_in("subscribers"):
+        if not client.queue:
+            clients_at.setdefault(client.broker, []).append(client)
+    for broker in topic.named_subscribers:
+        clients_at.pop(broker, None)
+    return {broker: own for broker, own in clients_at.items() if all(end.hop.readable is not None for end in own)}
+
+
+def _readable_parts(need: Need, client: ClientEnd, language: Language) -> Iterator[Need]:
+    """Yield a part of a subscription for each filter that lets its client read. The first matching filter applies."""
+    denied: tuple[Pattern, ...] = ()
+    for text, denies in client.hop.readable or ():
+        pattern = language.filter(text)
+        if denies:
+            denied += (pattern,)
+        else:
+            yield need._replace(name=client.name, pattern=pattern, elsewhere=(), arriving=need.pattern, denied=denied)
+
+
 def _queue_needs(
     need: Need, queue: QueueSubscriber, topic: Topic, topology: Topology, language: Language
 ) -> list[Need]:
     """Return the subscriptions of a queue. `need` has the filter of its entry, but the queue may take other names."""
     assert need.pattern is not None
-    sets = TopicSets(language)
-    inlet = [need._replace(pattern=pattern, elsewhere=()) for pattern in _inlet_patterns(queue, language)]
-    takes_own_name = any(part.pattern is not None and sets.overlap(need.pattern, part.pattern) for part in inlet)
+    patterns = _inlet_patterns(queue, language)
+    inlet = [need._replace(pattern=pattern, elsewhere=()) for pattern in patterns]
     if topic.allows_duplicates:
-        return [need] if takes_own_name else inlet
-    needs = [need] if takes_own_name else []
-    is_exact = not (queue.inlet.caveats or any(denies for _, denies in queue.inlet.filters))
-    if is_exact and topic.publishers and not topic.arrives_as:
-        # The queue's filters also match the topics of other entries, which may allow duplicates.
-        published = language.filter(language.published(topology.brokers[topic.publishers[0]].prefix, topic.filter))
-        needs += [part._replace(published=published) for part in inlet]
-    return needs
+        sets = TopicSets(language)
+        takes_own_name = any(sets.overlap(need.pattern, pattern) for pattern in patterns)
+        takes_more = not all(sets.covers(need.pattern, pattern) for pattern in patterns)
+        return [need] if takes_own_name and takes_more else inlet
+    if not topic.publishers or any(denies for _, denies in queue.inlet.filters):
+        return []  # The bindings of the queue still count by name.
+    # The queue's filters also match the topics of other entries, which may allow duplicates.
+    published = language.filter(language.published(topology.brokers[topic.publishers[0]].prefix, topic.filter))
+    return [part._replace(published=published, arriving=need.pattern if topic.arrives_as else None) for part in inlet]
 
 
 def _inlet_patterns(queue: QueueSubscriber, language: Language) -> list[Pattern]:

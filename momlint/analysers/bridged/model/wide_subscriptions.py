@@ -26,9 +26,9 @@ def joined_prefixes(
     servers = _Servers(topology)
     subscribed: dict[int, set[Tokens]] = defaultdict(set)
     for need in subscriptions:
-        if need.published is not None:
+        if need.is_part:
             for broker in servers.of(need.broker):
-                subscribed[broker].add(())  # The filters of a queue need not share a prefix.
+                subscribed[broker].add(prefix_of(need.arriving))
         elif need.needs_one_copy and need.pattern is not None and not need.pattern.is_topic:
             prefixes = {prefix_of(need.pattern), *(prefix_of(pattern) for _, pattern in need.elsewhere)}
             for broker in servers.of(need.broker):

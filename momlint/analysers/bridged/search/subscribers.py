@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import combinations
-from typing import TypeAlias
+from typing import NamedTuple
 
-from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, TopicSets, whole
+from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, TopicSets, whole
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, Need, Relay
 from momlint.analysers.bridged.search.classes import Classes
 from momlint.analysers.bridged.search.graph import ClassOutcome, RenamedCopies
@@ -22,65 +22,85 @@ from momlint.analysers.bridged.search.topic_class import Passed, Rewritten, Topi
 #: The name under which `with_subscriber` gives a subscriber its copies. No topic has it.
 SUBSCRIBED = Rewritten.fixed(("\0subscribed",))
 
-#: A filter, and the rewrite after which it is matched. None matches every topic.
-_Match: TypeAlias = tuple[Pattern | None, Rewritten]
+
+class _Condition(NamedTuple):
+    """A filter that a topic must match after a rewrite, or must not. A `pattern` of None matches every topic."""
+
+    pattern: Pattern | None
+    name: Rewritten
+    must_match: bool = True
 
 
 def repeated_example(classes: Classes, found: TopicClass, broker: int, topic: Rewritten) -> Tokens | None:
     """Return a topic of a class whose second copy under one name is a duplicate at a broker, or None."""
-    for pattern, excused in _refusing(classes.relay, broker, _subscribers(classes, found, broker, topic)):
-        example = _example(classes, found, [(pattern, topic)], [(allowed, topic) for allowed in excused])
+    for need, excused in _refusing(classes.relay, broker, _subscribers(classes, found, broker, topic)):
+        exceptions = (_Condition(allowed, topic, must_match=False) for allowed in excused)
+        example = _example(classes, found, [*_conditions(need, topic), *exceptions])
         if example is not None:
             return example
     return None
 
 
 def is_duplicate(relay: Relay, sets: TopicSets, broker: int, name: Tokens) -> bool:
-    """Return whether a second copy under one name is a duplicate at a broker."""
+    """Return whether a second copy under one name is a duplicate at a broker, whatever its published topic is."""
 
     def matches(pattern: Pattern | None) -> bool:
         return pattern is None or sets.matches(whole(pattern), name)
 
     needs = [*relay.wanted_at.get(broker, ()), *relay.entry_subscribers_at.get(broker, ())]
-    refusing = _refusing(relay, broker, needs)
-    return any(matches(pattern) and not any(map(matches, excused)) for pattern, excused in refusing)
+    for need, excused in _refusing(relay, broker, needs):
+        if not need.is_part and matches(need.pattern) and not any(map(matches, excused)):
+            return True
+    return False
 
 
-def _refusing(
-    relay: Relay, broker: int, needs: Sequence[Need]
-) -> Iterator[tuple[Pattern | None, Sequence[Pattern | None]]]:
-    """Yield the filter of each subscriber that refuses a second copy, with the filters that are exceptions to it."""
+def _refusing(relay: Relay, broker: int, needs: Sequence[Need]) -> Iterator[tuple[Need, Sequence[Pattern | None]]]:
+    """Yield each subscriber that refuses a second copy, with the filters that are exceptions to that."""
     allowed = [need.pattern for need in needs if need.allows_duplicates]
     checks_implied = relay.may_have_duplicates(broker)
     if checks_implied and relay.subscriptions_unknown(broker):
-        yield None, allowed
+        yield Need(broker, None, "", relay.topology.place), allowed
     for need in needs:
-        if need.needs_one_copy and need.published is None:
-            yield need.pattern, ()
+        if need.needs_one_copy:
+            yield need, ()
         elif need.is_implied and checks_implied:
-            yield need.pattern, allowed
+            yield need, allowed
+
+
+def _conditions(need: Need, name: Rewritten) -> list[_Condition]:
+    """Return what a topic must match so that a subscriber reads it under a name."""
+    wanted = [_Condition(need.pattern, name), _Condition(need.arriving, name), _Condition(need.published, Rewritten())]
+    return wanted + [_Condition(pattern, name, must_match=False) for pattern in need.denied]
 
 
 def shared_names(
     classes: Classes, found: TopicClass, broker: int, names: Sequence[Rewritten]
 ) -> Iterator[tuple[Need, Tokens, list[Rewritten]]]:
     """Yield each subscriber that matches a topic of a class under several `names`, with the topic and the names."""
-    matching: dict[Need, list[_Match]] = {}
+    matching: dict[Need, list[tuple[Need, Rewritten]]] = {}
     for name in names:
         for need in dict.fromkeys(_subscribers(classes, found, broker, name)):
             if need.needs_one_copy and classes.share(found, name, need.pattern) is not False:
-                subscriber = need if need.published is None else need._replace(pattern=None)
-                matching.setdefault(subscriber, []).append((need.pattern, name))
-    for need, candidates in matching.items():
+                subscriber = need._replace(pattern=None, denied=()) if need.is_part else need
+                matching.setdefault(subscriber, []).append((need, name))
+    for subscriber, candidates in matching.items():
         covered: list[list[Rewritten]] = []
-        for first, second in combinations(candidates, 2):
-            if first[1] == second[1] or any(first[1] in earlier and second[1] in earlier for earlier in covered):
+        for (need, name), (other_need, other_name) in combinations(candidates, 2):
+            if name == other_name or any(name in earlier and other_name in earlier for earlier in covered):
                 continue
-            example = _example(classes, found, [first, second, (need.published, Rewritten())], ())
+            example = _example(classes, found, [*_conditions(need, name), *_conditions(other_need, other_name)])
             if example is not None:
-                shown = replace(found, example=example)
-                covered.append([*dict.fromkeys(match[1] for match in candidates if _matches(classes, shown, match))])
-                yield need, example, covered[-1]
+                covered.append(_names_read(classes, replace(found, example=example), candidates))
+                yield subscriber, example, covered[-1]
+
+
+def _names_read(classes: Classes, found: TopicClass, candidates: Sequence[tuple[Need, Rewritten]]) -> list[Rewritten]:
+    """Return the names under which some subscriptions match the example of a class."""
+    names = []
+    for need, name in candidates:
+        if name not in names and _holds(classes, found, _conditions(need, name)):
+            names.append(name)
+    return names
 
 
 def with_subscriber(
@@ -122,24 +142,26 @@ def _subscribers(classes: Classes, found: TopicClass, broker: int, topic: Rewrit
     return [*classes.subscriptions(found, broker, topic), *classes.relay.entry_subscribers_at.get(broker, ())]
 
 
-def _matches(classes: Classes, found: TopicClass, match: _Match) -> bool:
-    """Return whether the example of a class matches a filter after a rewrite."""
-    pattern, topic = match
-    return pattern is None or classes.sets.matches(whole(pattern), found.called(topic))
+def _holds(classes: Classes, found: TopicClass, conditions: Sequence[_Condition]) -> bool:
+    """Return whether the example of a class meets some conditions."""
+    return all(
+        (pattern is None or classes.sets.matches(whole(pattern), found.called(name))) == must_match
+        for pattern, name, must_match in conditions
+    )
 
 
-def _example(classes: Classes, found: TopicClass, inside: Sequence[_Match], outside: Sequence[_Match]) -> Tokens | None:
-    """Return a topic of a class that has each match of `inside` and none of `outside`, or None."""
-    is_inside = all(_matches(classes, found, match) for match in inside)
-    if is_inside and not any(_matches(classes, found, match) for match in outside):
+def _example(classes: Classes, found: TopicClass, conditions: Sequence[_Condition]) -> Tokens | None:
+    """Return a topic of a class that meets some conditions, or None."""
+    if _holds(classes, found, conditions):
         return found.example
-    required, excluded = [], []
-    for matches, constraints, is_wanted in ((inside, required, True), (outside, excluded, False)):
-        for pattern, topic in matches:
-            share = classes.share(found, topic, pattern)
-            if share is None and pattern is not None:
-                constraints.append(classes.carried(pattern, topic, found))
-            elif share != is_wanted:
-                return None
+    required: list[Constraint] = []
+    excluded: list[Constraint] = []
+    for pattern, name, must_match in conditions:
+        share = classes.share(found, name, pattern)
+        if share is None and pattern is not None:
+            constraints = required if must_match else excluded
+            constraints.append(classes.carried(pattern, name, found))
+        elif share != must_match:
+            return None
     topics = found.topics.part(required.pop()) if required else found.topics.rest()
     return classes.sets.example(Constrained((*topics.inside, *required), (*topics.outside, *excluded)))

@@ -259,7 +259,23 @@ class Scenario:
         if walk.loops:
             return [Violation("loop", source, topic)]
         repeated = [arrival for arrival, count in walk.copies.items() if count > 1]
-        return [Violation("duplicate", source, topic, broker) for broker, name in repeated if self._wants(broker, name)]
+        brokers = [broker for broker, name in repeated if self._wants(broker, name)]
+        for entry in self.deployment.entries:
+            for subscriber in self.deployment.named(entry.subscribers):
+                home = self.home(broker_of(subscriber))
+                names = [name for broker, name in walk.copies if broker == home]
+                read = [name for name in names if self._reads(entry, subscriber, topic, (home, name))]
+                if sum(walk.copies[home, name] for name in read) > 1:
+                    brokers.append(home)
+        return [Violation("duplicate", source, topic, broker) for broker in dict.fromkeys(brokers)]
+
+    def _reads(self, entry: Entry, subscriber: str | Queue, published: Topic, arrival: tuple[str, Topic]) -> bool:
+        """Return whether a subscriber of an entry reads a copy, even under a name that the entry does not require."""
+        broker, name = arrival
+        if not isinstance(subscriber, Queue):
+            return matches(entry.arrives_as or entry.key, name)
+        is_bound = any(matches(binding, name) for binding in self._bindings(broker))
+        return is_bound and matches(entry.key, published) and matches(entry.arrives_as or "#", name)
 
     def _wants(self, broker: str, name: Topic) -> bool:
         """Return whether a client may subscribe to a name. A federated exchange without queues may gain any."""

@@ -161,7 +161,7 @@ def test_an_upstream_is_in_the_virtual_host_of_the_same_name(tmp_path: Path) -> 
 
     files = {"a.json": cluster("a"), "b.json": cluster("b", upstream("u", "amqp://a.example", "v"))}
     imported = _import(tmp_path, files)
-    assert "{id: b.v.u, from: a/v, to: b/v, max_hops: 1" in imported
+    assert "{id: b.v.u, from: a/v, to: b/v, kind: federation, max_hops: 1" in imported
     gone = {**files, "b.json": cluster("b", upstream("u", "amqp://a.example/w", "v"))}
     assert reported(check(tmp_path, gone)) == [("MOM808", "b.json", line(gone["b.json"], '"uri"'))]
 
@@ -279,7 +279,7 @@ def test_a_shovel_that_a_third_cluster_runs(tmp_path: Path) -> None:
     ends = {"src_uri": "amqp://a.example", "dest_uri": "amqp://b.example", "src_queue": "q", "dest_exchange": "evt"}
     files = {name: evt(name[0], policies=[]) for name in ("a.json", "b.json")}
     files["c.json"] = definitions("c", parameters=[shovel("s", **ends)])
-    assert "{id: c.s, from: a, to: b, unguarded: true" in _import(tmp_path, files)
+    assert "{id: c.s, from: a, to: b, kind: shovel" in _import(tmp_path, files)
 
 
 @pytest.mark.slow
