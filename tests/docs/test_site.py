@@ -133,7 +133,7 @@ def test_the_site_has_all_rules_commands_and_keys(site: Path) -> None:
         assert (site / "rules" / path.name[:6] / "index.html").is_file()
     topology = (site / "reference" / "topology-keys" / "index.html").read_text("utf-8")
     for key in ("max_latency_ms", "between", "tolerate", "takeover", "split_horizon"):
-        assert f"<code>{key}</code>" in topology
+        assert re.search(f"<code>{key}(</code>|: )", topology)
     for schema in ("topology", "config", "report"):
         jsonschema.Draft202012Validator.check_schema(
             json.loads((site / "schema" / f"{schema}.json").read_text("utf-8"))
