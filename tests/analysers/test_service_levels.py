@@ -150,6 +150,28 @@ def test_a_message_may_be_dropped_in_the_failure_of_another_entry(code):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("after_failure", ["heal", "keep"])
+@pytest.mark.parametrize("more_links", ["", ", [core, vault]"], ids=["cut off", "connected"])
+def test_a_default_route_must_not_send_back_what_another_entry_may_lose(after_failure, more_links):
+    text = f"""momlint: 1
+brokers: [core, hub, vault]
+links: [[core, hub], [hub, vault]{more_links}]
+routing:
+  after_failure: {after_failure}
+  static_rows: withdraw
+  tables: {{hub: {{vault: [vault], core: ["*"]}}, core: {{hub: [vault]}}}}
+groups: {{cable: [hub--vault]}}
+topics:
+  alarms: {{publishers: [core], subscribers: [hub], tolerate: {{groups: 1}}}}
+  logs: {{publishers: [core], subscribers: [vault]}}
+"""
+    report = check_text(text)
+    assert codes(report) == {"MOM302"}
+    assert report.verdict.status is Status.FAILED
+    assert check_text(text.replace(', core: ["*"]}, core: {hub: [vault]}', "}")).verdict.status is Status.PROVED
+
+
+@pytest.mark.slow
 def test_a_loop_that_breaks_a_level_gets_one_finding():
     text = LOOPS["MOM308"].replace("subscribers: [vault]}", "subscribers: [vault], tolerate: {groups: 1}}")
     assert [code for code, _ in problems(check_text(text))].count("MOM308") == 1

@@ -17,8 +17,8 @@ Routed topologies:
 - A wildcard of another syntax is plain text. ``processing_ms`` counts towards budgets, but not towards ``metric``.
 - A row names a neighbour and not a link, and cannot depend on the source of a message. Once it is withdrawn, the next
   wider row applies, or else the computed path. A next hop is a pattern only if that is also the row's one destination.
-- In a failure that only other entries tolerate, a message may be dropped or late, but must not loop. As in any other
-  failure, a route that has no path is not followed.
+- In a failure that only other entries tolerate, a message may be dropped or late, but must not loop. That
+  includes a route without a path. A file without service levels only reports or exempts the cut of such a route.
 
 Bridged topologies, in `bridged`:
 

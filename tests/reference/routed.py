@@ -412,15 +412,16 @@ class RoutedNetwork:
         source, dest = self.servers(failed, route)
         if source is None or dest is None:
             return set()
-        if dest not in self.reachable(failed, source):
-            return self.cut_faults(failed, route) if is_bound else set()
+        has_path = dest in self.reachable(failed, source)
+        faults = self.cut_faults(failed, route) if is_bound and not has_path else set()
         if self.recovery and scenario.colour is None:
-            return set()  # The brokers have no table to follow. See `file_faults`.
-        faults = set()
+            return faults  # The brokers have no table to follow. See `file_faults`.
+        if not has_path and len(self.levels) == 1:
+            return faults
         for closed in self.unused_uplinks(failed, source, dest):
             for position, path in enumerate(self.paths(scenario, source, dest, closed)):
                 tie = "tie-" if position else ""
-                if is_bound:
+                if is_bound and has_path:
                     faults |= {tie + fault for fault in self.path_faults(failed, route.topic, path)}
                 elif path.end == "looped":
                     faults.add(f"{tie}loop")  # In the failure of another entry, a message may be dropped or late.

@@ -7,7 +7,7 @@ import sys
 from copy import deepcopy
 from random import Random
 
-from tests.reference.routed import ALL_PAIRS, ROLES, SHORT_FORMS, RoutedNetwork, Scenario, overlap
+from tests.reference.routed import ALL_PAIRS, ROLES, SHORT_FORMS, RoutedNetwork, overlap
 from tests.reference.routed_generator import add_random_colour, elements_of, tolerate_more, with_other_names
 from tests.reference.routed_rules import new_rule
 from tests.reference.routed_series import (
@@ -321,21 +321,15 @@ def alone(rng, topology, report):
         return
     if together == "doubted" and "MOM402" in codes:
         return
-    if (together, by_itself) == ("doubted", "holds") and _loops_elsewhere(topology, report, name):
+    if (together, by_itself) == ("doubted", "holds") and _shows_loop(report, name):
         return
     yield f"{name} {together} beside the other entries, and {by_itself} alone"
 
 
-def _loops_elsewhere(topology, report, name):
-    """Return whether a finding shows a message of an entry that circles in a failure which the entry does not cover."""
-    network = RoutedNetwork(topology)
-    for finding in report.findings:
-        if finding.witness and finding.affected and name in finding.affected.topics:
-            colour, walk = finding.witness.colour, finding.witness.walk
-            scenario = Scenario(network.colours.get(colour, frozenset(finding.witness.cut)), colour)
-            if len(set(walk)) < len(walk) and not network.binds(scenario, name):
-                return True
-    return False
+def _shows_loop(report, name):
+    """Return whether a finding shows a message of an entry that circles."""
+    findings = [finding for finding in report.findings if finding.affected and name in finding.affected.topics]
+    return any(len(set(finding.witness.walk)) < len(finding.witness.walk) for finding in findings if finding.witness)
 
 
 LAWS = spelling, more_never_helps, irrelevance, size, no_silent_doubt, breaking_never_helps, one_scope, exit_code

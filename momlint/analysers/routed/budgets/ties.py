@@ -15,7 +15,7 @@ import numpy as np
 
 from momlint.analysers.routed.budgets.longest import PathSearch, Towards, failed_in, first_colour
 from momlint.analysers.routed.budgets.model import BudgetModel, Server
-from momlint.analysers.routed.overlay.following import reached_from, walk
+from momlint.analysers.routed.overlay.following import walk
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -118,9 +118,7 @@ class TieSearch:
                 lost = choices.lost_path(only_loops=self._only_loops) if may_arrive or self._only_loops else None
                 if lost is None:
                     continue
-                colour = first_colour(part) if may_arrive else self._first_joining(part, publisher.broker, towards.dest)
-                if colour is None:
-                    continue
+                colour = first_colour(part)
                 own = walk(self._overlay, colour, publisher.broker, towards.dest)
                 # Other rules report the path that momlint itself chooses.
                 if own.end == "arrived" or (self._only_loops and own.end != "looped"):
@@ -128,12 +126,3 @@ class TieSearch:
                     home = publisher.home, subscriber.home
                     yield LosingTie(colour, home, towards.dest, lost, tuple(own.brokers), detours)
                     break
-
-    def _first_joining(self, colours: int, source: int, dest: int) -> int | None:
-        """Return the first of some colours that leaves a path between two brokers."""
-        while colours:
-            colour = first_colour(colours)
-            if dest in reached_from(self._overlay, colour, source):
-                return colour
-            colours ^= 1 << colour
-        return None

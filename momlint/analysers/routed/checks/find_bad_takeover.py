@@ -185,20 +185,13 @@ def _unreachable_after_failover(context: CheckContext) -> Iterator[Draft]:
     takeover = context.topology.takeover
     by_entry: dict[tuple[int, str], list[_Lost]] = {}
     for lost in _lost(context):
-        if context.checks_only_loops and not _loops(context, lost):
+        if context.checks_only_loops and walk(context.overlay, lost.colour, *lost.now).end != "looped":
             continue
         end = _blamed_end(context, lost)
         by_entry.setdefault((lost.home[end], takeover[lost.home[end]].noun(ROLES[end])), []).append(lost)
     for culprit, noun, _ in _target_lists(context):
         if (culprit, noun) in by_entry:
             yield _draft(context, culprit, noun, by_entry[culprit, noun])
-
-
-def _loops(context: CheckContext, lost: _Lost) -> bool:
-    """Return whether the messages of a pair circle, although a path leads to their destination."""
-    if walk(context.overlay, lost.colour, *lost.now).end != "looped":
-        return False
-    return lost.now[1] in reached_from(context.overlay, lost.colour, lost.now[0])
 
 
 def _blamed_end(context: CheckContext, lost: _Lost) -> int:
@@ -238,7 +231,7 @@ def _draft(context: CheckContext, culprit: int, noun: str, lost: list[_Lost]) ->
     affected = Affected(tuple(context.topics_of(homes)), len(homes))
     source, dest = context.names(first.now)
     related: list[RelatedDraft] = []
-    if first.now[1] not in reached_from(context.overlay, first.colour, first.now[0]):
+    if not context.checks_only_loops and first.now[1] not in reached_from(context.overlay, first.colour, first.now[0]):
         witness = Witness(colour, source, dest, cut=cut)
         reason = phrase("no-path", source=source, dest=dest)
     else:

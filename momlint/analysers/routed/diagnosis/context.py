@@ -55,8 +55,6 @@ class CheckContext(EngineResults):
         self.slowest_uplink_ms = 0.0
         #: Whether the graph engine has selected the links that fail together with a failover.
         self.has_failover_cuts = False
-        #: Whether messages may be dropped or late here, because the contexts of the service levels check delivery.
-        self.checks_only_loops = False
         #: The brokers whose clients all belong to other service levels.
         self.other_clients: Set[int] = frozenset()
         #: Returns whether a rule is checked.

@@ -49,6 +49,9 @@ if TYPE_CHECKING:
 class EngineResults(SourceMap):
     """The engine results for one topology, computed lazily and cached."""
 
+    #: Whether messages may be dropped or late here, because the contexts of the service levels check delivery.
+    checks_only_loops = False
+
     def __init__(self, topology: Topology, overlay: Overlay, ask: QueryRunner, needs: Needs | None = None) -> None:
         """Store the topology and its engines. Pass `needs` to reuse precomputed required broker pairs."""
         super().__init__(topology, overlay)

@@ -57,8 +57,8 @@ def undelivered_after_failover(context: EngineResults) -> Undelivered:
 
 
 def _judged(context: EngineResults, undelivered: NDArray[np.int64]) -> Undelivered:
-    """Apply ``failures.unprotected`` to the pairs that lose delivery."""
-    if not context.topology.unprotected:
+    """Apply ``failures.unprotected`` to the pairs that lose delivery. It excuses no loop."""
+    if not context.topology.unprotected or context.checks_only_loops:
         return Undelivered(undelivered, undelivered[:, :0])
     colours, home_sources, home_dests, _, _ = undelivered
     routes = context.overlay.keys.pair(home_sources, home_dests)

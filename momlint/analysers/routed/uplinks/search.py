@@ -93,7 +93,7 @@ class _Crossing:
 
 
 class UplinkSearch:
-    """The search of one topology. With `only_loops`, it ignores dropped messages and budgets."""
+    """The search of one topology. With `only_loops`, it finds every loop, even without a path, and nothing else."""
 
     def __init__(self, network: UplinkNetwork, *, only_loops: bool = False) -> None:
         self._network = network
@@ -197,7 +197,8 @@ class UplinkSearch:
                 ends = self._distinct(firsts, "publishers", failed), self._distinct(lasts, "subscribers", failed)
                 for first, last in product(*ends):
                     others = self._network.ends(first.broker, last.broker, failed)
-                    if first.broker != last.broker and any(self._network.are_joined(*pair, failed) for pair in others):
+                    counts = any(self._only_loops or self._network.are_joined(*pair, failed) for pair in others)
+                    if first.broker != last.broker and counts:
                         yield Example(UplinkPath(first, last, None, astray), scenario, needs_tie=by_tie)
 
     def _distinct(self, attachments: Sequence[Attachment], role: Role, failed: Failure) -> list[Attachment]:
