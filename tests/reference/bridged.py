@@ -210,7 +210,8 @@ class Reference:
         other = self.entry_of(subscriber)
         # A route that the entry has itself counts only there, unless the other entry asks for more or has no route.
         asks_for_more = "publishers" not in other or "max_hops" in other or "max_latency_ms" in other
-        asks_for_more |= not self.level_of(other) <= self.level_of(entry)
+        # Fewer failures can ask for more too, because `unprotected` then excuses fewer colours.
+        asks_for_more |= other.get("tolerate") != entry.get("tolerate")
         return "arrives_as" not in entry and (asks_for_more or subscriber.home not in entry.get("subscribers", ()))
 
     def _is_subscription(self, subscriber):

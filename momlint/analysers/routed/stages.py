@@ -14,6 +14,7 @@ import numpy as np
 
 from momlint.analysers.routed.checks.find_detour import longer_routes
 from momlint.analysers.routed.checks.find_mixed_scenario_loop import transient_loops
+from momlint.analysers.routed.diagnosis.blame import blame
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.excerpt import BlockReport, Deliveries, LoopSummary, RowGroup
@@ -22,6 +23,7 @@ from momlint.analysers.routed.query_runner import QueryRunner
 from momlint.analysers.routed.recovery.read import read_destinations
 from momlint.base.errors import ReplayError
 from momlint.findings.verdict import Property
+from momlint.model.topology.service_levels import has_service_levels
 from momlint.model.topology.uplinks import has_client_edges
 
 if TYPE_CHECKING:
@@ -145,6 +147,9 @@ def _faulty(context: CheckContext, request: Request) -> NDArray[np.int64]:
     faulty = np.zeros(overlay.n, np.bool_)
     faulty[facts.table.to[rows]] = True
     faulty[[entry.dest for cause in causes for entry in cause.entries]] = True
+    if has_service_levels(context.topology) and len(context.broken) and len(context.cut):
+        # MOM302 also follows the messages that have no path.
+        faulty[[blamed.entry.dest for blamed in blame(overlay, context.cut) if blamed.entry.end == "loop"]] = True
     if request.selects("MOM305") and context.without_failure.any():
         faulty[longer_routes(context)[0]] = True
     return np.flatnonzero(faulty)
