@@ -64,7 +64,9 @@ def _other_loops(context: CheckContext, reported: set[int]) -> dict[int, list[in
     others = without(context.not_arriving, without(context.broken, context.cut))
     if overlay.routed is not None:
         others = others[overlay.routed[overlay.keys.dest_of(others)]]  # Computed paths have no loops.
-    for blamed in blame(overlay, others) if len(others) else ():
+    if not len(others):
+        return {}
+    for blamed in blame(overlay, others):
         entry = blamed.entry
         if entry.end != "loop":
             continue

@@ -117,8 +117,9 @@ class UplinkSearch:
         topology = self._model.topology
         topics = required_topics(topology)
         budgets: dict[int, list[Budget]] = defaultdict(list)
-        for budget in () if self._only_loops else self._model.budgets:
-            budgets[budget.topic].append(budget)
+        if not self._only_loops:
+            for budget in self._model.budgets:
+                budgets[budget.topic].append(budget)
         for index in topics_with_several_uplinks(topology):
             self._results.checked.append(index)
             self._search_topic(index, topics[index], budgets[index])
