@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 
-@pytest.fixture(autouse=True, params=["0bdd97a0", "fc078a69"])
+@pytest.fixture(autouse=True, params=["0bdd97a0", "fc078a69", "caaa2245"])
 def _in_the_release_folder(request, monkeypatch):
     monkeypatch.chdir(Path(__file__).parent / "releases" / request.param)
 
