@@ -19,6 +19,8 @@ from momlint.source import read_source
 from momlint.tools.lsp.completing import DeclaredNames, offers
 from momlint.tools.lsp.hovering import on_topic
 from momlint.tools.studio.requests import parse_edit
+from tests.analysers.stores.racks import strimzi
+from tests.support.paths import CHECKOUT
 from tests.support.repositories import run, write
 from tests.support.service_levels import BRIDGED, ROUTED, both_kinds, topology
 from tests.tools.lsp.renaming import renamed
@@ -244,6 +246,29 @@ def test_coverage_counts_only_the_failures_of_each_entry(logs, covered):
     assert covered in run("check", "topology.yaml", "--coverage")[1]
 
 
+@slow
+def test_availability_counts_the_loss_in_a_colour_of_another_level():
+    write({"topology.yaml": PLANNED["contract"].replace("[bern, lab]]", "{between: [bern, lab], availability: 0.9}]")})
+    run("plan", "topology.yaml", "--in-place")
+    assert re.search(r"logs +lab → hq +0\.90+ +0\.90+\n", run("check", "topology.yaml", "--report", "availability")[1])
+
+
+@slow
+def test_a_simulation_has_the_colours_of_an_entry():
+    folder = CHECKOUT / "examples" / "simulation"
+    in_file = (folder / "busy.yaml").read_text()
+    in_entry = in_file.replace("}\nfailures: {tolerate: {links: 1}}", ", tolerate: {links: 1}}")
+    assert "\nfailures:" not in in_entry
+    results = []
+    for text in (in_file, in_entry):
+        write({"topology.yaml": text})
+        results.append(
+            run("simulate", "topology.yaml", "--failures", str(folder / "short-outage.txt"), "--until", "40")
+        )
+    assert results[0] == results[1]
+    assert results[0][0] == 0
+
+
 def test_the_sites_keep_the_tolerate_of_the_file():
     sites = "sites: {north: {brokers: [hq]}, south: {parent: north, brokers: [oslo]}}\n"
     text = topology(ROUTED, alarms="{brokers: 1}", more=sites + "delivery: {routing: flooding, order: fifo}\n")
@@ -282,6 +307,18 @@ def test_the_verdict_and_the_certificate_of_a_deployment_name_only_its_levels():
     assert "orders.created" in re.search(r'"stores":.*', Path("proof").read_text())[0]
     assert "payments.settled" not in re.search(r'"stores":.*?\]\]', Path("proof").read_text())[0]
     assert run("verify", "proof")[0] == 0
+
+
+@slow
+@pytest.mark.parametrize("key", ["machines", "zones"])
+def test_only_its_entry_must_survive_a_machine_or_a_zone(key):
+    ends = "publishers: [kafka], subscribers: [kafka]"
+    topics = f"topics:\n  orders: {{{ends}, tolerate: {{{key}: 1}}}}\n  logs: {{{ends}}}\n"
+    write(strimzi({"main": (3, {})}) | {"topology.yaml": f"momlint: 1\ndeployment: .\n{topics}"})
+    run("view", ".", "--output", "page.html")
+    entries = Page(Path("page.html").read_text()).data["requirements"]
+    shown = {entry["topic"]: (entry["state"], entry["survives"], entry["others"]["1"][0]) for entry in entries}
+    assert shown == {"orders": ("fails", f"`{key}: 1`", "fails"), "logs": ("holds", "", "exempt")}
 
 
 # Forms and editors
