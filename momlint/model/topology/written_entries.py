@@ -16,6 +16,8 @@ from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.model import TopicEntry
+    from momlint.model.topology.resolved import Topic
 
 
 class WrittenEntry(NamedTuple):
@@ -109,3 +111,9 @@ def _text(selector: Node | None) -> str:
     if isinstance(selector, MappingNode):
         return "{" + ", ".join(f"{key.text}: {_text(value)}" for key, value in selector.pairs()) + "}"
     return selector.text if isinstance(selector, ScalarNode) else ""
+
+
+def topic_entry(loaded: LoadedTopology, topic: Topic) -> TopicEntry | None:
+    """Return the validated entry of a topic, or None if ``topics`` has none."""
+    model = loaded.checked[topic.place.document].model
+    return (model.topics or {}).get(topic.name) if model else None

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, TypeAlias
 
+from momlint.model.topology.written_entries import topic_entry
 from momlint.source.quoting import yaml_name
 
 if TYPE_CHECKING:
@@ -54,8 +55,7 @@ def topic_attributes(topic: Topic) -> Attributes:
 
 def written_tolerate(loaded: LoadedTopology, topic: Topic) -> str | None:
     """Return the word that a topic has as its ``tolerate``, `AS_WRITTEN` for any other form, or None."""
-    model = loaded.checked[topic.place.document].model
-    entry = (model.topics or {}).get(topic.name) if model else None
+    entry = topic_entry(loaded, topic)
     if entry is None or entry.tolerate is None:
         return None
     return entry.tolerate if isinstance(entry.tolerate, str) else AS_WRITTEN
