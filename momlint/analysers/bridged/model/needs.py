@@ -151,7 +151,7 @@ def entry_subscribers(topology: Topology, language: Language) -> Iterator[Need]:
         text = topic.arrives_as or topic.filter
         read = language.filter if topic.is_filter or topic.arrives_as else language.topic
         restricted = _restricted_clients(topic) if renames else {}
-        needs = []
+        needs: list[Need] = []
         for broker, place in topic.subscriber_places():
             if broker in restricted:
                 for client in restricted[broker]:
