@@ -6,6 +6,7 @@ import os
 import re
 from collections.abc import Callable
 
+from momlint.analysers.solving.contexts import own_contexts
 from momlint.base.access import reason
 from momlint.base.errors import InternalError, UsageError
 from momlint.base.memory import is_near_memory_limit
@@ -55,7 +56,8 @@ def guarded(check: Callable[[], FileResult], file: str, options: Options) -> Fil
     was_enabled = gc.isenabled()
     gc.disable()
     try:
-        return check()
+        with own_contexts():
+            return check()
     except (MemoryError, UsageError):
         raise  # The caller handles these.
     except UnreadableInput as error:

@@ -1,8 +1,16 @@
-"""Set up z3. Each kind of query has its own context, so that other queries cannot affect its results."""
+"""Set up z3, and keep the queries of one check apart from those of another.
+
+z3 numbers the terms of a context, reuses the numbers, and orders its search by them. Its work on a query, and its
+model, therefore depend on the earlier queries in that context. A new context takes a few milliseconds and 17 MB, so
+the queries of one check share theirs.
+"""
 
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Any
 
 from momlint.analysers.solving.limits import SEED, GaveUp, SolverLimits
@@ -11,22 +19,41 @@ from momlint.base.errors import InternalError
 from momlint.base.phrasing import phrase
 
 
-class OwnContext:
-    """A z3 context that is created on first use in each process."""
+class SolverContext:
+    """A `z3.Context`, with the `symbols` that its sessions have cached by name."""
 
     def __init__(self) -> None:
-        #: The id of the process that created the context, and the context. A forked child needs its own.
-        self._made: tuple[int, Any] | None = None
+        import z3
 
-    def get(self) -> Any:
-        """Return the `z3.Context` of this process."""
-        if self._made is None or self._made[0] != os.getpid():
-            import z3
+        z3.set_param("smt.random_seed", SEED)
+        z3.set_param("sat.random_seed", SEED)
+        self.z3 = z3.Context()
+        self.symbols: Any = None
 
-            z3.set_param("smt.random_seed", SEED)
-            z3.set_param("sat.random_seed", SEED)
-            self._made = (os.getpid(), z3.Context())
-        return self._made[1]
+
+#: The contexts by process and kind of query. A forked child needs its own.
+_Contexts = dict[tuple[int, str], SolverContext]
+_OUTSIDE_CHECKS: _Contexts = {}
+_CONTEXTS: ContextVar[_Contexts] = ContextVar("z3 contexts", default=_OUTSIDE_CHECKS)
+
+
+@contextmanager
+def own_contexts() -> Iterator[None]:
+    """Give the queries of a block new contexts. Earlier queries do not affect them, and they affect no later ones."""
+    token = _CONTEXTS.set({})
+    try:
+        yield
+    finally:
+        _CONTEXTS.reset(token)
+
+
+def context_for(kind: str) -> SolverContext:
+    """Return the current context of a kind of query, and create it on first use."""
+    contexts = _CONTEXTS.get()
+    key = os.getpid(), kind
+    if key not in contexts:
+        contexts[key] = SolverContext()
+    return contexts[key]
 
 
 def load_script(solver: Any, text: str) -> None:

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from momlint.analysers.solving.contexts import OwnContext, is_satisfiable, load_script
+from momlint.analysers.solving.contexts import context_for, is_satisfiable, load_script
 from momlint.analysers.solving.limits import SolverLimits
-
-_context = OwnContext()
 
 
 class CoreSolver:
@@ -17,7 +15,7 @@ class CoreSolver:
         import z3
 
         self._limits = limits
-        self._solver = z3.Solver(ctx=_context.get())
+        self._solver = z3.Solver(ctx=context_for("cores").z3)
         self._solver.set(rlimit=limits.rlimit)
         load_script(self._solver, text)
 

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from momlint.analysers.solving.contexts import OwnContext, is_satisfiable, load_script
+from momlint.analysers.solving.contexts import context_for, is_satisfiable, load_script
 from momlint.analysers.solving.limits import SolverLimits
-
-_context = OwnContext()
 
 
 def optimum(text: str, names: list[str], limits: SolverLimits) -> list[str] | None:
@@ -16,7 +14,7 @@ def optimum(text: str, names: list[str], limits: SolverLimits) -> list[str] | No
     """
     import z3
 
-    optimiser = z3.Optimize(ctx=_context.get())
+    optimiser = z3.Optimize(ctx=context_for("optimum").z3)
     optimiser.set(priority="lex", rlimit=limits.rlimit)
     load_script(optimiser, text)
     if not is_satisfiable(optimiser, limits):

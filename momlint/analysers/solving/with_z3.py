@@ -1,18 +1,14 @@
-"""Run SMT-LIB scripts on z3. z3 is slow to import, so it is imported on first use.
-
-Each process has its own context.
-"""
+"""Run SMT-LIB scripts on z3. z3 is slow to import, so it is imported on first use."""
 
 from __future__ import annotations
 
 import functools
-import os
 import weakref
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from momlint.analysers.solving.contexts import load_script
+from momlint.analysers.solving.contexts import SolverContext, context_for, load_script
 from momlint.analysers.solving.limits import SEED, GaveUp, SolverLimits
 from momlint.analysers.solving.session import Every, No, Some
 from momlint.analysers.solving.watchdog import before_deadline
@@ -25,18 +21,6 @@ if TYPE_CHECKING:
 
 #: The maximum number of Booleans cached between scripts.
 MAX_SYMBOLS = 100_000
-
-_context: tuple[int, Any] | None = None
-
-
-def context() -> Any:
-    """Return this process's z3 context: the main context, or a new one in a forked child."""
-    global _context
-    if _context is None or _context[0] != os.getpid():
-        import z3
-
-        _context = (os.getpid(), z3.main_ctx() if _context is None else z3.Context())
-    return _context[1]
 
 
 class _Library(NamedTuple):
@@ -70,7 +54,7 @@ def _library() -> _Library:
 class _Symbols:
     """A cache from each Boolean's name to raw z3 pointers: (term, declaration, negation).
 
-    Scripts reuse the same names, so each symbol is created once per process.
+    Scripts reuse the same names, so each symbol is created once per context.
     """
 
     def __init__(self, context: Any) -> None:
@@ -89,15 +73,12 @@ class _Symbols:
         return pointers
 
 
-_kept_symbols: _Symbols | None = None
-
-
-def _symbols(context: Any) -> _Symbols:
-    """Return the symbol cache. Reset it if the context has changed or the cache is too large."""
-    global _kept_symbols
-    if _kept_symbols is None or _kept_symbols.context is not context or len(_kept_symbols.known) > MAX_SYMBOLS:
-        _kept_symbols = _Symbols(context)
-    return _kept_symbols
+def _symbols(context: SolverContext) -> _Symbols:
+    """Return the symbol cache of a context. Reset it if it is too large."""
+    if context.symbols is None or len(context.symbols.known) > MAX_SYMBOLS:
+        context.symbols = _Symbols(context.z3)
+    symbols: _Symbols = context.symbols
+    return symbols
 
 
 class Z3Session:
@@ -114,9 +95,10 @@ class Z3Session:
 
         self._z3 = z3
         self._limits = limits
-        self._ctx = context()
+        context = context_for("sessions")
+        self._ctx = context.z3
         self._library = _library()
-        self._symbols = _symbols(self._ctx)
+        self._symbols = _symbols(context)
         self._true = z3.BoolVal(True, self._ctx)
         self._truth = self._true.ast.value
         settings: dict[str, int | str] = {"random_seed": SEED, "rlimit": limits.rlimit}
@@ -125,7 +107,9 @@ class Z3Session:
             self._solver = z3.SimpleSolver(ctx=self._ctx)
             settings |= {"auto_config": False, "arith.solver": 1, "relevancy": 0}
         else:
-            self._solver = z3.SolverFor("QF_FD", ctx=self._ctx)
+            # `z3.SolverFor` would also create z3's main context.
+            logic = z3.to_symbol("QF_FD", self._ctx)
+            self._solver = z3.Solver(z3.Z3_mk_solver_for_logic(self._ctx.ref(), logic), self._ctx)
         if most_true:
             settings["phase"] = "always_true"
         self._solver.set(**settings)

@@ -23,7 +23,7 @@ from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, Refuted, RoutingQuery, Verdict
 from momlint.analysers.routed.smt import SmtEngine, expected_seconds, render, solve
 from momlint.analysers.routed.smt.scripts import sections_of
-from momlint.analysers.solving import with_z3
+from momlint.analysers.solving import contexts
 from momlint.base.errors import UsageError
 from tests.support.budget import ALL, examples
 from tests.support.oracles import Oracle
@@ -519,16 +519,15 @@ def test_a_forked_child_has_a_context_of_its_own() -> None:
     asked = question("arrive", overlay)
     here = keys(SmtEngine().decide(overlay, asked))
     with ProcessPoolExecutor(1, mp_context=multiprocessing.get_context("fork")) as pool:
-        in_the_child, contexts = pool.submit(_in_a_child, overlay, asked).result(timeout=HANG_SECONDS)
+        in_the_child, count = pool.submit(_in_a_child, overlay, asked).result(timeout=HANG_SECONDS)
     assert in_the_child == here
-    assert contexts == 2
+    assert count == 2
 
 
 def _in_a_child(overlay: Overlay, asked: RoutingQuery) -> tuple[list[int], int]:
-    inherited = with_z3._context
+    inherited = contexts._OUTSIDE_CHECKS[os.getppid(), "sessions"]
     failing = keys(SmtEngine().decide(overlay, asked))
-    assert inherited is not None
-    return failing, len({id(inherited[1]), id(with_z3.context())})
+    return failing, len({id(inherited), id(contexts.context_for("sessions"))})
 
 
 @pytest.mark.slow

@@ -12,6 +12,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import NamedTuple
 
+from momlint.analysers.solving.contexts import own_contexts
 from momlint.analysers.solving.limits import GaveUp
 from momlint.base.errors import InternalError
 from momlint.base.phrasing import phrase
@@ -56,7 +57,8 @@ def _answer(passes: MessagePattern, fails: tuple[MessagePattern, ...], shape: Me
     if any(set(pattern.filters) <= set(passes.filters) for pattern in fails):
         return ExampleAnswer(impossible=True)
     search = ExampleSearch(passes, fails, shape)
-    return search.guess() or search.solve()
+    with own_contexts():  # Later checks share the cached answer.
+        return search.guess() or search.solve()
 
 
 def forget_answers() -> None:
