@@ -49,7 +49,7 @@ SMALL: dict[str, list[list[str]]] = {
 }
 #: The arguments for ``--full``.
 FULL: dict[str, list[list[str]]] = {
-    "divided": [["budgets=1", "fleet=1"]],
+    "divided": [["budgets=1", "fleet=1", "--pool"]],
     "driver": [["tables"], ["edges", "--edges", "2000"]],
     "engines": [["--colours"]],
     "fleet": [["work"], ["overlay"], ["estate"], ["executors"], ["memory", "--spark"]],

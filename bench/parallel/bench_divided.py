@@ -1,20 +1,23 @@
-"""Compare the check of one large estate in one process, in a pool of two and on a warm Spark with two cores.
+"""Compare the check of a large estate in one process and on a warm Spark with two cores.
 
-    python -m bench.parallel.bench_divided SHAPE=SCALE... [--mistake] [--keep FOLDER]
+    python -m bench.parallel.bench_divided [SHAPE=SCALE...] [--pool] [--mistake] [--keep FOLDER]
 
-The shapes are those of `bench_large`. Spark has already checked a small estate. Its CPU seconds cover the driver,
-Java and the workers, and come from /proc. The benchmark fails if the reports differ. Run it on an idle Linux machine.
+The shapes are those of `bench_large`. The default estates take about four minutes, once `--keep` has stored them.
+`--pool` adds a pool of two processes. The benchmark fails if the reports differ. Run it on an idle Linux machine.
 
-The time with 16 executors is computed, and not measured. It keeps the elapsed time of the driver, of the lead and of
-Spark's scheduling. It adds the start of a worker, and divides the seconds of each stage's tasks by 16, or by the
-number of its units if that is lower.
+Spark has already checked two small estates. Its CPU seconds cover the driver, Java and the workers, and come from
+/proc. The driver's memory is the sum of the peak resident sizes of this process and of the child that builds the
+network. It omits Java, which also serves the workers here.
+
+The time with 16 executors is computed, and not measured. It keeps the elapsed time of the driver and of Spark's
+scheduling. It adds the start of a worker, and divides the seconds of each stage's tasks by 16, or by the number of
+its units if that is lower. Those units were cut for two cores.
 """
 
 from __future__ import annotations
 
 import argparse
 import os
-import resource
 import subprocess
 import sys
 import tempfile
@@ -30,14 +33,16 @@ from bench.topologies.large_shapes import write_shape
 from tests.run.workers.processes import descendants
 
 CORES, EXECUTORS = 2, 16
+ESTATES = ("tables=2", "budgets=2.8", "specs=2.3")
 _CHECK = ("check", "--no-cache", "--format", "json", "--timeout", "3600", "--max-file-mb", "1000")
 
 
 class Cost(NamedTuple):
-    """The elapsed and CPU seconds of a check, and its report."""
+    """The elapsed and CPU seconds of a check, its report, and the peak memory of the driver or the largest process."""
 
     elapsed: float
     cpu: float
+    megabytes: float
     report: str
 
 
@@ -64,55 +69,77 @@ def tree_seconds() -> float:
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
+def peak_megabytes(process: int) -> float:
+    """Return the peak resident size of a running process."""
+    status = Path(f"/proc/{process}/status").read_text()
+    return int(status.partition("VmHWM:")[2].split()[0]) / 1024
+
+
 def by_command(file: Path, jobs: int) -> Cost:
     """Check a file with a new command."""
     command = [sys.executable, "-m", "momlint", *_CHECK, "--jobs", str(jobs), str(file)]
-    # `tree_seconds` would drop when Spark ends an idle worker meanwhile.
-    started, before = time.monotonic(), resource.getrusage(resource.RUSAGE_CHILDREN)
-    process = subprocess.run(command, cwd=CHECKOUT, stdout=subprocess.PIPE, text=True, check=False)
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-    return Cost(time.monotonic() - started, cpu, process.stdout)
+    started = time.monotonic()
+    with subprocess.Popen(command, cwd=CHECKOUT, stdout=subprocess.PIPE, text=True) as process:
+        assert process.stdout is not None
+        report = process.stdout.read()
+        # `tree_seconds` would drop when Spark ends an idle worker meanwhile.
+        _, _, usage = os.wait4(process.pid, 0)
+    return Cost(time.monotonic() - started, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024, report)
 
 
 def on_spark(file: Path) -> tuple[Cost, list[StageCost]]:
     """Check a file on the active session. Return the stages that run shares."""
     from momlint.cli import main
-    from momlint.run.workers.lead import RunShares
+    from momlint.run.workers.divided import Stage
+    from momlint.run.workers.guard import ChildSupervisor
     from momlint.run.workers.spark import OnSpark
 
     stages, run = [], OnSpark.run
+    child_peaks, close = [], ChildSupervisor.close
+
+    def closing(guard: ChildSupervisor) -> None:
+        if guard._child is not None:
+            child_peaks.append(peak_megabytes(guard._child._process.pid))
+        close(guard)
 
     def recording(runner: OnSpark, work: Any, seconds: Sequence[float]) -> Iterator[Any]:
         begun, earlier = time.monotonic(), len(runner.shard_runs)
         results = run(runner, work, seconds)
-        if isinstance(work, RunShares):
+        if isinstance(work, Stage):
             task_seconds = sum(shard.seconds for shard in runner.shard_runs[earlier:])
-            stages.append(
-                StageCost(work.stage.name, work.sharded_by, work.units, time.monotonic() - begun, task_seconds)
-            )
+            stages.append(StageCost(work.name, work.sharded_by, work.units, time.monotonic() - begun, task_seconds))
         return results
 
-    with tempfile.TemporaryDirectory() as folder, patch.object(OnSpark, "run", recording):
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        patch.object(OnSpark, "run", recording),
+        patch.object(ChildSupervisor, "close", closing),
+    ):
         report = Path(folder, "report.json")
+        Path("/proc/self/clear_refs").write_text("5")  # This resets the peak resident size.
         started, cpu = time.monotonic(), tree_seconds()
         main([*_CHECK, "--runner", "spark", "--quiet", "--output", str(report), str(file)])
-        return Cost(time.monotonic() - started, tree_seconds() - cpu, report.read_text()), stages
+        megabytes = peak_megabytes(os.getpid()) + max(child_peaks, default=0)
+        return Cost(time.monotonic() - started, tree_seconds() - cpu, megabytes, report.read_text()), stages
 
 
-def compare(name: str, file: Path, worker_start: float) -> bool:
+def compare(name: str, file: Path, worker_start: float, *, has_pool: bool) -> bool:
     """Print the figures of one estate. Return whether all reports are equal."""
-    serial, pool = by_command(file, 1), by_command(file, CORES)
+    serial = by_command(file, 1)
     spark, stages = on_spark(file)
-    for runner, cost in (("serial", serial), ("pool", pool), ("Spark", spark)):
-        ratios = f"{cost.elapsed / serial.elapsed:8.2f} {cost.cpu / serial.cpu:6.2f}"
-        print(f"{name:12} {runner:7} {cost.elapsed:9.1f} {cost.cpu:7.1f} {ratios}")
+    costs = {"serial": serial, "Spark": spark}
+    if has_pool:
+        costs["pool"] = by_command(file, CORES)
+    for runner, cost in costs.items():
+        ratios = f"{cost.elapsed / serial.elapsed:10.2f} {cost.cpu / serial.cpu:6.2f}"
+        print(f"{name:12} {runner:7} {cost.elapsed:9.1f} {cost.cpu:7.1f} {ratios} {cost.megabytes:10,.0f}")
     for stage in stages:
         shares = f"{stage.units} units by {stage.sharded_by}"
         print(f"  {stage.name}: {shares}, {stage.elapsed:.1f} s elapsed, {stage.task_seconds:.1f} s of tasks")
     computed = spark.elapsed + worker_start - sum(stage.saved_by_executors() for stage in stages)
     print(f"  computed for {EXECUTORS} executors: {computed:.1f} s, a speed-up of {serial.elapsed / computed:.1f}")
-    return serial.report == pool.report == spark.report != ""
+    sys.stdout.flush()
+    return all(cost.report == serial.report != "" for cost in costs.values())
 
 
 def main() -> int:
@@ -121,7 +148,8 @@ def main() -> int:
     from momlint.run.workers.spark import OnSpark
 
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("estates", nargs="+", metavar="SHAPE=SCALE")
+    parser.add_argument("estates", nargs="*", default=ESTATES, metavar="SHAPE=SCALE")
+    parser.add_argument("--pool", action="store_true")
     parser.add_argument("--mistake", action="store_true")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="a folder for the estates, which later runs reuse")
     options = parser.parse_args()
@@ -132,13 +160,13 @@ def main() -> int:
         started = time.monotonic()
         session.places(CORES)
         worker_start = time.monotonic() - started
-        print("estate       runner  elapsed s   CPU s  to serial")
+        print("estate       runner  elapsed s   CPU s  × elapsed  × CPU  driver MB")
         for estate in options.estates:
             shape, _, scale = estate.partition("=")
             file = Path(options.keep or temporary, f"{shape}-{scale}{'-mistake' * options.mistake}", "topology.yaml")
             if not file.exists():
                 write_shape(shape, file.parent, float(scale), has_mistake=options.mistake)
-            if not compare(estate, file, worker_start):
+            if not compare(estate, file, worker_start, has_pool=options.pool):
                 different.append(estate)
     if different:
         print(f"the reports differ: {', '.join(different)}")

@@ -15,11 +15,10 @@ from typing import TYPE_CHECKING
 from momlint.lint import FileResult, FleetServices, Options, Tables, lint_stdin, merge
 from momlint.model.units import Deployment, Unit
 from momlint.readers.inputs.reading.outlines import READ_STAGE, BrokerOutline
-from momlint.run.workers.divided import check_divided
+from momlint.run.workers.divided import DividedCheck, check_divided
 from momlint.run.workers.expected import FEW, expected_seconds, reading_seconds, size_of_unit
 from momlint.run.workers.files import CheckBytes, CheckFiles, without_unused_sources
 from momlint.run.workers.guard import ChildSupervisor, ShardLimits
-from momlint.run.workers.lead import StartCheck
 from momlint.run.workers.reading import read_files
 from momlint.run.workers.serial import Serial
 from momlint.run.workers.shards import FROM
@@ -64,9 +63,9 @@ def check_units(
     """Check work units with `runner` and return the same report as a serial check.
 
     A file that needs at least `large` CPU seconds is checked by itself, and its queries of at least `least` CPU seconds
-    are distributed. `limits` applies to standard input and to a lead on this machine; other work has the runner's
-    limits. `fetch` reads remote recovery tables, and `finish` builds the report. With `is_eager`, the `FEW` largest
-    units are divided however small they are. `note` receives a line if a division starts again.
+    are distributed. `limits` applies to standard input and to the undivided part of a file; other work has the
+    runner's limits. `fetch` reads remote recovery tables, and `finish` builds the report. With `is_eager`, the `FEW`
+    largest units are divided however small they are. `note` receives a line if a query is too large to send.
     """
     is_serial = isinstance(runner, Serial)
     staged = {} if is_serial else _staged(paths, options, runner, 0.0 if is_eager else least)
@@ -79,22 +78,27 @@ def check_units(
     divided = _largest(paths) if is_eager else []
     results: dict[int, FileResult] = {}
 
-    def check(indices: Iterable[int], tables: Tables | None) -> None:
+    def check_singly(indices: Iterable[int], tables: Tables | None, guard: ChildSupervisor) -> list[int]:
+        """Check standard input and the units to divide. Return the others."""
         batched: list[int] = []
         for index in indices:
             path = paths[index]
             if path == "-" and read_once is not None and not is_serial:
-                with ChildSupervisor(limits or ShardLimits(), os.getcwd()) as guard:
-                    ((_, results[index]),) = guard.run(CheckBytes(read_once(), options, tables), [0])
+                ((_, results[index]),) = guard.run(CheckBytes(read_once(), options, tables), [0])
             elif path == "-":
                 results[index] = without_unused_sources(lint_stdin(read_once, options, FleetServices(tables=tables)))
             elif is_serial or (isinstance(path, str) and path in staged):
                 batched.append(index)
             elif index in (dominant, *divided) or (seconds[index] >= large and seconds[index] > sum(seconds) / 2):
-                start = StartCheck(path, options, runner.workers, least, is_eager, tables)
-                results[index] = check_divided(start, runner, limits or ShardLimits(), note)
+                divided_check = DividedCheck(path, options, least, is_eager, tables)
+                results[index] = check_divided(divided_check, runner, guard, note)
             else:
                 batched.append(index)
+        return batched
+
+    def check(indices: Iterable[int], tables: Tables | None) -> None:
+        with ChildSupervisor(limits or ShardLimits(), os.getcwd()) as guard:
+            batched = check_singly(indices, tables, guard)
         if batched:
             work = CheckFiles(tuple(paths[index] for index in batched), options, tables, excerpts)
             results.update(zip(batched, runner.run(work, [seconds[index] for index in batched]), strict=True))
@@ -129,8 +133,9 @@ def _staged(
 
 
 def _may_name_tables(file: str, options: Options) -> bool:
-    """Return whether a topology file may have ``recovery: {file: …}``."""
-    return _mentions(file, options, b"include") or all(_mentions(file, options, key) for key in (b"recovery", b"file"))
+    """Return whether a topology file may have ``recovery: {file: …}`` with a Parquet table."""
+    text = _lower_case_text(file, options)
+    return b"include" in text or (b"recovery" in text and (b".parquet" in text or b".pq" in text))
 
 
 def _largest(units: Sequence[Unit]) -> list[int]:
@@ -147,10 +152,9 @@ def _dominant(units: Sequence[Unit]) -> int | None:
     return sizes.index(max(sizes))
 
 
-def _mentions(file: str, options: Options, *keys: bytes) -> bool:
-    """Return whether a file contains any of `keys`. This cheap test avoids parsing the file."""
+def _lower_case_text(file: str, options: Options) -> bytes:
+    """Return the content of a file for a cheap test, which avoids parsing it."""
     try:
-        data = options.access(file).read(file)
+        return options.access(file).read(file).lower()
     except Exception:  # noqa: BLE001  Checking the file reports the error, as MOM901 or MOM902 if it is no `OSError`.
-        return False
-    return any(key in data for key in keys)
+        return b""

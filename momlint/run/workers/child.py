@@ -4,7 +4,9 @@ The child exchanges frames on standard input and output. It first sends ``("read
 
 - ``("work", work, snapshot)``: stored without a reply.
 - ``("run", units)``: answered by one ``("done", result)`` per unit and then ``("end",)``. ``("memory",)`` or
-  ``("failed", text)`` ends the replies early. ``("progress",)`` restarts the deadline.
+  ``("failed", text)`` ends the replies early.
+
+A unit may send ``("ask", request)``, and then waits for the guard's reply. That restarts its deadline.
 """
 
 from __future__ import annotations
@@ -15,13 +17,12 @@ import queue
 import signal
 import sys
 import threading
-from collections import deque
-from typing import IO, Any
+from typing import IO, Any, ClassVar
 
 from momlint.base.memory import is_near_memory_limit
 from momlint.base.snapshots import Snapshot
 from momlint.run.workers.frames import read_frame, write_frame
-from momlint.run.workers.work import Task, Work
+from momlint.run.workers.work import Work
 
 #: The environment variable with the memory cap in bytes of address space.
 MEMORY = "MOMLINT_GUARD_MEMORY"
@@ -29,14 +30,27 @@ MEMORY = "MOMLINT_GUARD_MEMORY"
 FOLDER = "MOMLINT_GUARD_FOLDER"
 
 
+class _Guard:
+    """The connection of this process to its guard."""
+
+    frames: ClassVar[queue.SimpleQueue[Any]] = queue.SimpleQueue()
+    out: ClassVar[IO[bytes]]
+
+
+def ask_supervisor(request: object) -> Any:
+    """Return the guard's answer to a request of the running work unit. See `ChildSupervisor.run`."""
+    write_frame(_Guard.out, ("ask", request))
+    return _Guard.frames.get()
+
+
 def main() -> None:
     """Run work units until standard input closes."""
     # Ignore Ctrl-C. The guard handles it and stops this process.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     # Redirect other output to standard error, so that it cannot corrupt the frames.
-    out = os.fdopen(os.dup(1), "wb")
+    _Guard.out = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)
-    frames = _take_standard_input()
+    stream = _take_standard_input()
     parent = os.getppid()
     _die_with_parent()
     _cap_memory(int(os.environ.get(MEMORY, "0")))
@@ -48,10 +62,9 @@ def main() -> None:
         os.chdir(os.environ.get(FOLDER) or os.curdir)
     if os.getppid() != parent:  # the parent exited before `_die_with_parent` took effect
         os._exit(1)
-    tasks: queue.SimpleQueue[Any] = queue.SimpleQueue()
-    threading.Thread(target=_listen, args=(frames, tasks), daemon=True).start()
-    write_frame(out, ("ready",))
-    _serve(_GuardedTasks(tasks, out), out)
+    threading.Thread(target=_listen, args=(stream,), daemon=True).start()
+    write_frame(_Guard.out, ("ready",))
+    _serve()
 
 
 def _take_standard_input() -> IO[bytes]:
@@ -65,57 +78,38 @@ def _take_standard_input() -> IO[bytes]:
     return duplicate
 
 
-def _listen(stream: IO[bytes], tasks: queue.SimpleQueue[Any]) -> None:
+def _listen(stream: IO[bytes]) -> None:
     """Queue incoming frames. Exit when the guard closes the pipe, even if the current work unit hangs."""
     try:
         while True:
-            tasks.put(read_frame(stream))
+            _Guard.frames.put(read_frame(stream))
     except EOFError:
         os._exit(0)
     except Exception:  # noqa: BLE001  unpickling can raise any exception; the guard reports the exit
         os._exit(1)
 
 
-class _GuardedTasks:
-    """The `TaskQueue` of the guard's frames, which the module docstring describes."""
-
-    def __init__(self, frames: queue.SimpleQueue[Any], out: IO[bytes]) -> None:
-        self._frames = frames
-        self._out = out
-        self._work: Work[Any] | None = None
-        self.units: deque[int] = deque()
-
-    def current(self) -> Task:
-        while not self.units:
-            match self._frames.get():
-                case ("work", work, snapshot):
-                    self._work = work
-                    if work.reads_files:  # A lead keeps its snapshot while it waits.
-                        Snapshot.received = snapshot
-                case ("run", units):
-                    self.units += units
-        assert self._work is not None
-        return Task(self._work, self.units[0])
-
-    def finish(self, result: object) -> None:
-        write_frame(self._out, ("done", result))
-        self.units.popleft()
-        if not self.units:
-            write_frame(self._out, ("end",))
-
-    def restart_deadline(self) -> None:
-        write_frame(self._out, ("progress",))
-
-
-def _serve(tasks: _GuardedTasks, out: IO[bytes]) -> None:
+def _serve() -> None:
+    work: Work[Any] | None = None
     while True:
-        work, unit = tasks.current()
-        try:
-            work.serve(unit, tasks)
-        except Exception as error:  # noqa: BLE001  one unit's error must not affect the others
-            is_out_of_memory = isinstance(error, MemoryError) or is_near_memory_limit()
-            write_frame(out, ("memory",) if is_out_of_memory else ("failed", f"{type(error).__name__}: {error}"))
-            tasks.units.clear()
+        match _Guard.frames.get():
+            case ("work", work, snapshot):
+                Snapshot.received = snapshot
+            case ("run", units):
+                assert work is not None
+                write_frame(_Guard.out, _run_units(work, units))
+
+
+def _run_units(work: Work[Any], units: list[int]) -> tuple[str, ...]:
+    """Send the result of each unit, and return the frame that ends the replies."""
+    try:
+        for unit in units:
+            write_frame(_Guard.out, ("done", work.run(unit)))
+    except Exception as error:  # noqa: BLE001  one unit's error must not affect the others
+        if isinstance(error, MemoryError) or is_near_memory_limit():
+            return ("memory",)
+        return "failed", f"{type(error).__name__}: {error}"
+    return ("end",)
 
 
 def _cap_memory(size: int) -> None:

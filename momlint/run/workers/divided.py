@@ -1,72 +1,154 @@
-"""Divide the check of one topology or deployment among workers. The driver only passes data on.
+"""Divide the check of one topology or deployment among workers.
 
-One process, the *lead*, runs the check and builds the network (see `lead`). Three jobs make up the protocol:
-
-1. `StartCheck` starts the lead. It runs until a query is worth dividing, and returns that job as a `Stage`.
-2. `RunShares` lets any worker load the job and answer some of its units.
-3. `ResumeCheck` takes the results to the lead, which returns the next stage or the findings.
-
-Spark cannot send a task to a chosen process. `ResumeCheck` therefore has a task for each worker, and only the lead
-answers. A lost lead starts again.
+The driver builds the network and runs the check. It does so in a supervised child process, which has the time and
+memory limits of a work unit. Each expensive query becomes a `Stage`: the child passes it to its parent, and the
+parent runs it on the pool or on Spark. A stage holds all its data, so any task may be lost, repeated or run twice.
 """
 
 from __future__ import annotations
 
-import os
-from collections.abc import Callable
-from dataclasses import replace
-from functools import partial
+import gc
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property, partial
+from typing import Any, ClassVar, NamedTuple, TypeVar
 
-from momlint.lint import FileResult
+from momlint.analysers.solving.contexts import own_contexts
+from momlint.base.access import MEGABYTE
+from momlint.base.clock import off_the_clock
+from momlint.lint import FileResult, FleetServices, Options, Tables, Unit, undecided_file
 from momlint.model.units import first_file
-from momlint.run.workers.guard import ChildSupervisor, ShardLimits
-from momlint.run.workers.lead import LeadJob, LeadReply, ResumeCheck, RunShares, StartCheck
-from momlint.run.workers.shards import TARGET
-from momlint.run.workers.work import Runner
+from momlint.run.workers.child import ask_supervisor
+from momlint.run.workers.files import check_on_worker
+from momlint.run.workers.frames import packed, unpacked
+from momlint.run.workers.guard import ChildSupervisor
+from momlint.run.workers.shards import BLOCK_TARGET
+from momlint.run.workers.work import Runner, UnitFault, Work
+from momlint.source.collector import collecting_afterwards, collector_paused
 
-#: The number of leads that start on Spark. If all are lost, the next one runs on the driver's machine.
-_REMOTE_LEADS = 2
-#: The numbers of tasks for each worker with which successive stages look for the lead.
-_TASKS_PER_WORKER = (1, 3, 9)
+R = TypeVar("R")
+
+#: The driver answers a larger stage itself. By default, Spark Connect refuses a query plan of more than 128 MB.
+MAX_STAGE_BYTES = 100 * MEGABYTE
 
 
-def check_divided(start: StartCheck, runner: Runner, limits: ShardLimits, note: Callable[[str], None]) -> FileResult:
-    """Run all stages of a check. `limits` applies to a lead on this machine, and `note` reports a lost one."""
-    file = first_file(start.path)
-    if runner.is_remote:
-        for _ in range(_REMOTE_LEADS):
-            if (result := _run_stages(start, runner, partial(_ask_remote_lead, runner))) is not None:
-                return result
-            note(f"{file}: Spark has lost the process that holds the network, so the check starts again")
-        note(f"{file}: this machine now builds the network, and Spark still checks the shards")
-    with ChildSupervisor(limits, os.getcwd()) as guard:
-        result = _run_stages(start, runner, partial(_ask_local_lead, guard))
-    assert result is not None, "a supervisor reports the end of its child as a result"
+@dataclass(frozen=True, slots=True)
+class ShareResult:
+    """The `packed` result or `UnitFault` of one unit of a stage."""
+
+    data: bytes
+
+
+@dataclass(frozen=True)
+class Stage(Work[ShareResult]):
+    """A `packed` job of the class `name`, which only the workers load. `seconds` has the expected time of each unit."""
+
+    name: str
+    divided_by: str
+    seconds: tuple[float, ...]
+    job: bytes
+    result_type: ClassVar[type[Any]] = ShareResult
+    reads_files: ClassVar[bool] = False
+    # Each task receives the whole job, so tasks are long. Some must still wait for executors that arrive later.
+    shard_seconds: ClassVar[float] = BLOCK_TARGET
+
+    @property
+    def sharded_by(self) -> str:  # type: ignore[override]
+        """Return what divides the job."""
+        return self.divided_by
+
+    @property
+    def units(self) -> int:
+        """Return the number of shares."""
+        return len(self.seconds)
+
+    @cached_property
+    def _work(self) -> Work[Any]:
+        with collector_paused():
+            work: Work[Any] = unpacked(self.job)
+        return work
+
+    def run(self, unit: int) -> ShareResult:
+        """Answer one share, with the collector paused as in a serial check."""
+        work = self._work
+        with collecting_afterwards(), own_contexts():
+            return ShareResult(packed(work.run(unit)))
+
+    def undecided(self, unit: int, fault: UnitFault) -> ShareResult:
+        """Return the fault, which the job itself converts."""
+        return ShareResult(packed(fault))
+
+
+@dataclass(frozen=True, slots=True)
+class DividedCheck(Work[FileResult]):
+    """Checks `path` in a supervised child. A query becomes a stage if it needs `least` CPU seconds.
+
+    For `is_eager`, see `EagerParts`, and for `tables`, see `FleetServices`.
+    """
+
+    path: Unit
+    options: Options
+    least: float
+    is_eager: bool = False
+    tables: Tables | None = None
+
+    @property
+    def units(self) -> int:
+        """Return 1, because one process runs the check."""
+        return 1
+
+    def run(self, unit: int) -> FileResult:
+        """Run the check, and let the supervisor run its stages."""
+        from momlint.run.workers.eager import EagerParts  # The parent needs no analyser.
+        from momlint.run.workers.spread import Parts
+
+        gc.collect()  # Free the network of an earlier check.
+        parts = (EagerParts if self.is_eager else Parts)(_ThroughSupervisor(), self.least)
+        return check_on_worker(self.path, self.options, FleetServices(parts, tables=self.tables))
+
+    def undecided(self, unit: int, fault: UnitFault) -> FileResult:
+        """Report the fault as MOM901 on the first file."""
+        return undecided_file(first_file(self.path), fault.reason, fault.help, self.options)
+
+
+def check_divided(
+    check: DividedCheck, runner: Runner, guard: ChildSupervisor, note: Callable[[str], None]
+) -> FileResult:
+    """Run `check` in the child of `guard`, and its stages on `runner`. `note` reports a stage that is too large."""
+
+    def answer(request: Stage | _CountWorkers) -> list[ShareResult] | int:
+        if isinstance(request, _CountWorkers):
+            return runner.workers_for(request.seconds)
+        if len(request.job) <= MAX_STAGE_BYTES:
+            return list(runner.run(request, request.seconds))
+        note(f"{first_file(check.path)}: the shards by {request.sharded_by} are too large to send, so they run here")
+        with ChildSupervisor(guard.limits, guard.folder) as local:
+            return [share for _, share in local.run(request, range(request.units))]
+
+    ((_, result),) = guard.run(check, [0], answer=answer)
     return result
 
 
-def _run_stages(start: StartCheck, runner: Runner, ask_lead: Callable[[LeadJob], LeadReply]) -> FileResult | None:
-    """Return the result of one lead, or None if it is lost."""
-    reply = ask_lead(start)
-    while (stage := reply.stage) is not None:
-        results = tuple(runner.run(RunShares(stage), stage.seconds))
-        reply = ask_lead(ResumeCheck(start.path, start.options, runner.workers, stage.key, results))
-    return reply.result
+class _CountWorkers(NamedTuple):
+    """A request for `Runner.workers_for`."""
+
+    seconds: float
 
 
-def _ask_local_lead(guard: ChildSupervisor, job: LeadJob) -> LeadReply:
-    ((_, reply),) = guard.run(job, [0])
-    return reply
+class _ThroughSupervisor:
+    """The runner of a `DividedCheck`. Its time counts against no limit of the check."""
 
+    def workers_for(self, seconds: float) -> int:
+        workers: int = off_the_clock(partial(ask_supervisor, _CountWorkers(seconds)))
+        return workers
 
-def _ask_remote_lead(runner: Runner, job: LeadJob) -> LeadReply:
-    """Return the lead's reply, or an empty one if no task has reached it."""
-    if not isinstance(job, ResumeCheck):
-        (reply,) = runner.run(job, [TARGET])
-        return reply
-    for tasks_per_worker in _TASKS_PER_WORKER:
-        tasks = tasks_per_worker * runner.workers
-        for reply in runner.run(replace(job, tasks=tasks), [TARGET] * tasks):
-            if reply != LeadReply():
-                return reply
-    return LeadReply()
+    def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
+        return iter(off_the_clock(partial(self._results, work, seconds)))
+
+    def _results(self, work: Work[R], seconds: Sequence[float]) -> list[R]:
+        stage = Stage(type(work).__name__, work.sharded_by, tuple(seconds), packed(work))
+        results = []
+        for unit, share in enumerate(ask_supervisor(stage)):
+            outcome = unpacked(share.data)
+            results.append(work.undecided(unit, outcome) if isinstance(outcome, UnitFault) else outcome)
+        return results

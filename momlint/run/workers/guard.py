@@ -15,7 +15,7 @@ import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from types import TracebackType
 from typing import IO, Any, Self, TypeVar
@@ -91,11 +91,6 @@ class ChildSupervisor:
     ) -> None:
         self.close()
 
-    @property
-    def has_child(self) -> bool:
-        """Return whether a child has started, and has not been killed since."""
-        return self._child is not None
-
     def close(self) -> None:
         """Kill the child. Any thread may call this method; an active `run` then raises `InternalError`."""
         with self._lock:
@@ -104,10 +99,17 @@ class ChildSupervisor:
         if child_ is not None:
             child_.kill()
 
-    def run(self, work: Work[R], units: Sequence[int], snapshot: Snapshot | None = None) -> Iterator[tuple[int, R]]:
+    def run(
+        self,
+        work: Work[R],
+        units: Sequence[int],
+        snapshot: Snapshot | None = None,
+        answer: Callable[[Any], object] | None = None,
+    ) -> Iterator[tuple[int, R]]:
         """Yield (unit, result) in order, using `Work.undecided` for a work unit that hangs or crashes.
 
-        The units read `snapshot` before the disk. Raise `InternalError` if a child cannot start.
+        The units read `snapshot` before the disk. `answer` replies to their calls of `child.ask_supervisor`. Raise
+        `InternalError` if a child cannot start.
         """
         pending = list(units)
         while pending:
@@ -121,7 +123,10 @@ class ChildSupervisor:
                     if frame[0] == "done":
                         process.served += 1
                         yield pending.pop(0), frame[1]
-                    elif frame[0] != "progress":
+                    elif frame[0] == "ask":
+                        assert answer is not None
+                        process.reply(answer(frame[1]))
+                    else:
                         break
                 fault = self._fault(frame)
             except queue.Empty:
@@ -134,8 +139,8 @@ class ChildSupervisor:
                 raise
             if fault is not None:
                 self._kill_child()
-                # Retry the unit in a new child, unless it timed out, had the child to itself or needs its state.
-                if process.served == 0 or fault.kind == "deadline" or work.process == "waiting lead":
+                # Retry the unit in a new child, unless it timed out or had the child to itself.
+                if process.served == 0 or fault.kind == "deadline":
                     unit = pending.pop(0)
                     yield unit, work.undecided(unit, fault)
 
@@ -190,8 +195,6 @@ class _Child:
         # Pass on this process's import path, because momlint may come from an archive.
         path = os.pathsep.join(os.path.abspath(entry or ".") for entry in sys.path)
         environment = {**os.environ, **_SINGLE_THREADED, "PYTHONPATH": path, child.MEMORY: str(limits.memory)}
-        # A job and its results may refer to the members of a set by position.
-        environment["PYTHONHASHSEED"] = "0"
         if folder is not None:
             environment[child.FOLDER] = folder
         self._errors = tempfile.TemporaryFile()  # noqa: SIM115  closed in `kill`
@@ -238,6 +241,11 @@ class _Child:
             write_frame(self._process.stdin, ("work", work, snapshot))
             self._work = work
         write_frame(self._process.stdin, ("run", units))
+
+    def reply(self, answer: object) -> None:
+        """Send the answer that the running unit waits for."""
+        assert self._process.stdin is not None
+        write_frame(self._process.stdin, answer)
 
     def next_frame(self, seconds: float) -> Any:
         """Return the next frame. Raise `queue.Empty` after `seconds` of the child's time, or `EOFError` if it exits."""

@@ -360,7 +360,8 @@ class SparkInventory:
         from momlint.run.workers.worker import SHARD_RUN
 
         runner = self._runner
-        shards = cut([2 * seconds for seconds in expected_seconds(work.paths)], runner.workers)
+        seconds = [2 * checking for checking in expected_seconds(work.paths)]
+        shards = cut(seconds, runner.workers_for(sum(seconds)))
         self.shards += len(shards)
         sources = runner.sources(work)
         frame: DataFrame = runner.watched(lambda: runner.frame(work, shards, sources), 1)

@@ -30,10 +30,7 @@ class Measured:
     `note` receives the reason for the move, or for its absence. Use the runner as a context manager.
     """
 
-    is_remote = False
-
     def __init__(self, pool: Processes, spark: Callable[[], OnSpark], note: Callable[[str], None]) -> None:
-        self.workers = pool.workers
         self._pool = pool
         self._make_spark = spark
         self._note = note
@@ -50,6 +47,10 @@ class Measured:
         self._open.__exit__(kind, error, trace)
         if error is None and self._spark is None:
             self._note("the work was too small to start Spark; `--runner spark` always starts it")
+
+    def workers_for(self, seconds: float) -> int:
+        """Return the number of workers of the pool, or of Spark once it has started."""
+        return (self._spark or self._pool).workers_for(seconds)
 
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
         """Yield the results of all work units in order.
@@ -69,7 +70,7 @@ class Measured:
                 begun = time.monotonic()
             done += seconds[unit]
             elapsed = time.monotonic() - begun
-            rest = elapsed * self.workers * (total - done) / done if done else 0.0
+            rest = elapsed * self._pool.workers_for(total) * (total - done) / done if done else 0.0
             if elapsed >= SAMPLE and rest >= SPARK_FROM and unit + 1 < work.units:
                 self._note(f"measured about {rest:,.0f} s of remaining work: moving it to Spark")
                 yield from self._started().run(work, seconds, unit + 1)
@@ -83,5 +84,4 @@ class Measured:
         if self._spark is None:
             self._open.close()
             self._spark = self._open.enter_context(self._make_spark())
-            self.workers = self._spark.workers
         return self._spark

@@ -131,7 +131,7 @@ def plan_into(
     )
     _make_folder(folder)
     seconds = len(colours) * n**2 * SECONDS
-    parts = max(1, min(n, max(runner.workers, min(round(seconds / target), _PARTS))))
+    parts = max(1, min(n, max(runner.workers_for(seconds), min(round(seconds / target), _PARTS))))
     bounds = np.linspace(0, n, parts + 1).astype(int).tolist()
     work = PlanParts(network, bounds, os.path.abspath(folder), "except" if form == "auto" else form)
     lost = [done.undecided for done in runner.run(work, [seconds / parts] * parts) if done.undecided is not None]

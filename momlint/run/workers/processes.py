@@ -22,7 +22,6 @@ class Processes:
     """A runner with up to `jobs` child processes, started on demand. Use it as a context manager."""
 
     name = "process"
-    is_remote = False
 
     def __init__(self, jobs: int, limits: ShardLimits, say: Say = lambda _: None) -> None:
         self.workers = jobs
@@ -41,6 +40,10 @@ class Processes:
             guard.close()
         for thread in self._threads:
             thread.shutdown(cancel_futures=True)
+
+    def workers_for(self, seconds: float) -> int:
+        """Return the size of the pool."""
+        return self.workers
 
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
         """Yield the results of all work units in order. `seconds` holds the expected time of each work unit."""

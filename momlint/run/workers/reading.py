@@ -62,10 +62,10 @@ def read_files(
     """Return the outlines of the files in `kinds`, which take the expected `seconds` each."""
 
     def read() -> dict[str, BrokerOutline]:
-        workers, files = runner(), [*kinds.items()]
-        shards = cut(seconds, workers.workers)
+        started, files = runner(), [*kinds.items()]
+        shards = cut(seconds, started.workers_for(sum(seconds)))
         work = ReadFiles([dict(files[shard[0] : shard[-1] + 1]) for shard in shards], workspace)
-        blocks = workers.run(work, [sum(seconds[number] for number in shard) for shard in shards])
+        blocks = started.run(work, [sum(seconds[number] for number in shard) for shard in shards])
         return {broker.id: broker for block in blocks for broker in block.brokers}
 
     # Each block has its own time limit.

@@ -15,8 +15,6 @@ class Serial:
     """The in-process runner. Other runners must return the same results."""
 
     name = "serial"
-    workers = 1
-    is_remote = False
 
     def __init__(self, say: Callable[[str], None] = lambda _: None) -> None:
         self._say = say
@@ -26,6 +24,10 @@ class Serial:
 
     def __exit__(self, *_: object) -> None:
         """Do nothing, because this runner holds no resources."""
+
+    def workers_for(self, seconds: float) -> int:
+        """Return 1."""
+        return 1
 
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
         """Yield the results of all work units in order."""

@@ -12,8 +12,15 @@ BLOCK_TARGET = 10.0
 FROM = 3.0
 #: Small jobs use smaller shards, so that each worker gets about this many.
 ROUNDS = 3
+#: A job is divided for one expected worker per so many CPU seconds. A new executor takes about that long to start.
+WORKER_SECONDS = 10.0
 #: The seconds of each unit if all estimates are zero, so that the units are still divided.
 _NEGLIGIBLE = 1e-6
+
+
+def planned_workers(present: int, expected: int, seconds: float) -> int:
+    """Return the number of workers for a job of `seconds`, if their number may grow from `present` to `expected`."""
+    return max(present, int(min(seconds / WORKER_SECONDS, expected)), 1)
 
 
 def cut(seconds: Sequence[float], workers: int, target: float = TARGET) -> list[list[int]]:

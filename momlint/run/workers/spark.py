@@ -27,9 +27,9 @@ from momlint.run.workers.frames import packed
 from momlint.run.workers.guard import ShardLimits
 from momlint.run.workers.package import REQUIREMENTS, packed_momlint
 from momlint.run.workers.session import STOP_SECONDS, SparkDriver, first_line, is_local, run_in_thread, text_of
-from momlint.run.workers.shards import cut
+from momlint.run.workers.shards import cut, planned_workers
 from momlint.run.workers.sources import Sources, sources_of
-from momlint.run.workers.spark_jobs import jobs_on
+from momlint.run.workers.spark_jobs import expected_cores, jobs_on
 from momlint.run.workers.spark_progress import ShardRun, SparkProgress
 from momlint.run.workers.work import Work, new_key
 from momlint.run.workers.worker import SHARD_RUN, SHARD_RUNS, DescribeWorkers, SparkJob, WorkerEnvironment
@@ -59,7 +59,6 @@ class OnSpark:
     """
 
     name = "spark"
-    is_remote = True
 
     def __init__(
         self,
@@ -71,7 +70,8 @@ class OnSpark:
         note: Callable[[str], None] = lambda _: None,
     ) -> None:
         self.session = session_for(spark, conf or {})
-        self.workers = 1
+        #: The number of cores, if Spark has reported it since the last stage.
+        self._cores: int | None = None
         self._limits = limits
         self._say = say
         # The user's own Spark may queue a job for long, and shows its log.
@@ -86,7 +86,7 @@ class OnSpark:
         self.session.__enter__()
         try:
             self._jobs = jobs_on(self.session.spark)
-            self.workers = max(1, self.watched(self._jobs.cores, 1))
+            self._expected_cores = self.watched(partial(expected_cores, self._setting), 1)
         except BaseException:
             self.session.__exit__(None, None, None)
             raise
@@ -103,13 +103,25 @@ class OnSpark:
         """Note the shards and the workers of the stages so far."""
         self._notes.summarise(self.shard_runs)
 
+    def workers_for(self, seconds: float) -> int:
+        """Return the number of cores that Spark has now. A long job also counts on dynamic allocation."""
+        if self._cores is None:
+            self._cores = self.watched(self._jobs.cores, 1)
+        return planned_workers(self._cores, self._expected_cores, seconds)
+
+    def _setting(self, key: str) -> str | None:
+        try:
+            return self.session.spark.conf.get(key, None)
+        except self._jobs.errors:  # A managed service may hide its settings.
+            return None
+
     def run(self, work: Work[R], seconds: Sequence[float], first: int = 0) -> Iterator[R]:
         """Return the results of the work units from `first`, in order.
 
         `seconds` holds the expected time of each unit. Raise `UsageError` if the workers fail or the cluster provides
         none.
         """
-        shards = cut(seconds[first:], self.workers, work.shard_seconds)
+        shards = cut(seconds[first:], self.workers_for(sum(seconds[first:])), work.shard_seconds)
         table = self.table(work, [[first + unit for unit in shard] for shard in shards])
         results = dict(columns.rows(work.result_type, table))
         return (results[unit] for unit in range(first, work.units))
@@ -124,6 +136,7 @@ class OnSpark:
     def collect(self, frame: Callable[[], Any], shards: int) -> pa.Table:
         """Return the rows of the DataFrame that `frame` builds. Keep its `SHARD_RUN` column for the notes."""
         table: pa.Table = self.watched(lambda: frame().toArrow(), shards)
+        self._cores = None
         for chunk in table.column(SHARD_RUN).chunks:
             self.shard_runs += filter(None, SHARD_RUNS.read(chunk))
         return table.drop_columns(SHARD_RUN)

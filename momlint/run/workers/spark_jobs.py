@@ -1,13 +1,14 @@
-"""Count the tasks of momlint's Spark jobs and cancel them, without touching other jobs of the session.
+"""Count the cores of a Spark session, and count or cancel momlint's tasks without touching its other jobs.
 
 The DataFrame API has no such calls, so classic Spark and Spark Connect each have a class here.
 """
 
 from __future__ import annotations
 
+import re
 import sys
 import threading
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
@@ -17,6 +18,8 @@ from momlint.run.workers.work import new_key
 _THREAD_PROPERTIES = ("spark.scheduler.pool", "spark.jobGroup.id", "spark.job.description", "spark.job.tags")
 #: More rows than a cluster has cores.
 _PROBE_ROWS = 1 << 16
+#: The most cores that a stage expects before they exist. Each adds parts with a fixed cost, and a cluster may be full.
+MAX_EXPECTED_CORES = 32
 
 
 class TaskCounts(NamedTuple):
@@ -30,6 +33,18 @@ def is_connect(spark: object) -> bool:
     """Return whether `spark` is a Spark Connect session. Do not import its client, which needs further packages."""
     module = sys.modules.get("pyspark.sql.connect.session")
     return module is not None and isinstance(spark, module.SparkSession)
+
+
+def expected_cores(setting: Callable[[str], str | None]) -> int:
+    """Return the cores that dynamic allocation may provide under Spark's settings, or 0 if it is off.
+
+    It requests executors only for waiting tasks, so a stage must have more tasks than the present cores need.
+    """
+    is_one_process = re.match(r"local(\[|$)", setting("spark.master") or "") is not None
+    if is_one_process or (setting("spark.dynamicAllocation.enabled") or "").strip().lower() != "true":
+        return 0
+    executors = int(setting("spark.dynamicAllocation.maxExecutors") or MAX_EXPECTED_CORES)
+    return min(executors * int(setting("spark.executor.cores") or 1), MAX_EXPECTED_CORES)
 
 
 def jobs_on(spark: Any) -> ClassicJobs | ConnectJobs:

@@ -114,8 +114,9 @@ class Parts:
         """Follow the declared publications of a bridged topology in parallel. A lost block leaves all to the caller."""
         from momlint.run.workers.topics import FollowPublications
 
-        is_worthwhile = not self._least or self._runner.workers >= _WORKERS_FOR_PUBLICATIONS
-        if seconds < self._least or len(topics) < 2 or not is_worthwhile:
+        if seconds < self._least or len(topics) < 2:
+            return None
+        if self._least and self._runner.workers_for(seconds) < _WORKERS_FOR_PUBLICATIONS:
             return None
         count = min(len(topics), self._part_count(seconds))
         blocks = [
@@ -141,7 +142,7 @@ class Parts:
         if seconds < self._least:
             return None
         # Each part encodes the whole network again, so further parts would only add work.
-        work = ScreenFailures(screening, screening.tasks(self._part_count(0)))
+        work = ScreenFailures(screening, screening.tasks(self._least_parts(seconds)))
         if work.units < 2:
             return None
         answers = [*self._runner.run(work, [seconds / work.units] * work.units)]
@@ -290,7 +291,8 @@ class Parts:
         seconds = table.rows * route_seconds(request.engine)
         if seconds < self._least or not table.rows:
             return None
-        blocks = blocks_in_memory(len(topology.brokers), table, self._block_count(seconds), self._runner.workers)
+        workers = self._runner.workers_for(seconds)
+        blocks = blocks_in_memory(len(topology.brokers), table, self._block_count(seconds), workers)
         return CheckRoutes(blocks, topology, table, request).report(self._runner, seconds)
 
     def destinations(self, query: DestinationQuery) -> DestinationReport | None:
@@ -331,7 +333,7 @@ class Parts:
         if seconds < self._least or not dests:
             return None
         # Each part repeats some of the solver's reasoning about the network, so further parts would only add work.
-        pairs = blocks_of_pairs(search.overlay.pair_dest, dests / self._part_count(0))
+        pairs = blocks_of_pairs(search.overlay.pair_dest, dests / self._least_parts(seconds))
         search = CutSearch(links_only(search.overlay), search.elements, search.promise, search.at_least)
         return search.first(self._run(SolveCutParts(engine, search, guess, pairs), seconds))
 
@@ -344,7 +346,7 @@ class Parts:
         if len(topics) < 2:
             return None
         search = CutSearch(links_only(search.overlay), search.elements, search.promise, search.at_least)
-        work = TopicCutParts(engine, search, topics, timeout, min(len(topics), self._part_count(0)))
+        work = TopicCutParts(engine, search, topics, timeout, min(len(topics), self._least_parts(timeout)))
         return work.merged(self._run(work, timeout * work.units))
 
     def route_lengths(self, model: BudgetModel, query: LengthQuery) -> MeasuredRoutes | None:
@@ -402,17 +404,21 @@ class Parts:
 
     def _bounds(self, items: int, seconds: float) -> list[int]:
         """Return the bounds of equal blocks of the items of a query that takes `seconds`."""
-        count = min(items, self._part_count(seconds), _BLOCKS_PER_WORKER * self._part_count(0))
+        count = min(items, self._part_count(seconds), _BLOCKS_PER_WORKER * self._least_parts(seconds))
         return [items * block // count for block in range(count + 1)]
 
     def _block_count(self, seconds: float) -> int:
         """Return the number of blocks of destinations for a query of `seconds`. All workers get the same number."""
-        workers = self._runner.workers
+        workers = self._runner.workers_for(seconds)
         return workers * max(ROUNDS, round(seconds / BLOCK_TARGET / workers))
 
     def _part_count(self, seconds: float) -> int:
-        """Return the number of parts for a query of `seconds`: at least two, and at least one per worker."""
-        return max(self._runner.workers, round(seconds / self._target), 2)
+        """Return the number of parts for a query of `seconds`."""
+        return max(self._least_parts(seconds), round(seconds / self._target))
+
+    def _least_parts(self, seconds: float) -> int:
+        """Return one part for each worker of a query of `seconds`, and at least two."""
+        return max(self._runner.workers_for(seconds), 2)
 
 
 def _model_inputs(model: BudgetModel, overlay: Overlay) -> tuple[Overlay, Topology]:

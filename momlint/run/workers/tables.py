@@ -3,7 +3,7 @@
 `ListTables` finds the row groups of Parquet tables. `CheckBlocks` checks a block of destinations and colours per unit.
 The driver merges the reports into an `Excerpt`, and a last task writes the findings from it.
 
-The lead of a divided check reads any other table itself, and sends its arrays with `CheckRoutes`.
+A divided check reads any other table itself, and sends its arrays with `CheckRoutes`.
 """
 
 from __future__ import annotations
@@ -192,7 +192,7 @@ def check_tables(
             if seconds < least:
                 continue
             routes_per_block = max(TARGET / route_seconds(options.engine), layout.brokers**2 / _PAIRS_PER_ROUTE)
-            work = CheckBlocks(blocks_of(layout, routes_per_block, runner.workers), path, options, layout)
+            work = CheckBlocks(blocks_of(layout, routes_per_block, runner.workers_for(seconds)), path, options, layout)
             report = work.report(runner, seconds)
             excerpts = checked.setdefault(path, {})
             if report.usable:

@@ -22,7 +22,6 @@ from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrial
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.run.workers.work import Runner, UnitFault, Work
-from momlint.source.collector import collector_paused
 
 #: The maximum number of work units per worker.
 _UNITS_PER_WORKER = 32
@@ -54,8 +53,7 @@ class SearchTopics(Work[Searched]):
         """Search one block within the time limit of a query."""
         seconds = self.searcher.engines.timeout or SECONDS
         try:
-            with collector_paused():
-                results = limited(seconds, lambda: [*map(self.searcher.run, self.blocks[unit])])
+            results = limited(seconds, lambda: [*map(self.searcher.run, self.blocks[unit])])
         except ReplayError as error:
             return Searched(disagreement=str(error))
         if results is None:
@@ -83,8 +81,7 @@ class FollowPublications(Work[CoveragePart | None]):
     def run(self, unit: int) -> CoveragePart | None:
         """Follow one block."""
         try:
-            with collector_paused():
-                return self.coverage.part(self.blocks[unit])
+            return self.coverage.part(self.blocks[unit])
         except TooLarge:
             return None  # The caller gets the same error, and reports it.
 
@@ -108,8 +105,7 @@ class ScreenFailures(Work[Risks | None]):
 
     def run(self, unit: int) -> Risks | None:
         """Answer one task."""
-        with collector_paused():
-            return self.screening.answer(self.tasks[unit])
+        return self.screening.answer(self.tasks[unit])
 
     def undecided(self, unit: int, fault: UnitFault) -> Risks | None:
         """Leave the task to the caller."""
@@ -132,8 +128,7 @@ class CheckColours(Work[ScenarioPreview | None]):
 
     def run(self, unit: int) -> ScenarioPreview | None:
         """Check one scenario."""
-        with collector_paused():
-            return self.failures.preview(self.first + unit, self.failures.timeout or SECONDS)
+        return self.failures.preview(self.first + unit, self.failures.timeout or SECONDS)
 
     def undecided(self, unit: int, fault: UnitFault) -> ScenarioPreview | None:
         """Leave the scenario to the caller."""
@@ -154,8 +149,7 @@ class CheckTrials(Work[StoreTrialResult]):
 
     def run(self, unit: int) -> StoreTrialResult:
         """Check one trial."""
-        with collector_paused():
-            return self.previews.run(unit, self.previews.routes.timeout or SECONDS)
+        return self.previews.run(unit, self.previews.routes.timeout or SECONDS)
 
     def undecided(self, unit: int, fault: UnitFault) -> StoreTrialResult:
         """Leave the trial to the caller."""
@@ -164,7 +158,7 @@ class CheckTrials(Work[StoreTrialResult]):
 
 def search_shards(runner: Runner, searcher: Searcher, shards: Sequence[Shard], seconds: float) -> list[ShardResult]:
     """Return the results of shards that need about `seconds` in total. Raise `ReplayError` if the engines disagree."""
-    count = min(len(shards), _UNITS_PER_WORKER * max(runner.workers, 1))
+    count = min(len(shards), _UNITS_PER_WORKER * runner.workers_for(seconds))
     bounds = [len(shards) * number // count for number in range(count + 1)]
     blocks = [shards[begin:end] for begin, end in pairwise(bounds)]
     results: list[ShardResult] = []

@@ -28,9 +28,6 @@ Fetch: TypeAlias = "Callable[[Sequence[str]], Mapping[str, Fetched]]"
 
 FaultKind: TypeAlias = Literal["deadline", "memory", "crash"]
 
-#: The process that a job needs. The lead of a divided check has its own, so that a crashing unit cannot end it.
-Process: TypeAlias = Literal["any", "new lead", "waiting lead"]
-
 
 @dataclass(frozen=True, slots=True)
 class UnitFault:
@@ -51,7 +48,7 @@ class JobInputs(NamedTuple):
 class Work(ABC, Generic[R]):
     """A picklable job whose work units each return a picklable `R`."""
 
-    #: The type of a unit's result, for the columns of Arrow (see `columns`). The stages of a divided check need none.
+    #: The type of a unit's result, for the columns of Arrow (see `columns`). The job inside a `Stage` needs none.
     result_type: ClassVar[type[Any]]
     #: What the work is divided by, as in "12 shards by topic".
     sharded_by: ClassVar[str] = "task"
@@ -59,7 +56,6 @@ class Work(ABC, Generic[R]):
     requirements: ClassVar[Mapping[str, str]] = {}
     #: False if the job holds all its data.
     reads_files: ClassVar[bool] = True
-    process: ClassVar[Process] = "any"
     #: The most CPU seconds of a shard with several units.
     shard_seconds: ClassVar[float] = TARGET
 
@@ -73,10 +69,6 @@ class Work(ABC, Generic[R]):
         """Return what the units check, so that Spark can send its text. With None, workers need the driver's folder."""
         return None
 
-    def serve(self, unit: int, tasks: TaskQueue) -> None:
-        """Finish the current task, which is `unit`. A job that keeps state on its stack may finish later tasks too."""
-        tasks.finish(self.run(unit))
-
     @abstractmethod
     def run(self, unit: int) -> R:
         """Run one work unit. Return errors in the user's input as part of the result."""
@@ -86,37 +78,11 @@ class Work(ABC, Generic[R]):
         """Return the substitute result for a work unit that hung or crashed."""
 
 
-class Task(NamedTuple):
-    """One work unit of a job."""
-
-    work: Work[Any]
-    unit: int
-
-
-class TaskQueue(Protocol):
-    """The tasks of one worker."""
-
-    def current(self) -> Task:
-        """Return the first unfinished task, and wait for it if necessary."""
-
-    def finish(self, result: object) -> None:
-        """Send the result of the current task."""
-
-    def restart_deadline(self) -> None:
-        """Give the current task its whole time limit again."""
-
-
 class Runner(Protocol):
     """Runs jobs in this process, in a pool or on Spark."""
 
-    @property
-    def workers(self) -> int:
-        """Return the number of concurrent shards."""
-        ...
-
-    @property
-    def is_remote(self) -> bool:
-        """Return whether all work should leave this machine, including the lead of a divided check."""
+    def workers_for(self, seconds: float) -> int:
+        """Return the number of workers among which a job of so many CPU seconds should be divided."""
         ...
 
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:

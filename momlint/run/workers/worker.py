@@ -1,7 +1,7 @@
 """Run shards on a Spark worker, under a `ChildSupervisor`.
 
 Spark reuses the worker's Python process across tasks, also for later checks on the same session. Each check gets its
-own guards, so that it sees nothing that an earlier one has cached.
+own guard, so that it sees nothing that an earlier one has cached.
 """
 
 from __future__ import annotations
@@ -49,19 +49,18 @@ class SparkJob:
 
 @atexit.register
 def _close() -> None:
-    while _WorkerState.guards:
-        _, guard = _WorkerState.guards.popitem()
-        guard.close()
+    if _WorkerState.guard is not None:
+        _WorkerState.guard.close()
+        _WorkerState.guard = None
 
 
 class _WorkerState:
-    """The state that a worker process keeps between tasks."""
+    """What a worker process caches between tasks. A new process rebuilds it from any task."""
 
     key: ClassVar[str] = ""
     job: ClassVar[SparkJob | None] = None
-    #: The guard of the lead of a divided check, and that of all other work.
-    guards: ClassVar[dict[str, ChildSupervisor]] = {}
-    #: The check, the limits and the folder of the guards.
+    guard: ClassVar[ChildSupervisor | None] = None
+    #: The check, the limits and the folder of the guard.
     setting: ClassVar[tuple[str, ShardLimits, str] | None] = None
 
 
@@ -75,7 +74,7 @@ def serve(key: str, job: bytes, batches: Iterable[pa.RecordBatch]) -> Iterator[p
     for numbers in batches:
         for number in numbers.column(0).to_pylist():
             begun = time.monotonic()
-            rows = _results(spark_job, spark_job.shards[number])
+            rows = list(_guard(spark_job).run(spark_job.work, spark_job.shards[number], spark_job.sources.snapshot))
             runs: list[ShardRun | None] = [None] * len(rows)
             runs[0] = ShardRun(spark_job.stage, number, platform.node(), os.getpid(), time.monotonic() - begun)
             results = batch(spark_job.work.result_type, rows)
@@ -102,23 +101,12 @@ def _require_folder(job: SparkJob) -> None:
 
 
 def _guard(job: SparkJob) -> ChildSupervisor:
-    """Return this process's guard for a job. Replace all guards if it has another check, limit or folder."""
+    """Return this process's guard for a job. Replace it if the job has another check, limit or folder."""
     setting = job.check, job.limits, job.folder
-    if _WorkerState.setting != setting:
+    if _WorkerState.guard is None or _WorkerState.setting != setting:
         _close()
-        _WorkerState.setting = setting
-    role = "shards" if job.work.process == "any" else "lead"
-    if role not in _WorkerState.guards:
-        _WorkerState.guards[role] = ChildSupervisor(job.limits, job.folder)
-    return _WorkerState.guards[role]
-
-
-def _results(job: SparkJob, units: Sequence[int]) -> list[tuple[int, Any]]:
-    """Run some units under their guard. Start no child only to find that no lead waits in it."""
-    guard = _guard(job)
-    if job.work.process == "waiting lead" and not guard.has_child:
-        return [(unit, job.work.run(unit)) for unit in units]
-    return list(guard.run(job.work, units, job.sources.snapshot))
+        _WorkerState.guard, _WorkerState.setting = ChildSupervisor(job.limits, job.folder), setting
+    return _WorkerState.guard
 
 
 @dataclass(frozen=True, slots=True)

@@ -41,12 +41,13 @@ class Cluster:
 
     def __enter__(self) -> Self:
         try:
-            self._run("master", "master.Master", "--port", "0")
+            self._run("master", "master.Master", "127.0.0.1", "--port", "0")
             self.master = self._wait("master", r"Starting Spark master at (spark://\S+)")
             for number in range(self._count):
                 name = f"worker-{number}"
                 options = ("--cores", "1", "--memory", "1g", "--work-dir", str(self.folder / name))
-                self._run(name, "worker.Worker", *options, self.master)
+                # Spark runs a speculative task only on another host.
+                self._run(name, "worker.Worker", f"127.0.0.{1 + number}", *options, self.master)
             for number in range(self._count):
                 self._wait(f"worker-{number}", r"(Successfully registered)")
         except BaseException:
@@ -71,14 +72,6 @@ class Cluster:
         workers = {process.pid for process in self._processes[1:]}
         return [pid for pid, parent in children().items() if parent in workers]
 
-    def supervised_children(self) -> list[int]:
-        """Return the number of momlint's child processes below each worker."""
-        counts = []
-        for worker in self._processes[1:]:
-            commands = [Path(f"/proc/{pid}/cmdline").read_bytes() for pid in descendants(worker.pid)]
-            counts.append(sum(b"momlint.run.workers.child" in command for command in commands))
-        return counts
-
     def kill_a_worker(self, number: int = 0) -> None:
         """Kill a worker with its executors and their Python processes, as if its machine had failed."""
         worker = self._processes[1 + number]
@@ -87,13 +80,13 @@ class Cluster:
                 os.kill(pid, signal.SIGKILL)
         worker.wait()
 
-    def _run(self, name: str, kind: str, *options: str) -> None:
+    def _run(self, name: str, kind: str, host: str, *options: str) -> None:
         environment = {**os.environ, **ENVIRONMENT}
         with open(self.folder / f"{name}.log", "wb") as log:
             command = [os.path.join(_HOME, "bin", "spark-class"), f"org.apache.spark.deploy.{kind}"]
             self._processes.append(
                 subprocess.Popen(
-                    [*command, "--host", "127.0.0.1", "--webui-port", "0", *options],
+                    [*command, "--host", host, "--webui-port", "0", *options],
                     stdout=log,
                     stderr=log,
                     env=environment,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import pickle
+import threading
 import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -11,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from momlint.run.workers import ShardLimits
-from momlint.run.workers.lead import LeadJob, RunShares
+from momlint.run.workers.divided import Stage
 from momlint.run.workers.work import Runner, UnitFault, Work
 
 
@@ -38,21 +39,30 @@ class Gated(Work[Any]):
         return self.work.undecided(unit, fault)
 
 
+class Straggling(Gated):
+    """Runs the units of a job, but the first attempt at unit 0 never ends. It creates the file `straggler`."""
+
+    def run(self, unit: int) -> Any:
+        if unit == 0 and not (self.gate / "straggler").exists():
+            (self.gate / "straggler").touch()
+            threading.Event().wait()
+        return self.work.run(unit)
+
+
 class Watching:
     """A runner that records its jobs. Those of the type `gated` wait in `gate` (see `Gated`)."""
 
-    workers = 2
-
     def __init__(self, runner: Runner, gated: type | None = None, gate: Path = Path()) -> None:
         self.runner, self.gated, self.gate = runner, gated, gate
-        self.is_remote = getattr(runner, "is_remote", False)
         self.jobs: list[Work[Any]] = []
 
     @property
     def names(self) -> list[str]:
         """Return the class names of the jobs. A divided check contributes those of its stages."""
-        jobs = [job for job in self.jobs if not isinstance(job, LeadJob)]
-        return [job.stage.name if isinstance(job, RunShares) else type(job).__name__ for job in jobs]
+        return [job.name if isinstance(job, Stage) else type(job).__name__ for job in self.jobs]
+
+    def workers_for(self, seconds: float) -> int:
+        return 2
 
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
         self.jobs.append(work)
@@ -66,6 +76,9 @@ class Copying:
         self.workers = workers
         self.units = Counter()
         self._failing = failing
+
+    def workers_for(self, seconds):
+        return self.workers
 
     def run(self, work, seconds):
         copied = pickle.loads(pickle.dumps(work))

@@ -1,29 +1,32 @@
-"""Test that one process builds the network of a divided check, and that a lost or repeated task changes no report."""
+"""Test that the driver builds the network of a divided check, and that its tasks are independent."""
 
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Iterator
 from contextlib import ExitStack
 from itertools import cycle
 from pathlib import Path
 from random import Random
+from unittest.mock import patch
 
 import pytest
 
 from momlint.base import clock
+from momlint.base.errors import UsageError
 from momlint.lint import Options, merge
-from momlint.run.workers import ShardLimits, lead
-from momlint.run.workers.divided import check_divided
+from momlint.run.workers import Serial, ShardLimits, divided
+from momlint.run.workers.divided import DividedCheck, check_divided
 from momlint.run.workers.guard import ChildSupervisor
-from momlint.run.workers.lead import LeadJob, LeadReply, ResumeCheck, RunShares, StartCheck
 from tests.analysers.bridged.requirements.files import write
 from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
 from tests.analysers.routed.budgets.estates import random_estate
 from tests.reference.routed_answers import set_budgets
-from tests.run.workers.estates import bridged_estate, tree_with_standbys
+from tests.run.workers.estates import bridged_estate, routed_estate, tree_with_standbys
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
+from tests.run.workers.works import ScriptedWork
 from tests.support.budget import ALL
 from tests.support.checking import lint_files
 
@@ -31,28 +34,31 @@ FORMS = ("text", "json", "gitlab")
 
 
 class TakingTurns:
-    """Gives each task to the next of two workers, as Spark may. Only the first can hold a lead."""
-
-    workers = 2
-    is_remote = True
+    """Gives each unit to the next of some workers, and starts with the last unit."""
 
     def __init__(self, guards: list[ChildSupervisor]) -> None:
-        self.lead, *others = guards
-        self.guards = cycle(others)
+        self.guards = cycle(guards[1:])
+
+    def workers_for(self, seconds):
+        return 2
 
     def run(self, work, seconds):
         results = []
-        for unit in range(work.units):
-            is_for_lead = isinstance(work, StartCheck) or (isinstance(work, ResumeCheck) and unit % 2)
-            guard = self.lead if is_for_lead else next(self.guards)
-            results += [result for _, result in guard.run(work, [unit])]
-        return iter(results)
+        for unit in reversed(range(work.units)):
+            results += [result for _, result in next(self.guards).run(work, [unit])]
+        return reversed(results)
 
 
 @pytest.fixture(scope="module")
 def guards() -> Iterator[list[ChildSupervisor]]:
+    """Return the guards of a driver and two workers. Each child has another hash seed."""
     with ExitStack() as stack:
-        yield [stack.enter_context(ChildSupervisor(ShardLimits())) for _ in range(3)]
+        started = []
+        for seed in "123":
+            started.append(stack.enter_context(ChildSupervisor(ShardLimits())))
+            with patch.dict(os.environ, PYTHONHASHSEED=seed):
+                list(started[-1].run(ScriptedWork(("start",)), [0]))
+        yield started
 
 
 @pytest.fixture
@@ -62,11 +68,11 @@ def estate(tmp_path: Path) -> Path:
     return file
 
 
-def notes_of_equal_check(file: Path, runner) -> list[str]:
+def notes_of_equal_check(file: Path, runner, driver: ChildSupervisor) -> list[str]:
     """Assert that a divided check gives the serial report, and return its notes."""
     options, notes = Options(), []
     expected = rendered(lint_files([str(file)], options), FORMS)
-    result = check_divided(StartCheck(str(file), options, runner.workers, 0.0), runner, ShardLimits(), notes.append)
+    result = check_divided(DividedCheck(str(file), options, least=0.0), runner, driver, notes.append)
     assert rendered(merge([result], options), FORMS) == expected
     return notes
 
@@ -83,94 +89,96 @@ def test_random_topologies_give_the_serial_report(guards, tmp_path: Path, seed: 
         file.write_text(json.dumps(tree_with_standbys(rng)))
     else:
         file = write(hubs_with_leaves(rng), tmp_path)
-    assert not notes_of_equal_check(file, TakingTurns(guards))
+    assert not notes_of_equal_check(file, TakingTurns(guards), guards[0])
 
 
 @pytest.mark.slow
-def test_only_the_first_task_reads_the_topology(guards, estate: Path) -> None:
+def test_no_task_reads_the_topology(guards, estate: Path) -> None:
     class Deleting(TakingTurns):
         def run(self, work, seconds):
-            results = super().run(work, seconds)
             estate.unlink(missing_ok=True)
-            return results
+            return super().run(work, seconds)
 
     runner = Watching(Deleting(guards))
-    assert not notes_of_equal_check(estate, runner)
+    assert not notes_of_equal_check(estate, runner, guards[0])
     assert {"SearchTopics", "CheckColours"} <= set(runner.names)
 
 
 @pytest.mark.slow
 def test_repeated_and_late_tasks_change_nothing(guards, estate: Path) -> None:
-    resumed = []
+    stages = []
 
     class Repeating(TakingTurns):
         def run(self, work, seconds):
-            if isinstance(work, ResumeCheck):
-                for earlier in resumed:
-                    assert [*super().run(earlier, seconds)] == [LeadReply()] * earlier.units
-                resumed.append(work)
-            else:
-                super().run(work, seconds)
+            stages.append(work)
+            for stage in stages:
+                super().run(stage, stage.seconds)
             return super().run(work, seconds)
 
-    assert not notes_of_equal_check(estate, Repeating(guards))
-    assert len(resumed) > 1
+    assert not notes_of_equal_check(estate, Repeating(guards), guards[0])
+    assert len(stages) > 1
 
 
 @pytest.mark.slow
-def test_more_tasks_look_for_a_lead_that_the_first_have_missed(guards, estate: Path) -> None:
-    class Missing(TakingTurns):
+def test_a_later_stage_uses_the_workers_that_have_arrived(guards, tmp_path: Path) -> None:
+    class Growing(Watching):
+        def workers_for(self, seconds):
+            return 8 if self.jobs else 2
+
+    file = tmp_path / "topology.yaml"
+    file.write_text(routed_estate(12, has_mistake=False))
+    fixed, growing = Watching(Serial()), Growing(Serial())
+    for runner in (fixed, growing):
+        assert not notes_of_equal_check(file, runner, guards[0])
+    assert growing.jobs[0].units == fixed.jobs[0].units
+    assert sum(job.units for job in growing.jobs) > sum(job.units for job in fixed.jobs)
+
+
+@pytest.mark.slow
+def test_a_crash_of_the_undivided_part_is_undecided(estate: Path) -> None:
+    class Killing(Serial):
         def run(self, work, seconds):
-            if isinstance(work, ResumeCheck) and work.tasks == self.workers:
-                return iter([LeadReply()] * work.tasks)
+            driver._child._process.kill()
             return super().run(work, seconds)
 
-    assert not notes_of_equal_check(estate, Missing(guards))
+    with ChildSupervisor(ShardLimits()) as driver:
+        result = check_divided(DividedCheck(str(estate), Options(), least=0.0), Killing(), driver, print)
+    (finding,) = result.findings
+    assert finding.code == "MOM901"
+    assert "SIGKILL" in finding.message
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("lost_leads", "notes"), [(1, 1), (2, 3)])
-def test_a_lost_lead_starts_again(guards, estate: Path, lost_leads: int, notes: int) -> None:
-    starts = []
+def test_the_undivided_part_has_a_time_limit(tmp_path: Path) -> None:
+    file = tmp_path / "topology.yaml"
+    file.write_text(bridged_estate(2000, 4, has_mistake=True))
+    with ChildSupervisor(ShardLimits(seconds=0.01)) as driver:
+        result = check_divided(DividedCheck(str(file), Options(), least=0.0), Serial(), driver, print)
+    (finding,) = result.findings
+    assert finding.code == "MOM901"
+    assert "stopped after 0.01 s" in finding.message
 
-    class Losing(TakingTurns):
+
+@pytest.mark.slow
+def test_a_failure_of_the_runner_ends_the_check(estate: Path) -> None:
+    class Failing(Serial):
         def run(self, work, seconds):
-            starts.extend([work] * isinstance(work, StartCheck))
-            if isinstance(work, ResumeCheck) and len(starts) <= lost_leads:
-                return iter([LeadReply()] * work.tasks)
-            return super().run(work, seconds)
+            children.append(driver._child._process)
+            raise UsageError("the job failed")
 
-    runner = Watching(Losing(guards))
-    noted = notes_of_equal_check(estate, runner)
-    assert len(noted) == notes
-    assert ("this machine" in noted[-1]) == (lost_leads == 2)
-    assert isinstance(runner.jobs[-1], RunShares if lost_leads == 2 else LeadJob)
+    children = []
+    with ChildSupervisor(ShardLimits()) as driver:
+        with pytest.raises(UsageError, match="the job failed"):
+            check_divided(DividedCheck(str(estate), Options(), least=0.0), Failing(), driver, print)
+        assert [child.poll() is None for child in children] == [False]
 
 
 @pytest.mark.slow
-def test_a_lead_that_crashes_after_a_stage_is_undecided(estate: Path) -> None:
-    start = StartCheck(str(estate), Options(), 2, 0.0)
-    with ChildSupervisor(ShardLimits()) as guard:
-        ((_, reply),) = guard.run(start, [0])
-        guard._child._process.kill()
-        ((_, reply),) = guard.run(ResumeCheck(start.path, start.options, 2, reply.stage.key, ()), [0])
-    assert [finding.code for finding in reply.result.findings] == ["MOM901"]
-
-
-@pytest.mark.slow
-def test_the_lead_answers_a_job_that_is_too_large_to_send(estate: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    start, replies = StartCheck(str(estate), Options(), 2, 0.0), []
-
-    class OneTask:
-        finish = replies.append
-
-        def restart_deadline(self):
-            pass
-
-    monkeypatch.setattr(lead, "MAX_JOB_BYTES", 0)
-    start.serve(0, OneTask())
-    (reply,) = replies
-    assert rendered(merge([reply.result], start.options)) == rendered(lint_files([str(estate)], start.options))
+def test_the_driver_answers_a_stage_that_is_too_large_to_send(guards, estate: Path, monkeypatch) -> None:
+    monkeypatch.setattr(divided, "MAX_STAGE_BYTES", 0)
+    runner = Watching(Serial())
+    assert "too large to send" in notes_of_equal_check(estate, runner, guards[0])[0]
+    assert not runner.jobs
 
 
 def test_shares_bring_no_deadline_of_the_check_nearer(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -67,7 +67,7 @@ def test_two_checks_share_a_session_and_leave_it_unchanged(session: Any, spark: 
 def test_stages_with_the_same_number_do_not_mix(session: Any) -> None:
     for text in ("first", "second"):
         with on_spark(session, ShardLimits(), print) as runner:
-            assert runner.workers == 2
+            assert runner.workers_for(1000.0) == 2
             assert [result.text for result in runner.run(ScriptedWork((text,) * 4), [9.0] * 4)] == [text] * 4
 
 

@@ -1,25 +1,23 @@
-"""Test the stage that reads standalone broker files, and the check of a large deployment on a worker."""
+"""Test the stage that reads standalone broker files, and the divided check of a large deployment."""
 
 from __future__ import annotations
 
 import contextvars
 import pickle
-from dataclasses import replace
 from pathlib import Path
-from types import SimpleNamespace
 
 import pyarrow as pa
 import pytest
 
 from bench.deployments.edge_fleets import SHAPES, write_fleet
 from momlint.base.read_cache import ReadCache
-from momlint.lint import Options
+from momlint.lint import Options, merge
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.reading import outlines
 from momlint.readers.products.registry import PRODUCTS
 from momlint.run.workers import Processes, ShardLimits, columns
 from momlint.run.workers.check import read_on_workers
-from momlint.run.workers.lead import StartCheck
+from momlint.run.workers.files import CheckFiles
 from momlint.run.workers.reading import ReadFiles
 from momlint.run.workers.work import UnitFault
 from momlint.units.listing import units_of
@@ -32,20 +30,14 @@ from tests.support.repositories import write
 
 
 class ThroughArrow:
-    """Runs jobs in this process as Spark does: without the driver's cache, and with results in Arrow columns.
+    """Runs jobs in this process as Spark does: without the driver's cache, and with results in Arrow columns."""
 
-    It divides no query, because a lead cannot wait in this process.
-    """
-
-    workers, is_remote = 2, True
+    def workers_for(self, seconds):
+        return 2
 
     def run(self, work, seconds):
         sent = pickle.loads(pickle.dumps(work))
-        if isinstance(sent, StartCheck):
-            sent = replace(sent, least=float("inf"))
-        results = []
-        for unit in range(work.units):
-            contextvars.Context().run(sent.serve, unit, SimpleNamespace(finish=results.append))
+        results = [contextvars.Context().run(sent.run, unit) for unit in range(work.units)]
         table = pa.Table.from_batches([columns.batch(work.result_type, [*enumerate(results)])])
         return (result for _, result in columns.rows(work.result_type, table))
 
@@ -66,13 +58,13 @@ def test_outlines_from_workers_give_the_same_deployments() -> None:
 
 @pytest.mark.parametrize("shape", [shape for shape in SHAPES if shape != "subscriptions"])
 @pytest.mark.slow
-def test_the_driver_reads_no_broker_of_a_large_deployment(shape: str, tmp_path: Path, monkeypatch) -> None:
+def test_the_main_process_reads_no_broker_of_a_large_deployment(shape: str, tmp_path: Path, monkeypatch) -> None:
     files, options = searched(write_fleet(tmp_path, 6, shape))
     expected, runner = rendered(lint_files(files, options)), Watching(ThroughArrow())
     # The stage has its own reference to the function.
     monkeypatch.setattr(outlines, "read_outline", lambda *arguments: pytest.fail(f"the driver read {arguments}"))
     assert rendered(check_files(files, options, runner, large=0, least=1e-9)) == expected
-    assert [*map(type, runner.jobs)] == [ReadFiles, StartCheck]
+    assert runner.names[0] == "ReadFiles"
 
 
 @pytest.mark.slow
@@ -104,7 +96,8 @@ def test_workers_keep_evaluated_passwords_masked(name: str, tmp_path: Path, monk
     monkeypatch.chdir(tmp_path)
     write(INPUTS[name])
     files, options = searched(".")
-    report = check_files(files, options, ThroughArrow(), large=0)
+    work = CheckFiles(tuple(units_of(files, options.workspace(), supplements=True)), options)
+    report = merge(ThroughArrow().run(work, []), options)
     lines = "\n".join(line for lines in report.sources.values() for line in lines)
     assert "*" in lines
     assert FIRST not in lines
@@ -125,4 +118,4 @@ def test_spark_reads_and_checks_a_fleet(spark, tmp_path: Path) -> None:
     files, options = searched(write_fleet(tmp_path, 6, "loop"))
     runner = Watching(spark)
     assert rendered(check_files(files, options, runner, large=0, least=1e-9)) == rendered(lint_files(files, options))
-    assert [*map(type, runner.jobs)][:2] == [ReadFiles, StartCheck]
+    assert runner.names[:2] == ["ReadFiles", "SearchTopics"]

@@ -5,7 +5,8 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from momlint.run.workers.shards import ROUNDS, TARGET, cut
+from momlint.run.workers.shards import ROUNDS, TARGET, WORKER_SECONDS, cut, planned_workers
+from momlint.run.workers.spark_jobs import MAX_EXPECTED_CORES, expected_cores
 
 SECONDS = st.lists(st.floats(0, 20, allow_nan=False), max_size=60)
 
@@ -35,3 +36,20 @@ def test_a_small_job_is_split_among_all_workers() -> None:
 
 def test_a_large_unit_gets_its_own_shard() -> None:
     assert cut([0.1, 9.0, 0.1], workers=1) == [[0], [1], [2]]
+
+
+def test_only_a_long_job_counts_on_later_executors() -> None:
+    assert planned_workers(present=2, expected=32, seconds=3.0) == 2
+    assert planned_workers(present=2, expected=32, seconds=16 * WORKER_SECONDS) == 16
+    assert planned_workers(present=2, expected=32, seconds=float("inf")) == 32
+    assert planned_workers(present=64, expected=0, seconds=3.0) == 64
+
+
+def test_only_dynamic_allocation_on_a_cluster_promises_cores() -> None:
+    cluster = {"spark.master": "yarn"}
+    dynamic = {**cluster, "spark.dynamicAllocation.enabled": "true"}
+    limited = {**dynamic, "spark.dynamicAllocation.maxExecutors": "3", "spark.executor.cores": "4"}
+    assert expected_cores(cluster.get) == 0
+    assert expected_cores({**dynamic, "spark.master": "local[2]"}.get) == 0
+    assert expected_cores(dynamic.get) == MAX_EXPECTED_CORES
+    assert expected_cores(limited.get) == 12

@@ -35,10 +35,11 @@ FILE = "planned.mom.yaml"
 class ThroughColumns:
     """Runs units in this process, and passes their results through Arrow columns. It loses the blocks in `lost`."""
 
-    is_remote = False
-
     def __init__(self, workers: int = 2, lost: Sequence[int] = ()) -> None:
         self.workers, self.lost = workers, lost
+
+    def workers_for(self, seconds: float) -> int:
+        return self.workers
 
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
         results = [work.run(unit) for unit in range(work.units)]

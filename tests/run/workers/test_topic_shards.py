@@ -69,7 +69,8 @@ def test_a_pool_gives_the_same_report(tmp_path: Path, families: int) -> None:
 
 def test_a_lost_shard_is_undecided(tmp_path: Path) -> None:
     class Crashing:
-        workers, is_remote = 2, False
+        def workers_for(self, seconds: float) -> int:
+            return 2
 
         def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
             return (work.undecided(unit, UnitFault("crash", "the worker crashed", "")) for unit in range(work.units))
@@ -119,11 +120,12 @@ def test_the_generated_estate_is_sharded_by_topic_and_by_colour(tmp_path: Path) 
 class Copying:
     """Runs the checks of failures on a pickled copy, and in reverse order, as workers may. It keeps the previews."""
 
-    workers = 2
-
     def __init__(self) -> None:
         self.previews: list[ScenarioPreview | None] = []
         self.is_running = False
+
+    def workers_for(self, seconds: float) -> int:
+        return 2
 
     def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
         copy = pickle.loads(pickle.dumps(work))
