@@ -1,7 +1,7 @@
 """Gives the brokers of a design the shovels and upstreams that their definitions would have.
 
-Each link gets a topic exchange of its own at both ends, and carries all its messages. A design does not say which
-exchanges, bindings and policies select the topics of a link, so its written ``topics`` replace the linked filters.
+Each link carries all messages of a topic exchange that both its ends have. A design does not say which exchanges,
+bindings and policies select the topics of a link, so its written ``topics`` replace the linked filters.
 """
 
 from __future__ import annotations
@@ -30,13 +30,16 @@ def brokers_of(links: Sequence[DesignedLink]) -> Sequence[BrokerBuilder]:
     """Return a broker for each name that the links have."""
     brokers: dict[str, BrokerBuilder] = {}
     parallel = Counter(ends for link in links for ends in _directions(link))
+    added: Counter[tuple[str, str]] = Counter()
     for link in links:
         for name in (link.tail, link.head):
             if name not in brokers:
                 brokers[name] = _broker(name, link)
         for source, target in _directions(link):
             name = f"{source}->{target}" if parallel[source, target] == 1 else f"{source}->{target} {link.number}"
-            exchange = f"link-{link.number}"
+            # The linker would merge parallel upstreams of one exchange. Each further exchange costs it time.
+            added[source, target] += 1
+            exchange = f"exchange-{added[source, target]}"
             for end in (source, target):
                 _vhost_of(brokers[end]).exchanges[exchange] = DeclaredExchange(exchange, "topic", link.at)
             if link.kind == "shovel":
