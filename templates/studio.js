@@ -60,7 +60,7 @@
     $("save").disabled = !state.changed.length;
     $("undo").disabled = !state.undo;
     const options = () => known().brokers.map(({ name }) => h("option", { value: name }, name));
-    for (const select of document.querySelectorAll("#forms select:not([name=section], [name=kind])")) {
+    for (const select of document.querySelectorAll("#forms select:not([name=section], [name=kind], [name=tolerate])")) {
       const chosen = new Set([...select.selectedOptions].map((one) => one.value));
       select.replaceChildren(...options());
       for (const one of select.options) one.selected = chosen.has(one.value);

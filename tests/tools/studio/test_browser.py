@@ -214,6 +214,7 @@ def test_brokers_links_and_topics_are_changed_by_form(browser: Browser, file: Pa
     assert value(browser, "#add-topic [name=name]") == "t"
     put(browser, "#add-topic [name=name]", "heat")
     put(browser, "#add-topic [name=max_hops]", "2")
+    next(option for option in find(browser, "#add-topic [name=tolerate] option") if option.text == "none").click()
     find(browser, "#add-topic [type=submit]")[0].click()
     says(browser, "Topic heat changed.")
     find(browser, "#save")[0].click()
@@ -221,7 +222,8 @@ def test_brokers_links_and_topics_are_changed_by_form(browser: Browser, file: Pa
     wanted = LINE.replace("  b:\n", "  hub: {tags: [eu, old]}\n").replace("[b, c]", "[hub, c]")
     wanted = wanted.replace("{between: [a, b]}", "{from: a, to: hub, cost: 4}").replace("[b]", "[hub]")
     wanted = wanted.replace(
-        "t: {publishers: [a], subscribers: [c]}", "heat: {publishers: [a], subscribers: [c], max_hops: 2}"
+        "t: {publishers: [a], subscribers: [c]}",
+        "heat: {publishers: [a], subscribers: [c], max_hops: 2, tolerate: none}",
     )
     assert file.read_text() == wanted
     # Cancelling a form changes nothing. Removing a broker removes its references in the same undo step.
