@@ -169,10 +169,20 @@ def _sound_file(number):
     return document
 
 
+def _without_idle_takeover(document):
+    """Remove ``takeover`` if a new level has replaced the only failure of a broker. The file would be invalid."""
+    reference = Reference(document)
+    if frozenset().union(*reference.colours, *reference.tolerated()).isdisjoint(document["brokers"]):
+        reference.failures.pop("takeover", None)
+    if not reference.failures:
+        document.pop("failures", None)
+    return document
+
+
 def with_levels(seed):
     """Return a file in which an entry has ``tolerate``. An even seed gives a sound one, and the next adds one fault."""
     document, rng = copy.deepcopy(_sound_file(seed // 2)), random.Random(f"faulty levels {seed}")
     while seed % 2:
         if faulty := after_edit(document, rng, rng.choice(_BREAKING_EDITS), sound=False):
-            return faulty
-    return document
+            return _without_idle_takeover(faulty)
+    return _without_idle_takeover(document)

@@ -123,6 +123,11 @@ def test_a_missing_recovery_table_affects_each_topic_of_a_survives_rule(seed):
     assert compare(seed).wrong == []
 
 
+@pytest.mark.slow
+def test_a_tie_does_not_hide_that_a_failover_moves_a_route_onto_a_lost_one():
+    assert compare(974, has_levels=True).wrong == []
+
+
 def long_form(text):
     """Expand the few short forms that the examples of the rules use."""
     topology = yaml.safe_load(text)
