@@ -199,7 +199,7 @@ def _scope(report: Report, *, is_brief: bool = False) -> Iterator[str]:
 
 def _service_levels(verdict: Verdict, *, is_brief: bool) -> Iterator[str]:
     """Yield the further failures that each group of topics survives, ending with those that need survive none."""
-    levels = sorted(verdict.service_levels, key=lambda level: not level.survives)
+    levels = sorted(dict.fromkeys(verdict.service_levels), key=lambda level: not level.survives)
     shown = levels[:_MAX_LEVELS] if is_brief and len(levels) > _MAX_LEVELS + 1 else levels
     for level in shown:
         names = [listed(level.topics)] if level.topics else []

@@ -53,6 +53,7 @@ KINDS = {
 }
 
 TOPIC = "topics: {t/x: {publishers: [a], subscribers: [c]}}"
+ENTRY = "topics: {t/x: {publishers: [a], subscribers: [c], %s}}"
 BACK = "links: [{from: c, to: a}]"
 BETWEEN = "links: [{between: [a, c]}]"
 ECHO = "links: [{from: b, to: x, connection: k}, {from: x, to: b, connection: k}], brokers: {x: {external: true}}"
@@ -199,6 +200,16 @@ CASES = {
     "routing.metric": "routing: {<<metric: latency>>}",
     "routing.static_rows": BETWEEN
     + ", failures: {tolerate: {links: 1}}, routing: {tables: {a: {c: [c]}}, <<static_rows: withdraw>>}",
+    "topics.tolerate": ENTRY % "<<tolerate: single-link>>",
+    "topics.tolerate.links": ENTRY % "tolerate: {<<links: 1>>}",
+    "topics.tolerate.brokers": ENTRY % "tolerate: {<<brokers: 1>>}",
+    "topics.tolerate.among": ENTRY % "tolerate: {brokers: 1, <<among: [a]>>}",
+    "topics.tolerate.groups": ENTRY % "tolerate: {<<groups: 1>>}" + ", groups: {rack: [b]}",
+    "topics.tolerate.sites": ENTRY % "tolerate: {<<sites: 1>>}" + ", brokers: {b: {site: west}}",
+    "topics.tolerate.restarts": ENTRY % "durable: true, tolerate: {<<restarts: 1>>}",
+    "topics.tolerate.machines": ENTRY % "tolerate: {<<machines: 1>>}",
+    "topics.tolerate.zones": ENTRY % "tolerate: {<<zones: 1>>}",
+    "topics.tolerate.drains": ENTRY % "tolerate: {<<drains: 1>>}",
     "failures": TOPIC + ", <<failures: {tolerate: {links: 1}}>>",
     "failures.tolerate": TOPIC + ", failures: {<<tolerate: single-link>>}",
     "failures.tolerate.links": TOPIC + ", failures: {tolerate: {<<links: 1>>}}",
