@@ -21,7 +21,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from momlint.analysers.routed.certificate.form import CUT, NONE, InvalidCertificate
-from momlint.model.topology.service_levels import has_service_levels, service_levels
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.super_tables import RecoveryTable
@@ -97,9 +96,12 @@ def needed_cells(topology: Topology, states: States) -> list[Bools]:
     A tolerated failure or a planned colour requires only the topics that tolerate it.
     """
     n = len(topology.brokers)
-    if not has_service_levels(topology):
+    if all(topic.tolerate is None for topic in topology.topics):
         return [_required_by(topology.topics, n)] * len(states.failed)
-    levels = [(level.topics, _tolerated_failures(topology, level.tolerate)) for level in service_levels(topology)]
+    topics_of: dict[Tolerate | None, list[Topic]] = {}
+    for topic in topology.topics:
+        topics_of.setdefault(topic.tolerate or topology.file_tolerate, []).append(topic)
+    levels = [(topics, _tolerated_failures(topology, tolerate)) for tolerate, topics in topics_of.items()]
     planned = topology.planned.scenarios if topology.planned else frozenset()
     written = {state for state, colour in enumerate(topology.colours) if colour.name not in planned}
     shared: dict[tuple[bool, ...], Bools] = {}
