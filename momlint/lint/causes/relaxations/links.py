@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.name_patterns import NamePattern
 from momlint.findings import Span
-from momlint.lint.causes.editing import Act, Edits, as_yaml, in_flow, scalars_in
+from momlint.lint.causes.editing import Act, DataEdit, Edits, as_yaml, in_flow, scalars_in
 from momlint.lint.causes.relaxations.deduplication import DEDUPLICATES
 from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
 from momlint.lint.causes.relaxations.slots import Slots
@@ -28,6 +28,8 @@ _SHARED_KEYS: Final = {
     Fault.DELAY: ("cost",),
 }
 _MAX_SIMILAR: Final = 2
+#: The limits that are tried for a federation link with the default of one hop.
+_RAISED_HOPS: Final = ("2", "3")
 
 
 def ends_of(entry: WrittenNode) -> list[Node]:
@@ -52,7 +54,9 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
             yield from _hop_limits(rated, symptoms)
         if estate.is_bridged and Fault.LOSS in faults:
             yield from _standbys(rated, symptoms)
+            yield from _default_hop_limit(rated, symptoms)
         if estate.is_bridged and Fault.EXCESS in faults:
+            yield from _route_between_hubs(rated, symptoms)
             if estate.topology.may_lose_brokers:
                 yield from _as_standbys(rated)
             is_usual = entry.value("deduplicated") or any(link.deduplicated for link in estate.topology.links)
@@ -134,6 +138,34 @@ def _other_kinds(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
         yield from rated.setting(tier("identity"), node, "kind", "identity", proviso)
 
 
+def _route_between_hubs(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Put the hubs of a NATS leaf node into one cluster, so that its leaf links are one connection."""
+    entry = rated.entry
+    if _written(entry, "kind") != "leaf":
+        return
+    leaf = in_flow(ends_of(entry)[0])
+    hubs: dict[str, None] = {}
+    routed: set[str] = set()
+    for other in symptoms.estate.links:
+        kind, ends = _written(other, "kind"), ends_of(other)
+        if kind == "leaf" and ends and in_flow(ends[0]) == leaf:
+            hubs.update(dict.fromkeys(as_yaml(hub.text) for hub in scalars_in(ends[1])))
+        elif kind == "route":
+            routed.update(map(as_yaml, _end_texts(other)))
+    if routed.issuperset(hubs):
+        return
+    first, *others = hubs
+    if not others and "*" not in first:
+        return
+    second = f"[{', '.join(others)}]" if len(others) > 1 else (others or [first])[0]
+    route = f"{{between: [{first}, {second}], kind: route}}"
+    edit = DataEdit(entry.file, Act.APPEND, entry.path[:-1], route)
+    instruction = f"add `{route}` beside the link"
+    # In a file with other routes, the leaf link may select the hubs of too many clusters instead.
+    tier = Tier.ADDITION if routed else Tier.SLIP
+    yield rated.editing(tier, entry.node.span, (edit,), instruction, "the hubs are one cluster")
+
+
 def _swapped_names(file: str, tail: Node, head: Node) -> NearMiss | None:
     """Return the swap of two ends as a correction, if both are plain names."""
     if not (isinstance(tail, ScalarNode) and isinstance(head, ScalarNode) and tail.plain and head.plain):
@@ -150,6 +182,16 @@ def _hop_limits(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
             others = [hops + 1, 2 * hops + 1] if Fault.LOSS in symptoms.faults else [hops - 1]
             for other in filter(None, others):
                 yield from rated.setting(Tier.CONCESSION, rated.entry.node, key, str(other))
+
+
+def _default_hop_limit(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Give `max_hops` to a federation link that has none, if a lost message stops at it."""
+    entry = rated.entry
+    if _written(entry, "kind") != "federation" or entry.value("max_hops") is not None:
+        return
+    if any((sample.file, sample.span.start) == (entry.file, entry.node.span.start) for sample in symptoms.samples):
+        for hops in _RAISED_HOPS:
+            yield from rated.setting(Tier.SLIP, entry.node, "max_hops", hops)
 
 
 def _standbys(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:

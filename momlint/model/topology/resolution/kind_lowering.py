@@ -46,7 +46,10 @@ _OVERRIDES: Final = frozenset({"durable", "returns"})
 _WITHOUT_LINK: Final = ("MOM206", "MOM813")
 #: The advice in the terms of a design, for the reasons whose own advice names the settings of a product.
 _ADVICE: Final = {
-    "leaf-cycle": "leaf connections must form a tree: remove one, or list a standby hub under `alternatives`",
+    "leaf-cycle": (
+        "leaf connections must form a tree: join the hubs of one cluster with `kind: route`, list a standby hub under "
+        "`alternatives`, or remove a leaf link"
+    ),
     "supercluster-loop": "let the hub dial one of the clusters, or remove the gateways between them",
     "leaf-keeps-subscriptions": "swap the ends of this link, because the first end dials and is the leaf node",
     "shuffled-urls": "link the leaf node to its first hub only, and list the others under `alternatives`",

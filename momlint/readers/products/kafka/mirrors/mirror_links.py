@@ -136,13 +136,21 @@ def _own_denials(linked: _LinkedFlow, required_topics: Sequence[str]) -> LinkSel
     """Explain the filters with which MirrorMaker itself skips topics, if a topology requires any topic."""
     flow = linked.flow
     written = {entry.pattern for entry in flow.route.filters if entry.denied and not entry.is_built_in}
-    denied = {entry.pattern for entry in linked.route.filters if entry.denied} - written - {*EXCLUDED_BY_DEFAULT}
+    denied = {entry.pattern for entry in linked.route.filters if entry.denied} - written
+    has_wildcard = any("*" in topic for topic in required_topics)
+    if not has_wildcard:
+        denied -= {*EXCLUDED_BY_DEFAULT}
     if not required_topics or not denied:
         return None
     skipped = "an internal topic"
     if flow.separator is not None:
         skipped += f", or one that has the target's alias `{flow.target}` before a `{flow.separator}`"
     advice = f"rename the topic, because no filter makes MirrorMaker copy {skipped}"
+    if has_wildcard:
+        advice = (
+            "if only a wildcard requires this name, list the real topics instead; otherwise rename the topic, "
+            f"because MirrorMaker skips `*.replica` by default, and always skips {skipped}"
+        )
     return LinkSelector("MirrorMaker skips this topic", advice, None, frozenset(denied))
 
 
