@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import fields_of
 from momlint.findings import Affected, Finding
-from momlint.model.topology.service_levels import has_service_levels, with_tolerate
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -26,6 +25,8 @@ def repeated_scenarios(parts: Sequence[LoadedTopology]) -> int:
     It is negative if ``tolerate`` combines failures in different parts. The parts are independent, so their checks
     cover those combinations.
     """
+    from momlint.model.topology.service_levels import has_service_levels, with_tolerate
+
     topologies = (part.topology for part in parts if part.topology is not None)
     # The scenarios of a part with service levels are its colours.
     topologies = (with_tolerate(part, None) if has_service_levels(part) else part for part in topologies)
