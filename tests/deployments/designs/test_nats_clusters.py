@@ -5,6 +5,7 @@ import json
 import pytest
 
 import momlint
+from momlint.api import check_text
 from tests.support.repositories import codes, verdict, write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository", "without_causes")]
@@ -189,3 +190,14 @@ def test_the_permissions_of_a_route_behind_a_gateway_withhold_the_proof(permissi
     write(files)
     brokers = "".join(f"  {file.removesuffix('.conf')}: {{config: {file}}}\n" for file in files)
     assert checked(f"momlint: 1\nbrokers:\n{brokers}topics:\n  {route('a1', 'b2')}\n").verdict.status == status
+
+
+def test_a_fleet_that_a_wrong_kind_turns_into_one_cluster_is_refused():
+    text = """momlint: 1
+routing: {product: nats}
+brokers: {hub: , "shop-{n}": {for_each: {n: 1..707}}}
+links:
+  - {between: [hub, "shop-*"], kind: route}
+"""
+    (error,) = (finding for finding in check_text(text).findings if finding.severity == "error")
+    assert (error.reason, error.span.start.line) == ("mesh-too-large", 5)

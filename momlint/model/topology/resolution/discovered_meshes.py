@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import isqrt
 from typing import Final
 
 from momlint.base.components import connected
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.model.topology.resolved import Link
+from momlint.model.topology.short_forms.expansion import MAX_ENTRIES
 
-#: The most servers that routes and gateways may join, if the file does not link each pair of them.
-MAX_SERVERS: Final = 150
+#: The most servers that routes and gateways may join, if the file does not link each pair of them. A larger mesh
+#: has more one-way links than a file may expand to.
+MAX_SERVERS: Final = isqrt(MAX_ENTRIES)
 _MESH_KINDS: Final = ("route", "gateway")
 
 
