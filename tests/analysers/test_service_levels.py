@@ -206,3 +206,17 @@ failures:
 """
     assert check_text(text).verdict.status is Status.PROVED
     assert problems(check_text(text.replace("unprotected: [", "unprotected: [lab, "))) == [("MOM205", 9)]
+
+
+@both_kinds
+def test_the_groups_of_survives_are_no_sites(network, tmp_path):
+    relay = "bern" if network is ROUTED else "east"
+    text = topology(network, alarms="{sites: 1}", more="groups: {rack: [spare]}\n")
+    names = text.partition("brokers: [")[2].partition("]")[0]
+    brokers = {name: {"site": "north"} if name == relay else {} for name in (*names.split(", "), "spare")}
+    (tmp_path / "momlint.toml").write_text('rules = ["rule.yaml"]')
+    rule = "{code: ACME1, id: racks, title: Racks, check: survives, with: {groups: 1}}"
+    (tmp_path / "rule.yaml").write_text(rule)
+    text = text.replace(f"[{names}]", json.dumps(brokers), 1)
+    assert codes(check_text(text, config=tmp_path / "momlint.toml")).isdisjoint(("ACME1", "MOM902"))
+    assert "ACME1" in codes(check_text(text.replace("[spare]", f"[{relay}]"), config=tmp_path / "momlint.toml"))

@@ -585,9 +585,11 @@ class Scenario:
         yield from self.leaks()
         # Each list of targets must outlast a broker with any client, even with only a `local` subscription.
         for client in self.reference.checked_publishers + self.reference.subscribers:
-            for role in ROLES:
-                if self._targets(client.home, role) and not self._servers[client.home, role] and self._needs(client):
-                    yield self._fault("stranded", None, client, "", client.home)
+            if self._is_stranded(client) and self._needs(client):
+                yield self._fault("stranded", None, client, "", client.home)
+
+    def _is_stranded(self, client):
+        return any(self._targets(client.home, role) and not self._servers[client.home, role] for role in ROLES)
 
     def _needs(self, client):
         """Return whether this failure binds the entry of a client, or one that requires its messages."""
@@ -595,10 +597,11 @@ class Scenario:
         return any(self.reference.binds(self.failed, other) for other in (client, *readers))
 
     def interruptions(self, routes):
-        """Yield a fault for each of some routes that loses a message. ``unprotected`` exempts none."""
+        """Yield a fault for each of some routes that loses a message or its targets. ``unprotected`` exempts none."""
         for route in routes:
             is_served = self.server(route.publisher, "publishers") and self.server(route.subscriber, "subscribers")
-            if is_served and not self._delivers(route):
+            is_stranded = self._is_stranded(route.publisher) or self._is_stranded(route.subscriber)
+            if is_stranded or (is_served and not self._delivers(route)):
                 yield self._fault("interruption", None, route.publisher, route.topic, route.subscriber.home)
 
     def leaks(self):

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from momlint.findings import Place
 from momlint.model.topology.resolved import Tolerate, Topic, Topology
-from momlint.model.topology.tolerated import ToleratedCase
+from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
 
 
 class ServiceLevel(NamedTuple):
@@ -64,6 +64,16 @@ def with_tolerate(topology: Topology, tolerate: Tolerate | None) -> Topology:
     if has_service_levels(topology):
         topics = [replace(topic, tolerate=None) for topic in topics]
     return replace(topology, topics=topics, tolerate=tolerate, file_tolerate=None)
+
+
+def counted_tolerate(topology: Topology, links: int, brokers: int, groups: int) -> Tolerate:
+    """Return the level of a custom rule. Its `groups` omit the sites that a ``tolerate`` has added to the groups."""
+    tolerate = Tolerate(links, brokers, groups)
+    declared = frozenset(number for number, group in enumerate(topology.groups) if group.noun == "group")
+    if not groups or len(declared) == len(topology.groups):
+        return tolerate
+    (case,) = tolerate.cases
+    return replace(tolerate, alternatives=(case._replace(groups=FailureLimit("group", groups, declared)),))
 
 
 def union_of(tolerances: Sequence[Tolerate]) -> Tolerate:

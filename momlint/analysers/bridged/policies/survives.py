@@ -20,7 +20,8 @@ from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.model.topology.resolution.failover import with_further_failures
-from momlint.model.topology.resolved import Tolerate, Topic
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.service_levels import counted_tolerate
 from momlint.model.topology.tolerated import describe_cases
 
 #: The built-in findings that show a lost message.
@@ -29,7 +30,7 @@ _LOSSES = frozenset({"MOM409", "MOM502", "MOM504", "MOM803"})
 
 def survives(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
     """Yield a finding for each loss of the selected topics. Raises `TooLarge` or `ReplayError`."""
-    tolerate = Tolerate(policy.links_fail, policy.brokers_fail, policy.groups_fail)
+    tolerate = counted_tolerate(outcomes.relay.topology, policy.links_fail, policy.brokers_fail, policy.groups_fail)
     topology = replace(with_further_failures(outcomes.relay.topology, tolerate), tolerate=tolerate, colours=())
     whole = outcomes.of(relay_of(topology))
     entries = {topic.name: topic for topic in selected_entries(policy, whole.relay)}

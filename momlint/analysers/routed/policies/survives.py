@@ -27,6 +27,7 @@ from momlint.analysers.routed.policies.selection import chosen
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft
 from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.service_levels import counted_tolerate
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -45,7 +46,7 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
     topics = chosen(policy, context)
     if topics is None:
         return
-    tolerate = Tolerate(policy.links_fail, policy.brokers_fail, policy.groups_fail)
+    tolerate = counted_tolerate(context.topology, policy.links_fail, policy.brokers_fail, policy.groups_fail)
     restricted = derived(policy, context, topics, promise=tolerate)
     if not restricted.cutting.input_complete:
         return
