@@ -117,7 +117,7 @@ class RouteOutcomes:
         """Return whether anything is down in a colour."""
         return bool(self.overlay.failed_link[colour].any() or self.overlay.failed_broker[colour].any())
 
-    def late_topics(self, colour: int, unbound: Container[str] = ()) -> dict[int, list[str]]:
+    def late_topics(self, colour: int, unbound: Container[str | None] = ()) -> dict[int, list[str]]:
         """Return the topics whose budget each route exceeds in a colour, by its position. Skip the `unbound` ones."""
         needs = self._budgeted_needs
         is_late = needs.lengths(colour).is_late

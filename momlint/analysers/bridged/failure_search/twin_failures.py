@@ -122,5 +122,5 @@ class TwinFailures:
             for publisher in requirement.publishers:
                 clients[publisher].append(number)
             for subscriber in requirement.subscribers:
-                clients[subscriber.broker].append((number, type(subscriber)))
+                clients[subscriber.broker].append((number, type(subscriber).__name__))
         return clients

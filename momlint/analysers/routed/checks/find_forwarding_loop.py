@@ -24,7 +24,7 @@ from momlint.findings import Draft, RelatedDraft
 
 def find(context: CheckContext) -> Iterator[Draft]:
     """Yield one finding per looping route, located at the route that moves the message no closer."""
-    reported = set()
+    reported: set[int] = set()
     for cause in context.causes.needed:
         if cause.kind != "loop":
             continue
@@ -60,7 +60,8 @@ def _other_loops(context: CheckContext, reported: set[int]) -> dict[int, list[in
 
     The rules about delivery report these only for the service levels that tolerate the failure.
     """
-    overlay, keys_by_row = context.overlay, defaultdict(list)
+    overlay = context.overlay
+    keys_by_row: dict[int, list[int]] = defaultdict(list)
     others = without(context.not_arriving, without(context.broken, context.cut))
     if overlay.routed is not None:
         others = others[overlay.routed[overlay.keys.dest_of(others)]]  # Computed paths have no loops.

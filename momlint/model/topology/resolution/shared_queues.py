@@ -47,7 +47,7 @@ def share_queues(
             filters = [_unplaced(filters_of(link, syntax)) for link in (first, second)]
             if filters[0] == filters[1] or _are_reordered(*filters):
                 groups[second.id] = groups.setdefault(first.id, f"queue of {first.id}")
-            elif _have_common_topic(*filters, syntax):
+            elif _have_common_topic(filters[0], filters[1], syntax):
                 draft = _partly_shared(first, second, brokers[tail].id, brokers[head].id)
                 mistakes.setdefault(context.origins.written(second.place), draft)
                 removed.add(second.id)
