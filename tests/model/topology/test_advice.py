@@ -142,7 +142,8 @@ def test_an_included_file_lists_the_keys_of_the_protocol(run: Run, teams: Path, 
     (teams / "extra.yaml").write_text(routing + "zzz: 1\n")
     (teams / "sales.yaml").write_text(TOPICS.replace("}}", ", zzz: 1}}"))
     output = run("check").out
-    assert ("arrives_as" in output, "publications" in output) == (bool(routing), bool(routing))
+    assert output.count(" fields: ") == 2
+    assert ("arrives_as" in output) == bool(routing)
 
 
 def test_a_gateway_without_transit_is_named() -> None:

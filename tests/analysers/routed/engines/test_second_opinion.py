@@ -74,7 +74,10 @@ def no_failures(topology):
 BUGS = {
     "healing overrides static rows": (STATIC, (build, "_with_static_routes", lambda _, overlay, __: overlay)),
     "the last takeover target wins": (FAILOVER, (latency, "placed", at_last_target)),
-    "no tie loses a message": (SQUARE + "routing: {tables: {c: {a: [d]}}}\n", (Choices, "lost_path", lambda _: None)),
+    "no tie loses a message": (
+        SQUARE + "routing: {tables: {c: {a: [d]}}}\n",
+        (Choices, "lost_path", lambda _, **__: None),
+    ),
     "static rows need no failures": (STATIC, (implied, "implied_failures", no_failures)),
     "failover needs no failures": (FAILOVER, (implied, "failover_failures", no_failures)),
     "targets never fail too": (
