@@ -321,15 +321,15 @@ def alone(rng, topology, report):
         return
     if together == "doubted" and "MOM402" in codes:
         return
-    if (together, by_itself) == ("doubted", "holds") and _shows_loop(report, name):
+    if (together, by_itself) == ("doubted", "holds") and _shows_loop(report):
         return
     yield f"{name} {together} beside the other entries, and {by_itself} alone"
 
 
-def _shows_loop(report, name):
-    """Return whether a finding shows a message of an entry that circles."""
-    findings = [finding for finding in report.findings if finding.affected and name in finding.affected.topics]
-    return any(len(set(finding.witness.walk)) < len(finding.witness.walk) for finding in findings if finding.witness)
+def _shows_loop(report):
+    """Return whether a finding shows a message that circles. It hides the warnings about its route for other topics."""
+    walks = [finding.witness.walk for finding in report.findings if finding.witness]
+    return any(len(set(walk)) < len(walk) for walk in walks)
 
 
 LAWS = spelling, more_never_helps, irrelevance, size, no_silent_doubt, breaking_never_helps, one_scope, exit_code
