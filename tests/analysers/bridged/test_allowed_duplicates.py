@@ -233,3 +233,17 @@ def test_a_client_counts_only_the_names_that_it_may_read(monkeypatch, readable, 
     monkeypatch.setattr(Resolver, "run", partialmethod(RUN, client_hops=[hop("reader", "c", readable=readable)]))
     report = checked(topology(two_names(), WIDE.replace("[c]", "[{client: reader}]")))
     assert [finding.code for finding in faults(report) if finding.code != "MOM816"] == codes
+
+
+@pytest.mark.slow
+def test_a_fleet_with_two_paths_to_each_edge_is_proved():
+    text = """momlint: 1
+routing: {product: rabbitmq}
+brokers: {desk: , east: , west: , "edge-{n}": {for_each: {n: 1..300}}}
+links:
+  - {from: desk, to: [east, west], kind: shovel}
+  - {from: [east, west], to: "edge-*", kind: federation}
+topics:
+  news: {publishers: [desk], subscribers: ["edge-*"], duplicates: allow}
+"""
+    assert momlint.check_text(text).verdict.status == "proved"

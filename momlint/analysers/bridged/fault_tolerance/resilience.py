@@ -49,7 +49,7 @@ def single_points(outcomes: Outcomes, normal: DeliveryVerdict) -> Iterator[Draft
 def _advised(outcomes: Outcomes) -> list[Requirement]:
     """Return the deliveries that get advice. A file with richer entries of ``topics`` states its own failures."""
     topology = outcomes.relay.topology
-    is_plain = all(topic.is_plain for topic in topology.topics)
+    is_plain = all(topic.is_plain and not topic.allows_duplicates for topic in topology.topics)
     # The servers of a pool are interchangeable only in the failures that the file declares.
     has_choices = topology.has_choices or any(
         link.address_choices for link in topology.links_without_pools or topology.links
