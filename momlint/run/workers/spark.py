@@ -111,9 +111,10 @@ class OnSpark:
 
     def _setting(self, key: str) -> str | None:
         try:
-            return self.session.spark.conf.get(key, None)
+            value: str | None = self.session.spark.conf.get(key, None)
         except self._jobs.errors:  # A managed service may hide its settings.
             return None
+        return value
 
     def run(self, work: Work[R], seconds: Sequence[float], first: int = 0) -> Iterator[R]:
         """Return the results of the work units from `first`, in order.
