@@ -73,6 +73,8 @@ class Pruner:
         affected, stubs = set(scenario.down), set()
         is_stub = cache(partial(self._is_stub, scenario))
         for number, moved in scenario.changed.items():
+            if moved is not None and moved.choice and moved.tail != relay.arcs[number].tail:
+                return None  # It may take any message from the other alternatives at its new sender.
             ends = {relay.arcs[number].tail, relay.arcs[number].head}
             staying = ends if moved is None else ends & {moved.tail, moved.head}
             if staying & leaves:
