@@ -19,8 +19,8 @@ pytestmark = pytest.mark.slow
 def test_the_answers_agree_with_the_reference(kind):
     seen = Counter()
     # In the bridged files 419 and 587, a broker needs its own messages back under a new name.
-    # In 809, a link stays at its standby.
-    seeds = range(2000) if ALL else [*range(60), 419, 587, 809, 991]
+    # In 809, a link stays at its standby. In 63, a message reaches a forbidden broker.
+    seeds = range(2000) if ALL else [*range(60), 63, 419, 587, 809, 991]
     assert [(seed, line) for seed in seeds for line in disagreements(kind, seed, seen)] == []
     assert {"holds", "lost", "exempt", "down", "in doubt" if kind == "routed" else "leaks"} <= seen.keys()
 
