@@ -159,9 +159,10 @@ def test_custom_rules_on_a_bridged_topology(run: Run, here: Path) -> None:
     assert ran.code == 1
     where = "outside the brokers with tag `eu` (ams1 → nyc1)"
     assert ran.out == f"topology.yaml:23:3: ACME1 error topic `customers` reaches `nyc1`, {where}\n"
-    # An unsupported check is undecided, even if MOM901 is not selected.
+    # Only one path reaches `fra4`.
     ran = run("check", "topology.yaml", "--select", "ACME2", "--format", "concise")
-    assert (ran.code, ran.out) == (3, "")
+    assert ran.code == 1
+    assert "topology.yaml:25:3: ACME2 error if connection `fra3--fra4` fails, `fra4` no longer gets `orders`" in ran.out
     (here / "topology.yaml").write_text(text.replace("[pii]", "[public]"))
     assert run("check", "topology.yaml", "--select", "ACME1").code == 0
 
