@@ -23,9 +23,10 @@ def test_the_solver_agrees_with_the_reference(monkeypatch, seed):
     topology["failures"].pop("colours", None)  # The script leaves the cut of a colour to MOM506.
     answers, confirm_delivery = [], second_opinion.confirm_delivery
 
-    def always_search(context, silent):
+    def always_search(levels, silent):
+        (context,) = levels
         answers.append(context.ask.delivery_fault(context.topology, context.overlay, []))
-        confirm_delivery(context, silent)
+        confirm_delivery(levels, silent)
 
     monkeypatch.setattr(engine, "expected_run_seconds", lambda overlay: 60)
     monkeypatch.setattr(second_opinion, "confirm_delivery", always_search)
