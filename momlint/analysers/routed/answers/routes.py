@@ -12,6 +12,7 @@ from momlint.analysers.routed.answers.scenarios import Scenarios
 from momlint.analysers.routed.answers.table import RouteTable, RouteTopics, UsualPaths
 from momlint.analysers.routed.answers.tallies import Tallies
 from momlint.analysers.routed.answers.walks import Walks
+from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.walk_ends import served_ends
 from momlint.model.topology.service_levels import service_levels
@@ -53,7 +54,7 @@ class RoutedAnswers(Scenarios, Answers):
         count = len(self.topology.brokers)
         if self.topology.topics:
             pairs = self._needs.pairs
-            return [Route(*divmod(pair, count)) for pair in pairs[:most].tolist()], pairs.size
+            return [Route(*Keys(count).split_pair(pair)) for pair in pairs[:most].tolist()], pairs.size
         routes = (route for route in self.routes() if route.publisher != route.subscriber)
         return [route for route, _ in zip(routes, range(most), strict=False)], count * (count - 1)
 

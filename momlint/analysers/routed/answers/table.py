@@ -112,7 +112,7 @@ class RouteTable:
 
     def position_of(self, route: Route) -> int:
         """Return the index of a route in `pairs`, or -1."""
-        pair = route.publisher * self.overlay.n + route.subscriber
+        pair = self.overlay.keys.pair(route.publisher, route.subscriber)
         position = int(self.pairs.searchsorted(pair))
         return position if position < self.pairs.size and self.pairs[position] == pair else -1
 
