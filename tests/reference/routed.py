@@ -406,9 +406,9 @@ class RoutedNetwork:
             faults.add("long")
         return faults
 
-    def route_faults(self, scenario, route):
-        """Return what goes wrong with the messages of a route in a scenario."""
-        failed, is_bound = scenario.failed, self.binds(scenario, route.topic)
+    def route_faults(self, scenario, route, *, as_if_bound=False):
+        """Return what goes wrong with the messages of a route in a scenario. A loss counts if the entry is bound."""
+        failed, is_bound = scenario.failed, as_if_bound or self.binds(scenario, route.topic)
         source, dest = self.servers(failed, route)
         if source is None or dest is None:
             return set()

@@ -48,7 +48,8 @@ def status(network, scenario, route):
     source, dest = network.servers(scenario.failed, route)
     if source is None or dest is None:
         return "down"
-    faults = network.route_faults(scenario, route)
+    # The other version may tolerate a failure that this one does not.
+    faults = network.route_faults(scenario, route, as_if_bound=True)
     if dest not in network.reachable(scenario.failed, source):
         return "lost" if faults else "exempt"
     if "lost" in faults:
