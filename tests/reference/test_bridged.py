@@ -158,6 +158,13 @@ def test_the_reductions_keep_the_note_about_a_parent_topic():
     assert LAWS["size"](document, 12798, check(document, reduced=is_reduced(12798))) == []
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [82, 272, 802])
+def test_the_reductions_keep_the_filters_that_a_hop_limit_leaves_unused(seed):
+    document = with_levels(seed)
+    assert LAWS["size"](document, seed, check(document, reduced=is_reduced(seed))) == []
+
+
 @pytest.mark.parametrize("published", ["#", "+"])
 def test_no_client_publishes_the_empty_topic_behind_a_prefix(published):
     document = {

@@ -6,8 +6,9 @@ A filter is *shadowed* if earlier filters of the same link match all its topics.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
+from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import (
     Constrained,
@@ -23,7 +24,16 @@ from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefi
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Rewritten, TopicClass
 from momlint.analysers.bridged.search.states import Spot
+from momlint.analysers.bridged.search.topic_class import Passed
 from momlint.base.word_index import WordIndex
+
+
+class _Arrival(NamedTuple):
+    """The messages of a class that reach a broker under one name."""
+
+    topic_class: TopicClass
+    topic: Rewritten
+    hop_counts: Sequence[int]
 
 
 class FilterUsage:
@@ -47,28 +57,60 @@ class FilterUsage:
         return [analysed.topic_class for analysed in self._outcomes.unreduced.analysed]
 
     @cached_property
-    def _arrivals(self) -> dict[int, list[tuple[TopicClass, Rewritten]]]:
+    def _arrivals(self) -> dict[int, list[_Arrival]]:
         arrivals = defaultdict(list)
         for topic_class in self._classes:
-            for broker, topic in self._spots_of(topic_class):
-                arrivals[broker].append((topic_class, topic))
+            for (broker, topic), hop_counts in self._spots_of(topic_class).items():
+                arrivals[broker].append(_Arrival(topic_class, topic, hop_counts))
         return arrivals
 
-    def _spots_of(self, topic_class: TopicClass) -> Collection[Spot]:
-        """Return the spots of a class, without those that lie only beyond a broker that has no transit."""
+    def _spots_of(self, topic_class: TopicClass) -> Mapping[Spot, Sequence[int]]:
+        """Return the spots that the messages of a class reach, each with their lowest hop counters.
+
+        The steps of a class also lead through brokers without transit. Those of a shared class count the hops from
+        brokers that may not publish it.
+        """
         relay, steps = self._relay, topic_class.steps
-        if all(relay.guards[broker].passes_on or broker == topic_class.origin for broker, _ in steps):
-            return steps
-        senders = [spot for spot in steps if self._is_published_at(topic_class, spot)]
-        reached = dict.fromkeys(senders)
-        for sender in senders:
+        has_exact_hops = topic_class.origin >= 0 or not relay.most_hops
+        if has_exact_hops and all(
+            relay.guards[broker].passes_on or broker == topic_class.origin for broker, _ in steps
+        ):
+            return dict.fromkeys(steps, (0,))
+        senders = [(spot, 0) for spot in steps if self._is_published_at(topic_class, spot)]
+        reached = {spot: [hops] for spot, hops in senders}
+        for sender, hops in senders:
             for step in (*steps[sender], *topic_class.unasked.get(sender, ())):
-                spot = relay.arcs[step.arc].head, step.topic
-                if spot in steps and spot not in reached:
-                    reached[spot] = None
-                    if relay.guards[spot[0]].passes_on:
-                        senders.append(spot)
+                arc = relay.arcs[step.arc]
+                spot = arc.head, step.topic
+                if spot not in steps or not relay.is_within_limit(arc, hops):
+                    continue
+                after = self._hops_after(arc, hops)
+                earlier = reached.setdefault(spot, [])
+                if not any(relay.hops_at_most(count, after) for count in earlier):
+                    earlier.append(after)
+                    if relay.guards[arc.head].passes_on:
+                        senders.append((spot, after))
         return reached
+
+    def _hops_after(self, arc: Arc, hops: int) -> int:
+        if arc.forgets:
+            return 0
+        return hops if arc.unguarded else self._relay.raised(arc, hops)
+
+    def _may_cross(self, arrival: _Arrival, path: Sequence[Arc]) -> bool:
+        """Return whether the hop limits let a message of an arrival cross some further arcs."""
+        counts = arrival.hop_counts
+        for arc in path:
+            counts = [self._hops_after(arc, hops) for hops in counts if self._relay.is_within_limit(arc, hops)]
+        return bool(counts)
+
+    def _steps(self) -> Iterator[tuple[_Arrival, Passed]]:
+        """Yield the steps that published messages take."""
+        for broker, arrivals in self._arrivals.items():
+            for arrival in arrivals:
+                for step in arrival.topic_class.steps[broker, arrival.topic]:
+                    if not self._relay.most_hops or self._may_cross(arrival, [self._relay.arcs[step.arc]]):
+                        yield arrival, step
 
     def _is_published_at(self, topic_class: TopicClass, spot: Spot) -> bool:
         broker, topic = spot
@@ -80,10 +122,7 @@ class FilterUsage:
     @cached_property
     def _used(self) -> set[tuple[int, int]]:
         """Return the (arc, position) of each filter that matches a class, even if there is no demand for it."""
-        used: set[tuple[int, int]] = set()
-        for broker, arrivals in self._arrivals.items():
-            for topic_class, topic in arrivals:
-                used.update(step[:2] for step in topic_class.steps[broker, topic])
+        used = {step[:2] for _, step in self._steps()}
         for topic_class in self._classes:
             for outgoing in topic_class.unasked.values():
                 used.update(step[:2] for step in outgoing)
@@ -115,7 +154,7 @@ class FilterUsage:
         pattern = entries[position].pattern
         if pattern is None:
             return bool(self._arrivals[tail])
-        return self._matches_published(tail, pattern, _earlier(entries, position))
+        return self._matches_published(tail, pattern, _earlier(entries, position), [self._relay.arcs[arc]])
 
     @cached_property
     def _shortened_into(self) -> dict[int, list[Arc]]:
@@ -125,27 +164,35 @@ class FilterUsage:
             arcs[self._relay.arcs[number].head].append(self._relay.arcs[number])
         return arcs
 
-    def _matches_published(self, broker: int, pattern: Pattern, earlier: Sequence[Pattern] = ()) -> bool:
-        """Return whether a published topic of a shared class matches a filter at a broker, and no `earlier` one."""
-        if self._has_topic(broker, [pattern], earlier):
+    def _matches_published(
+        self, broker: int, pattern: Pattern, earlier: Sequence[Pattern] = (), onward: Sequence[Arc] = ()
+    ) -> bool:
+        """Return whether a published topic of a shared class matches a filter at a broker, and no `earlier` one.
+
+        The message must stay within the hop limits of the arcs `onward`.
+        """
+        if self._has_topic(broker, [pattern], earlier, onward):
             return True
         for arc in self._shortened_into.get(broker, ()):  # These arcs rename nothing.
             for position, entry in enumerate(arc.entries):
                 if entry.deny or not overlap(prefix_of(entry.pattern), prefix_of(pattern)):
                     continue
                 both = [pattern] if entry.pattern is None else [pattern, entry.pattern]
-                if self._has_topic(arc.tail, both, [*earlier, *_earlier(arc.entries, position)]):
+                if self._has_topic(arc.tail, both, [*earlier, *_earlier(arc.entries, position)], [arc, *onward]):
                     return True
         return False
 
-    def _has_topic(self, broker: int, matching: Sequence[Pattern], excluded: Sequence[Pattern]) -> bool:
+    def _has_topic(
+        self, broker: int, matching: Sequence[Pattern], excluded: Sequence[Pattern], onward: Sequence[Arc]
+    ) -> bool:
         """Return whether the search has brought a published topic to a broker that fits some filters and not others.
 
         A shared class may hold more topics than are published, and a filter may match only a part of it.
         """
         carried, (published, index) = self._outcomes.classes.carried, self._published
-        for topic_class, name in self._arrivals[broker]:
-            if not overlap(prefix_of(matching[0]), topic_class.prefix(name)):
+        for arrival in self._arrivals[broker]:
+            topic_class, name, _ = arrival
+            if not overlap(prefix_of(matching[0]), topic_class.prefix(name)) or not self._may_cross(arrival, onward):
                 continue
             if name.is_fixed:
                 if self._sets.contains(Constrained((*map(whole, matching),), (*map(whole, excluded),)), name.add):
@@ -176,7 +223,7 @@ class FilterUsage:
         if is_shared:
             return self._matches_published(broker, pattern)
         share = self._outcomes.classes.share
-        return any(share(topic_class, topic, pattern) is not False for topic_class, topic in self._arrivals[broker])
+        return any(share(topic_class, topic, pattern) is not False for topic_class, topic, _ in self._arrivals[broker])
 
     def shadows(self, arc: int) -> dict[int, int]:
         """Map each filter that earlier ones cover completely to the first of them."""
@@ -217,11 +264,9 @@ class FilterUsage:
     def _stripped(self) -> dict[tuple[int, int, Tokens], list[TopicClass]]:
         """Map each filter that strips a prefix, with an incoming example topic, to the classes that pass it."""
         passing = defaultdict(list)
-        for topic_class in self._classes:
-            for (_, topic), outgoing in topic_class.steps.items():
-                for step in outgoing:
-                    if self._relay.arcs[step.arc].entries[step.entry].strip:
-                        passing[step.arc, step.entry, topic_class.called(topic)].append(topic_class)
+        for (topic_class, topic, _), step in self._steps():
+            if self._relay.arcs[step.arc].entries[step.entry].strip:
+                passing[step.arc, step.entry, topic_class.called(topic)].append(topic_class)
         return passing
 
     def publications(self, arc: int, position: int, topic: Tokens) -> list[Need] | None:
@@ -230,8 +275,11 @@ class FilterUsage:
             return [] if self._outcomes.classes.scope.first_match(arc, topic, self._sets) == position else None
         passing = self._stripped.get((arc, position, topic))
         if passing is None:
-            tail, earlier = self._relay.arcs[arc].tail, _earlier(self._relay.arcs[arc].entries, position)
-            may_pass = self._is_unfollowed(arc) and self._matches_published(tail, exactly(topic), earlier)
+            onward = self._relay.arcs[arc]
+            earlier = _earlier(onward.entries, position)
+            may_pass = self._is_unfollowed(arc) and self._matches_published(
+                onward.tail, exactly(topic), earlier, [onward]
+            )
             return [] if may_pass else None
         needs = ((topic_class, need) for topic_class in passing for need in self._declared.get(topic_class.example, ()))
         return [

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from operator import le
 from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.matching.automata import floating
@@ -192,6 +193,16 @@ class Relay:
         if arc.counter < 0 or self.counted(arc, hops) > self.most_hops:
             return hops
         return hops + (1 if self.counters == 1 else self._base**arc.counter)
+
+    def is_within_limit(self, arc: Arc, hops: int) -> bool:
+        """Return whether the hop limit of a link lets a message with these hop counters cross it."""
+        return arc.max_hops is None or self.counted(arc, hops) < arc.max_hops
+
+    def hops_at_most(self, hops: int, other: int) -> bool:
+        """Return whether no hop counter in `hops` exceeds the same counter in `other`."""
+        if self.counters == 1:
+            return hops <= other
+        return all(map(le, self.hops_apart(hops), self.hops_apart(other)))
 
     @cached_property
     def _base(self) -> int:

@@ -16,7 +16,6 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from dataclasses import replace
 from functools import cached_property
 from itertools import filterfalse
-from operator import le
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import (
@@ -293,7 +292,7 @@ class Classes:
         while waiting:
             broker, topic, hops = waiting.popleft()
             before = fewest.setdefault((broker, topic), [])
-            if before and any(self._hops_at_most(earlier, hops) for earlier in before):
+            if before and any(self.relay.hops_at_most(earlier, hops) for earlier in before):
                 continue
             looped += topic_class.exceeds(topic, self._limits.straight)
             if looped > self._limits.looped_names:
@@ -303,9 +302,7 @@ class Classes:
             for number in self.scope.arcs(broker, topic_class.prefix(topic)):
                 arc = self.relay.arcs[number]
                 # An earlier arrival with different hop counters may be within this arc's limit.
-                in_time = [
-                    count for count in before if arc.max_hops is None or self.relay.counted(arc, count) < arc.max_hops
-                ]
+                in_time = [count for count in before if self.relay.is_within_limit(arc, count)]
                 forwarded = self._forward(topic_class, number, topic) if in_time else None
                 if forwarded is None:
                     continue
@@ -362,12 +359,6 @@ class Classes:
         if filters not in self._loops and repeats(self.relay, topic_class, path, start):
             self._loops.update(filters[first:] + filters[:first] for first in range(len(filters)))
         return filters in self._loops
-
-    def _hops_at_most(self, hops: int, other: int) -> bool:
-        """Return whether no hop counter in `hops` exceeds the same counter in `other`."""
-        if self.relay.counters == 1:
-            return hops <= other
-        return all(map(le, self.relay.hops_apart(hops), self.relay.hops_apart(other)))
 
     def _unlimited(
         self, topic_class: TopicClass, origins: Iterable[int]
