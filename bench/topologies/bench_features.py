@@ -128,7 +128,7 @@ def main() -> int:
     names = [name for name in FEATURES if any(fnmatchcase(name, pattern) for pattern in patterns)]
     if options.list:
         for name in names:
-            print(f"{name:26}{FEATURES[name].__doc__}")
+            print(f"{name:26} {FEATURES[name].__doc__}")
         return 0
     with tempfile.TemporaryDirectory() as temporary:
         benchmark = Benchmark((options.keep or Path(temporary)).resolve(), options.limit)

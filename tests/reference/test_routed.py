@@ -128,6 +128,37 @@ def test_a_tie_does_not_hide_that_a_failover_moves_a_route_onto_a_lost_one():
     assert compare(974, has_levels=True).wrong == []
 
 
+def test_static_routes_fail_each_topic_that_a_failover_moves_onto_a_lost_route():
+    topology = {
+        "momlint": 1,
+        "brokers": {name: {} for name in ("oslo", "bern", "rome", "riga")},
+        "links": [
+            *({"between": ["bern", end]} for end in ("oslo", "rome")),
+            *({"between": ["riga", end], "cost": 5} for end in ("oslo", "rome")),
+        ],
+        "routing": {"after_failure": "keep"},
+        "failures": {"colours": {"blue": ["bern"]}, "takeover": {"bern": ["rome"]}},
+        "topics": {
+            "moved": {"publishers": ["oslo"], "subscribers": ["bern"]},
+            "fixed": {"publishers": ["oslo"], "subscribers": ["rome"]},
+        },
+    }
+    assert RoutedNetwork(topology).faults() == {"moved": {"lost"}, "fixed": {"lost"}}
+    (finding,) = (finding for finding in checked(topology).findings if finding.severity == "error")
+    assert (finding.code, tuple(finding.affected.topics)) == ("MOM502", ("moved", "fixed"))
+
+
+def test_unprotected_is_idle_if_no_entry_must_survive_a_failure():
+    topology = {
+        "momlint": 1,
+        "brokers": {"oslo": {}, "ship": {"transit": False}},
+        "links": [{"between": ["oslo", "ship"]}],
+        "failures": {"tolerate": {"links": 1}, "unprotected": ["ship"]},
+        "topics": {"position": {"publishers": ["ship"], "subscribers": ["oslo"], "tolerate": "none"}},
+    }
+    assert "MOM205" in {finding.code for finding in checked(topology).findings}
+
+
 def long_form(text):
     """Expand the few short forms that the examples of the rules use."""
     topology = yaml.safe_load(text)

@@ -132,7 +132,7 @@ def record_lost_messages(ledger: Ledger, context: CheckContext) -> None:
         explained = np.array([key for keys in lost.values() for key in keys], np.int64)
         lost["MOM303"] += without(without(context.broken, context.cut), explained).tolist()
         for code, keys in lost.items():
-            ledger.violate(code, context.affected(np.array(keys, np.int64)).topics)
+            ledger.violate(code, context.topics_of(context.causes.required_pairs(np.array(keys, np.int64))))
     if context.topology.takeover:
         from momlint.analysers.routed.checks.find_bad_takeover import lost_pairs
 

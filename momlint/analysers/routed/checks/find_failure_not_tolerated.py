@@ -266,7 +266,7 @@ def static_route_failures(
             lost = _lost_under_tolerated_failures(context, promise)
     of_colours = context.static_route_failures if beyond_promise else context.static_route_failures[:0]
     colours = distinct(keys.colour_of(of_colours))
-    pairs = context.pairs_of(of_colours)
+    pairs = context.causes.required_pairs(of_colours)
     named = int(np.count_nonzero(colours < context.named_colours))
     if lost is None or not lost.pair.size:
         if named:

@@ -66,14 +66,9 @@ def _unrefuted_pairs(context: CheckContext) -> tuple[NDArray[np.int32], NDArray[
     lost = without(context.not_arriving, context.cut)
     if not len(lost):
         return sources, dests
-    needs, keys, pairs = context.failover_needs, context.overlay.keys, context.pairs_of(lost)
-    if context.topology.takeover:
-        # A failover may move a further route to the brokers of a lost one.
-        colour, home_source, home_dest, source, dest = context.causes.after_failover.lost
-        is_moved = np.isin(keys.pack(colour, dest, source), lost)
-        pairs = np.union1d(pairs, keys.pair(home_source[is_moved], home_dest[is_moved]))
-    is_refuted = np.isin(needs.topic, needs.topics_of(pairs))
-    is_open = np.isin(keys.pair(sources, dests), needs.pair[~is_refuted])
+    needs = context.failover_needs
+    is_refuted = np.isin(needs.topic, needs.topics_of(context.causes.required_pairs(lost)))
+    is_open = np.isin(context.overlay.keys.pair(sources, dests), needs.pair[~is_refuted])
     return sources[is_open], dests[is_open]
 
 

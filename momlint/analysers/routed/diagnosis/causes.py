@@ -284,6 +284,15 @@ class Causes:
 
         return undelivered_after_failover(self.context)
 
+    def required_pairs(self, lost: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the pairs of some failed deliveries, and the pairs that a failover moves onto them."""
+        keys, pairs = self.context.overlay.keys, self.context.pairs_of(lost)
+        if not self.context.topology.takeover or not lost.size:
+            return pairs
+        colour, home_source, home_dest, source, dest = self.after_failover.lost
+        is_moved = np.isin(keys.pack(colour, dest, source), lost)
+        return np.union1d(pairs, keys.pair(home_source[is_moved], home_dest[is_moved]))
+
     @property
     def asked_failover(self) -> bool:
         """Return whether any rule has computed `after_failover`."""

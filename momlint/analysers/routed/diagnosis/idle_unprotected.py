@@ -14,6 +14,7 @@ from momlint.analysers.routed.overlay.unprotected import pairs_at, unprotected_c
 from momlint.analysers.routed.questions.failures import Tolerated
 from momlint.analysers.unprotected import idle_entry, separate_entries
 from momlint.findings import Draft
+from momlint.model.topology.resolved import Topology
 
 #: The searches for all items together visit at most this many brokers and arcs.
 _MAX_WORK = 3_000_000
@@ -21,11 +22,22 @@ _MAX_WORK = 3_000_000
 
 def idle_entries(levels: Sequence[CheckContext], whole: CheckContext) -> Iterator[Draft]:
     """Yield a finding for each item that no service level needs. An item whose search is too large gets none."""
-    first, *others = [level for level in levels if level.topology.unprotected] or [whole]
+    exempting = [level for level in levels if level.topology.unprotected]
+    if not exempting:
+        yield from _all_entries(whole.topology)
+        return
+    first, *others = exempting
     idle_elsewhere = [{draft.place for draft in _idle_in(level)} for level in others]
     for draft in _idle_in(first):
         if all(draft.place in places for places in idle_elsewhere):
             yield draft
+
+
+def _all_entries(topology: Topology) -> Iterator[Draft]:
+    """Yield a finding for every item, because no entry of ``topics`` must survive a failure."""
+    if topology.tolerate is not None and not topology.incomplete:
+        for place, brokers in separate_entries(topology).items():
+            yield idle_entry(topology, place, brokers)
 
 
 def _idle_in(context: CheckContext) -> Iterator[Draft]:
