@@ -214,8 +214,9 @@ def _repeated_missing(
 ) -> Iterator[_MissingEntries]:
     """Yield copies of the messages that stop in the `normal` colour, for the colours of each destination."""
     dests = overlay.keys.split(missing.key)[1]
-    for dest in distinct(dests).tolist():
-        key, location, hop = (part[dests == dest] for part in missing)
+    groups, starts = np.unique(dests, return_index=True)  # The keys are sorted.
+    for dest, (start, end) in zip(groups.tolist(), pairwise([*starts.tolist(), dests.size]), strict=True):
+        key, location, hop = (part[start:end] for part in missing)
         shifts = (np.array(colours_of.get(dest, ()), np.int64) - normal) * overlay.keys.cells
         yield _MissingEntries(
             (shifts[:, None] + key).ravel(), np.tile(location, shifts.size), np.tile(hop, shifts.size)

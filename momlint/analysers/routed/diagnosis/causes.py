@@ -20,7 +20,7 @@ import numpy as np
 from momlint.analysers.routed.diagnosis.blame import Blamed, TableEntry, blame
 from momlint.analysers.routed.diagnosis.evidence import EngineResults
 from momlint.analysers.routed.overlay.arcs import NeighbourHops, unconnected
-from momlint.analysers.routed.overlay.following import walk
+from momlint.analysers.routed.overlay.following import entries, walk
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
 from momlint.analysers.routed.questions.question import RoutingQuery
@@ -376,6 +376,7 @@ class Causes:
         if not len(context.topology.topics) or not context.has_rows:
             return []
         broken = context.unused_not_arriving
+        broken = broken[entries(overlay, *overlay.keys.split(broken)) != NO_HOP]
         if broken.size and context.topology.takeover:
             # A route that `takeover` moves is required, so MOM409 reports it.
             colour, _, _, source, dest = self.after_failover.lost
@@ -392,9 +393,7 @@ class Causes:
         blamed = blame(overlay, without(broken, cut))
         groups: dict[_Group, RoutingCause] = {}
         for faulty in blamed:
-            if faulty.entry.fault == "missing":
-                faulty.keys = [key for key in faulty.keys if overlay.keys.loc_of(key) != faulty.entry.location]
-            if faulty.keys and faulty.entry.fault != "not-neighbour":
+            if faulty.entry.fault != "not-neighbour":
                 if faulty.entry.fault == "missing":
                     # Group missing routes by table, regardless of their next hops.
                     at = (faulty.entry.location,)
