@@ -143,7 +143,8 @@ class Replay:
         codes = {finding.code for finding in miniature.faults}
         has_a_sample = any(sample.code in codes for sample in self._symptoms.samples)
         has_new_input_error = any(code.startswith("MOM1") for code in codes - self._codes)
-        return has_a_sample and miniature.is_decided and not has_new_input_error
+        # A loop stops a trial, so the miniature need not be decided.
+        return has_a_sample and not (miniature.result.summary.undecided or has_new_input_error)
 
     def _baseline(self) -> Outcome | None:
         """Return the replay without an edit. Only an edit that leaves some faults needs it."""

@@ -73,7 +73,8 @@ class Safety:
             and not any(self._guarantees.values())
             and not (relay.wanted and all(need.local for need in relay.wanted))
         )
-        self._traffic = TrafficIndex(outcomes, self.spend, everywhere=relay.declared and not self.trusts_declarations)
+        everywhere = relay.declared and not self.trusts_declarations
+        self._traffic = TrafficIndex(outcomes, self.spend, lambda: self.budget, everywhere=everywhere)
 
     def _list_guarantees(self) -> Iterator[tuple[Filter, frozenset[str]]]:
         """Yield the guarantees of each filter that does not deny, keyed by (arc number, position in the arc)."""

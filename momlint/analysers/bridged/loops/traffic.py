@@ -6,13 +6,13 @@ See `ports` for families, channels, cores and trees.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
 
-from momlint.analysers.bridged.matching.patterns import Constrained
+from momlint.analysers.bridged.matching.patterns import Constrained, TooLarge
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.ports import Channel, TopicFamily
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -37,18 +37,23 @@ class PreservedTraffic(NamedTuple):
 class TrafficIndex:
     """Finds the traffic on links. `spend` gets the cost of each new class, and may raise `TooLarge`.
 
-    External brokers are assumed to publish every topic. With `everywhere`, all brokers are.
+    `budget` returns what is left to spend. External brokers are assumed to publish every topic. With `everywhere`, all
+    brokers are.
     """
 
-    def __init__(self, outcomes: Outcomes, spend: Callable[[int], None], *, everywhere: bool) -> None:
+    def __init__(
+        self, outcomes: Outcomes, spend: Callable[[int], None], budget: Callable[[], int], *, everywhere: bool
+    ) -> None:
         self._outcomes = outcomes
         self._relay = outcomes.relay
         self._unsubscribed = replace(outcomes.relay, wanted=())
-        self._spend = spend
+        self._spend, self._budget = spend, budget
         self._everywhere = everywhere
         self._traffic: list[PreservedTraffic] = []
         self._users: dict[int, list[int]] = defaultdict(list)
         self._loaded: set[object] = set()
+        #: The largest budget with which each part of the traffic was tried.
+        self._tried_with: dict[object, int] = {}
         self._is_local: dict[int, bool] = {}
 
     def on(self, arcs: Iterable[int]) -> list[PreservedTraffic]:
@@ -64,13 +69,17 @@ class TrafficIndex:
         return [self._traffic[position] for position in sorted(positions)]
 
     def _load(self, key: object, traffic: Iterator[PreservedTraffic]) -> None:
-        if key not in self._loaded:
-            # Finish the search first, so that a spent budget leaves no partial list.
-            for carried in [*traffic]:
-                for arc in {step.arc for steps in carried.found.steps.values() for step in steps}:
-                    self._users[arc].append(len(self._traffic))
-                self._traffic.append(carried)
-            self._loaded.add(key)
+        if key in self._loaded:
+            return
+        if key in self._tried_with and self._budget() <= self._tried_with[key]:
+            raise TooLarge
+        self._tried_with[key] = self._budget()
+        # Finish the search first, so that a spent budget leaves no partial list.
+        for carried in [*traffic]:
+            for arc in {step.arc for steps in carried.found.steps.values() for step in steps}:
+                self._users[arc].append(len(self._traffic))
+            self._traffic.append(carried)
+        self._loaded.add(key)
 
     def _all(self) -> Iterator[PreservedTraffic]:
         yield from (PreservedTraffic(analysed.topic_class) for analysed in self._outcomes.analysed)
@@ -81,15 +90,24 @@ class TrafficIndex:
 
     def _assumed(self, scope: FilterIndex, origins: Iterable[int]) -> Iterator[PreservedTraffic]:
         classes = Classes(self._unsubscribed, scope, self._outcomes.classes.sets)
-        for origin in sorted(origins):
+        ordered = sorted(origins)
+        roles = [*map(self._outcomes.pruner.rim.role, ordered)]
+        waiting = Counter(roles)
+        for origin, role in zip(ordered, roles, strict=True):
+            waiting[role] -= 1
+            cost = 0
             for topic_class in classes.split(origin, [Constrained((), ())]):
-                self._charge(topic_class)
+                cost += self._charge(topic_class)
                 yield PreservedTraffic(topic_class, assumed=True)
+            # Each twin costs as much, so a search that cannot pay for all of them ends now.
+            if cost * waiting[role] > self._budget():
+                raise TooLarge
 
-    def _charge(self, topic_class: TopicClass) -> None:
+    def _charge(self, topic_class: TopicClass) -> int:
         # In a large topology, the steps of hubs dominate the cost of a class.
         steps = 0 if self._outcomes.reduction is None else sum(map(len, topic_class.steps.values()))
-        self._spend(len(topic_class.steps) + steps)
+        self._spend(cost := len(topic_class.steps) + steps)
+        return cost
 
     @cached_property
     def _channels(self) -> dict[int, list[tuple[TopicFamily, Channel | None]]]:
