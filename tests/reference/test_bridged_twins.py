@@ -64,3 +64,14 @@ def test_the_reductions_keep_a_leaf_whose_own_level_a_filter_tells_apart(level):
 def test_a_specification_holds_for_alike_edges_only_if_it_holds_for_each():
     outcomes = series(range(examples(300)))
     assert outcomes.keys() == {"holds", "fails", "odd"}
+
+
+@pytest.mark.parametrize("unprotected", [[], ["hub"], EDGES[:2]])
+@pytest.mark.parametrize("role", ["publishers", "subscribers"])
+def test_the_failure_of_one_uplink_gives_the_findings_of_its_twins(role, unprotected, monkeypatch):
+    document = fleet(role, {}, {})
+    document["failures"] = {"tolerate": {"links": 1}} | ({"unprotected": unprotected} if unprotected else {})
+    searched = check(document)
+    assert disagreements(document, searched) == []
+    monkeypatch.setattr("momlint.analysers.bridged.failure_search.twin_failures.TWINS_FROM", 0)
+    assert check(document).findings == searched.findings

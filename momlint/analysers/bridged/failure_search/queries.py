@@ -95,7 +95,7 @@ def refine_faults(query: ToleranceQuery) -> bool:
 def moves_anything(model: FailureModel) -> Condition:
     """Return the condition that a failure puts a link to new use or moves a client. Only that can add a fault."""
     relay = model.relay
-    if any(guard.once for guard in relay.guards):
+    if relay.has_once:
         return ALWAYS
     moves = [model.down(broker) for broker in sorted(movable_brokers(relay))]
     for broker in range(len(relay.outs)):

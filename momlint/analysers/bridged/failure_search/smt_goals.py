@@ -168,7 +168,7 @@ class Goals:
         has_name = topic.arrives_as is not None or requirement.subscription is not None
         if not has_name or _has_budget(requirement) or requirement.forbids or union.has_demand_links:
             raise TooLarge
-        if any(guard.once for guard in union.guards) or not all(end.is_broker for end in requirement.subscribers):
+        if union.has_once or not all(end.is_broker for end in requirement.subscribers):
             raise TooLarge
         arriving = [requirement.arriving(union, subscriber.broker) for subscriber in requirement.subscribers]
         patterns = [*arriving, *(entry.pattern for arc in union.arcs for entry in arc.entries)]

@@ -1,18 +1,19 @@
-"""Skips a tolerated failure if exchanging twins turns it into one that has violated no requirement.
+"""Skips a tolerated failure if exchanging twins turns it into one whose result is known.
 
 The loss of the first uplink of ``shop-1`` then stands for that of each shop with the same links and clients. Such a
-loss moves nothing, so it adds no loop or duplicate either.
+loss moves nothing, so it adds no loop or duplicate either. If it stops a delivery, the exchange gives the findings.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from functools import cached_property
+from itertools import takewhile
 
 from momlint.analysers.bridged.model.leaves import Numbering
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario
+from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, tolerated
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.findings.verdict import Property, Trusted
 
@@ -23,28 +24,53 @@ _MAX_FORBIDDING = 64
 
 
 class TwinFailures:
-    """The failures of one search that have left some `requirements` as they are in normal operation."""
+    """The failures of one search whose effect on some `requirements` is known."""
 
     def __init__(self, outcomes: Outcomes, requirements: Sequence[Requirement]) -> None:
         self._outcomes, self._relay, self._requirements = outcomes, outcomes.relay, requirements
         self._leaves = outcomes.pruner.rim
         self._forbidding = [requirement for requirement in requirements if requirement.never]
-        self._harmless: set[Hashable] = set()
+        self._known: set[Hashable] = set()
         self._kinds = Numbering[Hashable]()
         self._kind_at: dict[int, int | None] = {}
 
-    def add_harmless(self, scenario: Scenario) -> None:
-        """Record a failure that has added no violation, and has left no requirement undecided."""
+    def add(self, scenario: Scenario) -> None:
+        """Record a failure that has left no requirement undecided, and whose twins need no further finding."""
         if (shape := self._shape(scenario)) is not None:
-            self._harmless.add(shape)
+            self._known.add(shape)
 
-    def is_harmless(self, scenario: Scenario) -> bool:
+    def is_known(self, scenario: Scenario) -> bool:
         """Return whether a recorded failure stands for this one."""
-        if not self._harmless or self._shape(scenario) not in self._harmless:
+        if not self._known or self._shape(scenario) not in self._known:
             return False
         self._outcomes.applied["twin failures"] += 1
         self._outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.FAULT_TOLERANCE])
         return True
+
+    def others(self, scenario: Scenario) -> Iterator[tuple[Scenario, dict[int, int]]]:
+        """Yield the twins of a single failure, each with the exchange of two edges that leads to it."""
+        shape = self._shape(scenario) if len(scenario.failed) == 1 else None
+        if shape is None:
+            return
+        edge, _ = self._owner(scenario.failed[0])
+        # A finding names the first lost route. Between twins, the exchange would name another one.
+        if edge is None or self._has_routes_to_twins(edge):
+            return
+        for twin in self._single_failures[shape]:
+            other, _ = self._owner(twin.failed[0])
+            if other is not None and other != edge:
+                yield twin, {edge: other, other: edge}
+
+    def _has_routes_to_twins(self, edge: int) -> bool:
+        published = (requirement for requirement in self._requirements if edge in requirement.publishers)
+        return any(subscriber.broker == edge for requirement in published for subscriber in requirement.subscribers)
+
+    @cached_property
+    def _single_failures(self) -> dict[Hashable, list[Scenario]]:
+        by_shape = defaultdict(list)
+        for scenario in takewhile(lambda scenario: len(scenario.failed) == 1, tolerated(self._relay)):
+            by_shape[self._shape(scenario)].append(scenario)
+        return by_shape
 
     @cached_property
     def _applies(self) -> bool:
@@ -54,7 +80,7 @@ class TwinFailures:
         if relay.has_hosted or relay.membership.runners or relay.topology.has_address_choices or relay.variants:
             return False
         # With `once`, a failed link puts a parallel one to use.
-        if any(guard.once for guard in relay.guards) or any(arc.needs or arc.own_wire for arc in relay.arcs):
+        if relay.has_once or any(arc.needs or arc.own_wire for arc in relay.arcs):
             return False
         return not any(required.topic.clients or required.topic.queues for required in self._requirements)
 

@@ -122,7 +122,7 @@ class Failovers:
         moving = {end for link in relay.topology.links for end in _ends_with_standbys(relay, link)}
         moving |= relay.membership.moving
         # Clients that move, and a parallel link that takes over, only show a fault that the links already allow.
-        has_parallels = any(guard.once for guard in relay.guards)
+        has_parallels = relay.has_once
         taken_over = set(relay.topology.with_hosted(relay.topology.takeover))
         suspect_ways = []
         if has_parallels or taken_over:

@@ -23,6 +23,7 @@ from momlint.analysers.bridged.failure_search.suspects import LOSS_CODES, Suspec
 from momlint.analysers.bridged.failure_search.twin_failures import TwinFailures
 from momlint.analysers.bridged.fault_tolerance.bases import Bases
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
+from momlint.analysers.bridged.fault_tolerance.interruptions import of_twins
 from momlint.analysers.bridged.fault_tolerance.previews import FaultPreview, ScenarioPreview, counting_apart
 from momlint.analysers.bridged.fault_tolerance.single_failures import NormalDeliveries, Shortcuts
 from momlint.analysers.bridged.fault_tolerance.standby_leaks import standby_leaks
@@ -224,7 +225,7 @@ class Failures:
         if (shortcuts := self._shortcuts()) is not None:
             self._single_failures(shortcuts)
             self._open_requirements = []
-        has_parallels = any(guard.once for guard in relay.guards)
+        has_parallels = relay.has_once
         # A failure matters only if it can break a requirement, or move messages to another link or broker.
         may_add_faults = self._finds_faults and (has_parallels or movable_brokers(relay) or relay.topology.takeover)
         if not (self._open_requirements or may_add_faults):
@@ -300,7 +301,7 @@ class Failures:
     def _search(self, suspects: Suspects, spread: ColourSpread | None) -> None:
         """Check the suspects in order, and then record the violations that the findings do not name."""
         relay, survival = self._relay, self._survival
-        has_parallels, movable = any(guard.once for guard in relay.guards), movable_brokers(relay)
+        has_parallels, movable = relay.has_once, movable_brokers(relay)
         losses, cuts = _Reporting(relay, "MOM502", suspects), _Reporting(relay, "MOM510", suspects)
         searched: set[tuple[FailureUnit, ...]] = set()
         twins = TwinFailures(self._outcomes, self._open_requirements)
@@ -315,22 +316,32 @@ class Failures:
                 return False
             if scenario.units in self._decided or _is_leaf(scenario, self._pruner):
                 return False
-            return not twins.is_harmless(scenario)
+            return not twins.is_known(scenario)
 
         def is_known(scenario: Scenario) -> bool:
-            return scenario.failed in searched or scenario.units in self._decided or twins.is_harmless(scenario)
+            return scenario.failed in searched or scenario.units in self._decided or twins.is_known(scenario)
+
+        def report(drafts: list[Draft], scenario: Scenario) -> None:
+            if not can_lose(scenario):
+                drafts = [draft for draft in drafts if draft.code not in LOSS_CODES]
+            self.drafts += losses.filtered(cuts.filtered(drafts, scenario), scenario)
 
         for scenario, preview in self._with_previews(suspects, is_needed, spread):
-            may_lose = can_lose(scenario)
             searched.add(scenario.failed)
             if len(searched) > MAX_FAILURES:
                 raise TooLarge
             drafts, violations = self._check_suspect(scenario, preview, suspects)
-            if not (drafts or violations or survival.undecided):
-                twins.add_harmless(scenario)
-            if not may_lose:
-                drafts = [draft for draft in drafts if draft.code not in LOSS_CODES]
-            self.drafts += losses.filtered(cuts.filtered(drafts, scenario), scenario)
+            codes = {draft.code for draft in drafts} | {code for code, _ in violations}
+            report(drafts, scenario)
+            if survival.undecided:
+                continue
+            if not codes:
+                twins.add(scenario)
+            elif len(drafts) == 1 and codes.issubset(LOSS_CODES) and (others := [*twins.others(scenario)]):
+                twins.add(scenario)
+                for twin, draft in of_twins(drafts[0], scenario, others):
+                    if twin.units not in self._decided:
+                        report([draft], twin)
         if survival.undecided:
             self._leave_undecided(phrase("tolerance-check"))
         if losses.broken:

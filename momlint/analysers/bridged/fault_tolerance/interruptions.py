@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.unprotected import core_cut, with_uplink_advice
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import fields_of, phrase
 from momlint.findings import Affected, Draft, Witness
 from momlint.model.topology.service_levels import has_service_levels
 
@@ -17,6 +19,32 @@ def cut_beyond_uplink(scenario: Scenario, source: int, broker: int) -> Draft:
 
 def interruption(code: str, scenario: Scenario, source: int, broker: int, filter_: str, affected: Affected) -> Draft:
     """Return the MOM501 or MOM502 finding for a failure after which `broker` misses messages from `source`."""
+    isolated = _isolated_ends(scenario, source, broker) if code == "MOM502" else []
+    return _interruption(code, scenario, (source, broker), filter_, affected, isolated)
+
+
+def of_twins(
+    draft: Draft, scenario: Scenario, twins: Iterable[tuple[Scenario, Mapping[int, int]]]
+) -> Iterator[tuple[Scenario, Draft]]:
+    """Turn the MOM502 or MOM510 of a failure into that of each twin failure, by the twin's exchange of brokers."""
+    assert draft.witness is not None
+    numbers = scenario.normal.numbers
+    route = numbers[str(draft.witness.source)], numbers[str(draft.witness.destination)]
+    isolated = _isolated_ends(scenario, *route)
+    for twin, exchange in twins:
+        source, broker, *twin_isolated = (exchange.get(end, end) for end in (*route, *isolated))
+        if draft.code == "MOM510":
+            yield twin, cut_beyond_uplink(twin, source, broker)
+        else:
+            assert draft.affected is not None
+            filter_ = fields_of(draft.message)["filter"]
+            yield twin, _interruption(draft.code, twin, (source, broker), filter_, draft.affected, twin_isolated)
+
+
+def _interruption(
+    code: str, scenario: Scenario, route: tuple[int, int], filter_: str, affected: Affected, isolated: Sequence[int]
+) -> Draft:
+    source, broker = route
     relay, failed = scenario.normal, scenario.failed
     place = failed[0].place
     tolerance = relay.topology.tolerate
@@ -25,7 +53,7 @@ def interruption(code: str, scenario: Scenario, source: int, broker: int, filter
     broker_name = relay.names[broker]
     if code == "MOM502":
         key = "tolerate" if has_service_levels(relay.topology) else "failures.tolerate"
-        help_ = with_uplink_advice(f"add a redundant path, or lower `{key}`", _isolated_ends(scenario, source, broker))
+        help_ = with_uplink_advice(f"add a redundant path, or lower `{key}`", [relay.names[end] for end in isolated])
     else:
         help_ = "add a redundant path if this delivery must survive the failure"
     return Draft(
@@ -47,8 +75,8 @@ def interruption(code: str, scenario: Scenario, source: int, broker: int, filter
     )
 
 
-def _isolated_ends(scenario: Scenario, source: int, dest: int) -> list[str]:
-    """Name the ends of a route that a failure leaves without a link in its direction.
+def _isolated_ends(scenario: Scenario, source: int, dest: int) -> list[int]:
+    """Return the ends of a route that a failure leaves without a link in its direction.
 
     If an end has moved to a failover target, that target lacks a link, and the other end is not meant to be cut off.
     """
@@ -58,4 +86,4 @@ def _isolated_ends(scenario: Scenario, source: int, dest: int) -> list[str]:
     in_failover = {*scenario.down, *moved.publishers.values(), *moved.subscribers.values()}
     if not in_failover.isdisjoint(has_link):
         return []
-    return [relay.names[end] for end in has_link if not has_link[end]]
+    return [end for end in has_link if not has_link[end]]

@@ -35,7 +35,7 @@ class Outages:
     """The effects of single failures. Raises `TooLarge` if the classes cannot represent all of them."""
 
     def __init__(self, relay: Relay, coverage: PublicationCoverage, delivered: Deliveries) -> None:
-        if any(guard.once for guard in relay.guards):
+        if relay.has_once:
             raise TooLarge  # a failure changes which of two parallel links forwards
         self._relay = relay
         self._delivered = delivered

@@ -24,6 +24,8 @@ def connections_of(relay: Relay, steps: Iterable[Passed]) -> list[str]:
 
 def with_substitutes(relay: Relay, connections: set[str]) -> set[str]:
     """Add the parallel connections that take over if a broker uses only its first matching link (`Guarded.once`)."""
+    if not relay.has_once:
+        return connections
     hops = {(arc.tail, arc.head) for arc in relay.arcs if arc.connection in connections and relay.guards[arc.tail].once}
     return connections | {arc.connection for arc in relay.arcs if (arc.tail, arc.head) in hops}
 

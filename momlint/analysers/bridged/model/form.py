@@ -213,6 +213,11 @@ class Relay:
         return tuple(hops // self._base**counter % self._base for counter in range(self.counters))
 
     @cached_property
+    def has_once(self) -> bool:
+        """Return whether some broker uses only the first of its parallel links."""
+        return any(guard.once for guard in self.guards)
+
+    @cached_property
     def forks(self) -> Forks:
         """Return the choices between the working arcs."""
         working = ((number, self.arcs[number]) for outs in self.outs for number in outs)

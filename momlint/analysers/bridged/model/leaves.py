@@ -230,12 +230,7 @@ class Leaves:
         """Return the levels that a filter or a client can tell from others, or None if those are not all known."""
         relay, topology = self._relay, self._relay.topology
         has_own_filters = any(topic.clients or topic.queues for topic in topology.topics)
-        if (
-            relay.language.glued
-            or topology.partial_topics
-            or has_own_filters
-            or any(guard.once for guard in relay.guards)
-        ):
+        if relay.language.glued or topology.partial_topics or has_own_filters or relay.has_once:
             return None
         needs = (*relay.published, *relay.wanted)
         patterns = {need.pattern for need in needs} | {pattern for need in needs for _, pattern in need.elsewhere}
