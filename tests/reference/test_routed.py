@@ -159,6 +159,17 @@ def test_unprotected_is_idle_if_no_entry_must_survive_a_failure():
     assert "MOM205" in {finding.code for finding in checked(topology).findings}
 
 
+def test_an_entry_without_subscribers_does_not_hide_a_failure_that_exempts_every_route():
+    topology = {
+        "momlint": 1,
+        "brokers": {"oslo": {}, "bern": {}},
+        "links": [{"id": name, "between": ["oslo", "bern"]} for name in ("dsl", "lte")],
+        "failures": {"tolerate": [{"links": 1}, {"brokers": 1, "among": ["bern"]}]},
+        "topics": {"orders": {"subscribers": ["bern"]}, "sent": {"topic": "orders", "publishers": ["oslo"]}},
+    }
+    assert "MOM205" in {finding.code for finding in checked(topology).findings}
+
+
 def long_form(text):
     """Expand the few short forms that the examples of the rules use."""
     topology = yaml.safe_load(text)

@@ -138,12 +138,13 @@ def _empty_tolerance(topology: Topology, *, has_configuration: bool) -> Iterator
 
 def _exempts_every_route(topology: Topology, case: ToleratedCase) -> bool:
     """Return whether a case fails only brokers that are the one publisher or subscriber of every topic."""
-    if case.brokers.among is None or case.size != case.brokers.most or topology.subscriptions or not topology.topics:
+    topics = [topic for topic in topology.topics if topic.subscribers or topic.queues or topic.forbids]
+    if case.brokers.among is None or case.size != case.brokers.most or topology.subscriptions or not topics:
         return False
     for broker in case.brokers.among:
         if broker in topology.takeover:
             return False
-        if any(topic.forbids or (broker,) not in (topic.publishers, topic.subscribers) for topic in topology.topics):
+        if any(topic.forbids or (broker,) not in (topic.publishers, topic.subscribers) for topic in topics):
             return False
     return True
 
