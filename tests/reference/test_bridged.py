@@ -165,6 +165,12 @@ def test_the_reductions_keep_the_filters_that_a_hop_limit_leaves_unused(seed):
     assert LAWS["size"](document, seed, check(document, reduced=is_reduced(seed))) == []
 
 
+@pytest.mark.slow
+def test_a_failure_may_stop_a_renamed_topic_that_no_entry_requires():
+    document = with_levels(1970)
+    assert disagreements(document, check(document, reduced=True)) == []
+
+
 @pytest.mark.parametrize("published", ["#", "+"])
 def test_no_client_publishes_the_empty_topic_behind_a_prefix(published):
     document = {

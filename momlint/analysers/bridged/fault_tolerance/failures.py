@@ -266,8 +266,7 @@ class Failures:
         survival = self._survival
         self._outcomes.cross_check.graph_alone(Property.FAULT_TOLERANCE)
         for scenario in tolerated(self._relay):
-            if shortcuts.decides(scenario):
-                drafts = shortcuts.findings(scenario)
+            if (drafts := shortcuts.findings(scenario)) is not None:
                 for draft in drafts:
                     survival.ledger.violate(draft.code, draft.affected.topics if draft.affected else ())
             else:

@@ -24,6 +24,7 @@ from momlint.analysers.bridged.fault_tolerance.outages import Outages, Unit
 from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_after, prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.model.scenarios import Scenario, movable_brokers, split_nodes
 from momlint.analysers.bridged.propagation.coverage import Deliveries, PublicationCoverage
@@ -157,8 +158,10 @@ class Shortcuts:
         self._outcomes.applied["shared failures"] += 1
         return self._branches.summarise(*self._outages.lost(unit), counted)
 
-    def findings(self, scenario: Scenario) -> list[Draft]:
-        """Return MOM502 and MOM510 for a tolerated failure."""
+    def findings(self, scenario: Scenario) -> list[Draft] | None:
+        """Return MOM502 and MOM510 for a tolerated failure, or None if it needs its own search."""
+        if not self.decides(scenario):
+            return None
         wanted, connected = scenario.normal.wanted, RequiredPublishers.of(scenario, ())
         cuts: list[tuple[int, int]] = []
 
@@ -176,8 +179,25 @@ class Shortcuts:
             return interrupted
 
         lost = self.loss(scenario, None if connected is None else counted)
+        if lost is not None and self._may_have_other_topics(scenario):
+            return None
         drafts = [] if lost is None else [loss_finding("MOM502", scenario, lost)]
         return [*drafts, cut_beyond_uplink(scenario, *min(cuts))] if cuts else drafts
+
+    def _may_have_other_topics(self, scenario: Scenario) -> bool:
+        """Return whether a failure may stop only renamed topics that reach a subscriber, but no required ones."""
+        unit = _single_unit(scenario)
+        assert self._branches is not None
+        assert unit is not None
+        return not self._branches.decides(unit) and self._renames_into_entries
+
+    @cached_property
+    def _renames_into_entries(self) -> bool:
+        relay = self._outcomes.relay
+        entries = (entry for arc in relay.arcs for entry in arc.entries)
+        renamed = PrefixIndex({prefix_after(entry) for entry in entries if entry.add or entry.strip})
+        required = {prefix_of(need.pattern) for need in relay.wanted if need.entry is not None}
+        return any(map(renamed.along, required))
 
     @cached_property
     def _may_race(self) -> bool:
