@@ -58,13 +58,13 @@ class RuleSearch:
         if relay.topology.tolerate is not None:
             suspects = Suspects(self.outcomes, SuspectCriteria(self.requirements, self.normal, with_cuts=False))
             twins = TwinFailures(self.outcomes, self.requirements)
-            for number, scenario in enumerate(filterfalse(twins.is_harmless, suspects)):
+            for number, scenario in enumerate(filterfalse(twins.is_known, suspects)):
                 if number >= MAX_FAILURES:
                     raise TooLarge
                 verdict = survival.after_tolerated(scenario, self.requirements)
                 suspects.confirm(scenario, violations_of(verdict), self.undecided)
                 if not (verdict.violated or self.undecided or scenario.moved.has_takeover):
-                    twins.add_harmless(scenario)
+                    twins.add(scenario)
                 yield scenario, verdict
         if self.undecided:
             raise TooLarge
