@@ -68,3 +68,59 @@ def test_a_wildcard_that_requires_a_skipped_topic_is_named_in_the_help(topic, ha
     helps = [finding.help for finding in momlint.check("topology.yaml").findings if finding.code == "MOM803"]
     assert helps
     assert all(("list the real topics" in text) == has_wildcard for text in helps)
+
+
+def test_the_end_of_a_gateway_gets_its_missing_route_beside_other_routes():
+    route = '  - {between: ["dr-*", "dr-*"], kind: route}\n'
+    design = f"""\
+momlint: 1
+routing: {{product: nats}}
+brokers: [hub-1, hub-2, dr-1, dr-2, plant]
+links:
+  - {{between: ["hub-*", "hub-*"], kind: route}}
+{route}  - {{between: ["hub-*", "dr-*"], kind: gateway}}
+  - {{between: [plant, "dr-*"], kind: leaf}}
+topics:
+  alarm: {{publishers: [plant], subscribers: [hub-1]}}
+failures:
+  tolerate: {{brokers: 1, among: ["dr-*"]}}
+"""
+    break_file(design, route, "")
+    cause = only_cause(momlint.check("topology.yaml"))
+    assert 'add `{between: ["dr-*", "dr-*"], kind: route}`' in cause.help
+    assert follow(cause).verdict.status == "proved"
+
+
+def test_a_topic_that_mirrormaker_skips_is_not_blamed_on_the_filter_of_another_path():
+    design = """\
+momlint: 1
+routing: {product: kafka}
+brokers: [main, other, east, lake]
+links:
+  - {from: main, to: other, topics: [orders]}
+  - {from: main, to: east, topics: ["clicks.*"]}
+  - {from: [other, east], to: lake, kind: identity, topics: ["*.clicks.*"]}
+topics:
+  "clicks.*": {publishers: [main], subscribers: [lake], arrives_as: "*.clicks.*"}
+"""
+    write({"topology.yaml": design})
+    helps = [finding.help for finding in momlint.check("topology.yaml").findings if finding.code == "MOM803"]
+    assert helps
+    assert all("list the real topics" in text for text in helps)
+
+
+@pytest.mark.parametrize(("publisher", "is_shared"), [("eu", True), ("lake", False)])
+def test_the_help_keeps_a_filter_that_other_links_of_its_entry_use(publisher, is_shared):
+    design = f"""\
+momlint: 1
+routing: {{product: kafka}}
+brokers: [eu, us, lake]
+links: [{{from: [eu, us], to: lake, kind: identity, topics: [orders, customers]}}]
+topics:
+  orders: {{publishers: [eu, us], subscribers: [lake]}}
+publications: [{{at: {publisher}, filter: customers}}]
+"""
+    write({"topology.yaml": design})
+    helps = [finding.help for finding in momlint.check("topology.yaml").findings if finding.code == "MOM805"]
+    assert helps
+    assert all(("remove it" in text) != is_shared for text in helps)

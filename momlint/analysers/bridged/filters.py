@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from functools import cached_property
+from functools import cache, cached_property, partial
 from typing import Final
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, begins, exactly, whole
@@ -34,6 +34,7 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
     """
     relay, usage = outcomes.relay, FilterUsage(outcomes)
     fed_otherwise, after_takeover = _fed_otherwise(relay), _TakeoverUsage(outcomes)
+    used_lines = cache(partial(_used_lines, relay, usage, locate))
     reported: set[Place] = set()
     for number, arc in enumerate(relay.arcs):
         may_be_unmatched = arc.tail not in fed_otherwise and any(entry.given for entry in arc.entries)
@@ -86,15 +87,26 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                 continue  # a `between` link needs the filter for its other direction
             elif relay.declared and not relay.publishes_anything and not after_takeover.may_use(number, position):
                 reported.add(entry.place)
-                tail = relay.names[arc.tail]
+                tail, help_ = relay.names[arc.tail], "correct the filter, or remove it"
+                if relay.topology.is_expanded and locate(entry.place) in used_lines():
+                    help_ = "other links of this entry use the filter, so keep it for them and split the entry"
                 yield Draft(
                     "MOM805",
                     entry.place,
                     phrase("unmatched-filter", filter=entry.given.filter, broker=tail),
-                    help="correct the filter, or remove it",
+                    help=help_,
                     label="never used",
                     data={"filter": entry.given.filter},
                 )
+
+
+def _used_lines(relay: Relay, usage: FilterUsage, locate: Callable[[Place], object]) -> set[object]:
+    """Return the source locations of the filters that forward some message."""
+    places: set[Place] = set()
+    for number, arc in enumerate(relay.arcs):
+        unused = usage.unused(number)
+        places.update(entry.place for position, entry in enumerate(arc.entries) if position not in unused)
+    return set(map(locate, places))
 
 
 def _is_catch_all(entry: ArcFilter) -> bool:

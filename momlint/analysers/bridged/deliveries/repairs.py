@@ -102,6 +102,23 @@ class _Step(NamedTuple):
     changes: tuple[DeliveryChange, ...]
 
 
+class _Cost(NamedTuple):
+    """Ranks the paths of a message. In a tie, a topic that the product itself skips explains more than a filter."""
+
+    changes: int = 0
+    weight: int = 0
+    links: int = 0
+    by_author: int = 0
+
+    def after(self, changes: Sequence[DeliveryChange]) -> _Cost:
+        """Return the cost after one more link, which needs some changes."""
+        weight, by_author = self.weight, self.by_author
+        for change in changes:
+            weight += _WEIGHTS[change.kind]
+            by_author += change.kind != "denied" or change.selector is None
+        return _Cost(self.changes + len(changes), weight, self.links + 1, by_author)
+
+
 def repairs(
     relay: Relay, sets: TopicSets, origin: int, topic: Tokens, needs: Sequence[Need]
 ) -> dict[Need, tuple[DeliveryChange, ...]]:
@@ -210,13 +227,13 @@ class RepairSearch:
         changes: dict[_At, tuple[DeliveryChange, ...]] = {start: ()}
         open_needs = by_broker([*dict.fromkeys(needs)])
         count_needs, targets = len(set(needs)), self.leaves.intersection(open_needs)
-        # This is Dijkstra's algorithm. A cost is the number of changes, their total weight and the number of links.
-        waiting: list[tuple[tuple[int, int, int], int, _At]] = [((0, 0, 0), 0, start)]
-        best = {start: (0, 0, 0)}
+        # This is Dijkstra's algorithm.
+        waiting: list[tuple[_Cost, int, _At]] = [(_Cost(), 0, start)]
+        best = {start: _Cost()}
         done: set[_At] = set()
         # For each broker and topic, the connections over which the expanded states arrived.
         expanded: dict[tuple[int, Tokens], set[str]] = {}
-        unreached = self.longest * 9, 0, 0  # The cost of a state that no path has reached.
+        unreached = _Cost(changes=self.longest * 9)  # The cost of a state that no path has reached.
         count = 0  # Breaks ties in the heap.
         while waiting and len(changes_by_need) < count_needs:
             if len(done) >= MAX_COPIES + len(self.relay.arcs):
@@ -239,8 +256,7 @@ class RepairSearch:
                 raise TooLarge
             for step in self._steps(at, targets):
                 self.spent += _STEPS_PER_HOP
-                weight = sum(_WEIGHTS[change.kind] for change in step.changes)
-                total = cost[0] + len(step.changes), cost[1] + weight, cost[2] + 1
+                total = cost.after(step.changes)
                 if step.after not in done and total < best.get(step.after, unreached):
                     best[step.after] = total
                     changes[step.after] = (*changes[at], *step.changes)

@@ -146,12 +146,15 @@ def _route_between_hubs(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation
     leaf = in_flow(ends_of(entry)[0])
     hubs: dict[str, None] = {}
     routed: set[str] = set()
+    gateway_ends: set[str] = set()
     for other in symptoms.estate.links:
         kind, ends = _written(other, "kind"), ends_of(other)
         if kind == "leaf" and ends and in_flow(ends[0]) == leaf:
             hubs.update(dict.fromkeys(as_yaml(hub.text) for hub in scalars_in(ends[1])))
         elif kind == "route":
             routed.update(map(as_yaml, _end_texts(other)))
+        elif kind == "gateway":
+            gateway_ends.update(map(in_flow, ends))
     if routed.issuperset(hubs):
         return
     first, *others = hubs
@@ -161,8 +164,9 @@ def _route_between_hubs(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation
     route = f"{{between: [{first}, {second}], kind: route}}"
     edit = DataEdit(entry.file, Act.APPEND, entry.path[:-1], route)
     instruction = f"add `{route}` beside the link"
-    # In a file with other routes, the leaf link may select the hubs of too many clusters instead.
-    tier = Tier.ADDITION if routed else Tier.SLIP
+    # In a file with other routes, the leaf link may select the hubs of too many clusters instead. The end of a gateway
+    # usually names one cluster, though.
+    tier = Tier.SLIP if not routed or in_flow(ends_of(entry)[1]) in gateway_ends else Tier.ADDITION
     yield rated.editing(tier, entry.node.span, (edit,), instruction, "the hubs are one cluster")
 
 
