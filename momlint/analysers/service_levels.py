@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.scopes import described_level, described_loss
 from momlint.base.phrasing import reason_of
-from momlint.findings import Affected, Draft
+from momlint.findings import Affected, Draft, Place
 from momlint.findings.verdict import LevelScope
 from momlint.model.topology.service_levels import ServiceLevel, default_tolerate, has_service_levels, service_levels
 
@@ -25,7 +25,9 @@ def merged_findings(topology: Topology, by_level: Sequence[tuple[ServiceLevel, S
     if not has_service_levels(topology):
         return [draft for _, drafts in by_level for draft in drafts]
     with_routes = sum(_has_routes(topology, level) for level, _ in by_level)
-    empty_levels = Counter(draft.place for _, drafts in by_level for draft in drafts if _is_empty_colour(draft))
+    empty_levels: Counter[Place] = Counter()
+    for _, drafts in by_level:
+        empty_levels.update(draft.place for draft in drafts if _is_empty_colour(draft))
     merged: list[Draft] = []
     position_of: dict[tuple[object, ...], int] = {}
     for level, drafts in by_level:

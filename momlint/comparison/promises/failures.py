@@ -76,7 +76,10 @@ class FailureComparison:
         return default_tolerate(self._old), default_tolerate(self._new)
 
     def _lost_parts(self, before: Tolerate, after: Tolerate, *, has_restarts: bool) -> LostParts:
-        lost: LostParts = {case: words for case in before.cases if (words := self._uncovered(case, after))}
+        lost: LostParts = {}
+        for case in before.cases:
+            if words := self._uncovered(case, after):
+                lost[case] = words
         for key in ("restarts", "machines", "zones", "drains"):
             if getattr(after, key) < getattr(before, key) and (has_restarts or key != "restarts"):
                 lost[key] = f"`{key}: {getattr(before, key)}`"

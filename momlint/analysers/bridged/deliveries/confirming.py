@@ -51,7 +51,9 @@ class SolverShare:
         Their messages are in the same states at the hubs, except that each cannot return to its own edge.
         """
         relay, leaves, seen = self._relay, self._leaves, Counter[Hashable]()
-        returning = {broker for spots in targets for broker, topic in spots if topic != Rewritten()}
+        returning: set[int] = set()
+        for spots in targets:
+            returning.update(broker for broker, topic in spots if topic != Rewritten())
         for origin in members_of(origins):
             steps = topic_class.steps[origin, Rewritten()]
             key: Hashable = origin

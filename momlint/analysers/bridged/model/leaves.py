@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from functools import cached_property
-from itertools import chain
+from itertools import chain, product
 from typing import NamedTuple, TypeAlias, TypeVar
 
 from momlint.analysers.bridged.matching.patterns import Tokens
@@ -65,6 +65,13 @@ def may_pass_on(relay: Relay, first: Arc, second: Arc) -> bool:
     return any(overlap(received, sent) for received in arriving for sent in leaving)
 
 
+def may_forward(relay: Relay, broker: int, arcs: Sequence[Arc]) -> bool:
+    """Return False if a broker can pass no message from one of some arcs to another."""
+    arriving = [arc for arc in arcs if arc.head == broker]
+    leaving = [arc for arc in arcs if arc.tail == broker]
+    return any(may_pass_on(relay, first, second) for first, second in product(arriving, leaving))
+
+
 class Leaves:
     """The edges, leaves and twins of one topology, by its working arcs."""
 
@@ -95,8 +102,7 @@ class Leaves:
         relay, arcs = self._relay, self.arcs_of(broker)
         if len(arcs) > _MAX_ARCS or broker in self._compound:
             return False
-        arriving, leaving = [arc for arc in arcs if arc.head == broker], [arc for arc in arcs if arc.tail == broker]
-        return not any(may_pass_on(relay, first, second) for first in arriving for second in leaving)
+        return not may_forward(relay, broker, arcs)
 
     @cached_property
     def _compound(self) -> set[int]:

@@ -20,8 +20,8 @@ class Need(NamedTuple):
     `required`, it is a subscriber of an entry of ``topics`` that has publishers. `entry` is the key of the entry that
     lists its broker.
 
-    A subscription `is_implied` if it only stands for whoever consumes at a broker, as a configured binding does. Its
-    copies are counted by name, and an entry that `allows_duplicates` speaks for it.
+    A subscription `is_implied` if the file names no consumer for it, as with a configured binding. Its copies are
+    counted for each topic name. An entry that `allows_duplicates` also allows these.
 
     One that `is_part` is one of the filters of a queue, or of a client's rights. The copies of all its parts count
     together. A part applies only to the messages that are `published` on some topics, and to the names that match

@@ -11,7 +11,7 @@ from collections.abc import Collection
 from functools import cache, cached_property, partial
 
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.model.leaves import Leaves, may_pass_on
+from momlint.analysers.bridged.model.leaves import Leaves, may_forward
 from momlint.analysers.bridged.model.ports import may_follow
 from momlint.analysers.bridged.model.scenarios import Scenario
 
@@ -96,8 +96,7 @@ class Pruner:
         for number in scenario.gained.get(broker, ()):
             if leaves.isdisjoint((relay.arcs[number].tail, relay.arcs[number].head)):
                 arcs.append(scenario.relay.arcs[number])
-        arriving, leaving = [arc for arc in arcs if arc.head == broker], [arc for arc in arcs if arc.tail == broker]
-        return not any(may_pass_on(relay, first, second) for first in arriving for second in leaving)
+        return not may_forward(relay, broker, arcs)
 
     def changes(self, leaf: int, scenario: Scenario) -> tuple[int | None, ...]:
         """Return the neighbour at the other end of each arc of a leaf in a scenario, or None if the arc has failed."""
