@@ -75,3 +75,6 @@ def test_the_failure_of_one_uplink_gives_the_findings_of_its_twins(role, unprote
     assert disagreements(document, searched) == []
     monkeypatch.setattr("momlint.analysers.bridged.failure_search.twin_failures.TWINS_FROM", 0)
     assert check(document).findings == searched.findings
+    monkeypatch.setattr("momlint.analysers.bridged.failure_search.suspects.FEW_FAILURES", 0)
+    monkeypatch.setattr("momlint.analysers.bridged.failure_search.twin_failures._MANY_FAILURES", 0)
+    assert check(document).findings == searched.findings

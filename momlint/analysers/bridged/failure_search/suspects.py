@@ -75,6 +75,7 @@ class Suspects:
         self._outcomes = outcomes
         self._question = question
         self._spread = spread
+        self._asks_solver = True
         #: The names of the goals that the solver claims for the latest suspect.
         self._claimed: list[str] = []
         self._names: dict[ViolationGoal, str] = {}
@@ -91,13 +92,17 @@ class Suspects:
         """Return whether the solver selects the suspects."""
         return self._search is not None
 
+    def list_all(self) -> None:
+        """Make every failure a suspect, because the caller skips most of them faster than a solver can."""
+        self._asks_solver = False
+
     def __iter__(self) -> Iterator[Scenario]:
         """Yield the suspects. If the solver gives up, all the remaining failures follow."""
         if (listed := listed_failures(self._outcomes, self._question)) is not None:
             yield from listed
             return
         try:
-            self._query = None if are_few(self._outcomes) else self._open()
+            self._query = self._open() if self._asks_solver and not are_few(self._outcomes) else None
             if self._query is not None:
                 yield from self._witnesses(self._query)
                 self._outcomes.cross_check.solver_alone(phrase("failures-ruled-out"))

@@ -13,12 +13,15 @@ from itertools import takewhile
 
 from momlint.analysers.bridged.model.leaves import Numbering
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, tolerated
+from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, tolerance_of, tolerated
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.findings.verdict import Property, Trusted
+from momlint.model.topology.resolved import Tolerate
 
 #: Failures stand for each other in a topology whose `Outcomes.size` exceeds this.
 TWINS_FROM = 10_000
+#: A solver needs more than linear time for more failures than this. They are listed if few are left without twins.
+_MANY_FAILURES, _FEW_SHAPES = 5_000, 48
 #: With more requirements that have ``never``, comparing two edges would cost too much.
 _MAX_FORBIDDING = 64
 
@@ -46,6 +49,14 @@ class TwinFailures:
         self._outcomes.applied["twin failures"] += 1
         self._outcomes.cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.FAULT_TOLERANCE])
         return True
+
+    def are_few(self) -> bool:
+        """Return whether the tolerated failures are many, but a few of them stand for all."""
+        cases = (self._relay.topology.tolerate or Tolerate()).cases
+        if any(case.size > 1 for case in cases) or tolerance_of(self._relay).failures <= _MANY_FAILURES:
+            return False
+        by_shape = self._single_failures
+        return len(by_shape) + len(by_shape.get(None, ())) <= _FEW_SHAPES
 
     def others(self, scenario: Scenario) -> Iterator[tuple[Scenario, dict[int, int]]]:
         """Yield the twins of a single failure, each with the exchange of two edges that leads to it."""

@@ -304,6 +304,8 @@ class Failures:
         losses, cuts = _Reporting(relay, "MOM502", suspects), _Reporting(relay, "MOM510", suspects)
         searched: set[tuple[FailureUnit, ...]] = set()
         twins = TwinFailures(self._outcomes, self._open_requirements)
+        if self._outcomes.engine == "auto" and twins.are_few():
+            suspects.list_all()
 
         def can_lose(scenario: Scenario) -> bool:
             return bool(self._open_requirements) and losses.is_open(scenario)
