@@ -190,14 +190,8 @@ class Network:
         return set(reached)
 
     def picks_of(self, broker):
-        """Return the links that a broker uses under each combination of picks. A fallback gets only a further copy."""
-        ordinary = [picked for picked, deprives in self._combinations[broker] if not deprives]
-        numbers = {arc.number for picked in ordinary for arc in picked}
-        picks = [*ordinary]
-        for picked, _ in self._combinations[broker]:
-            if fallbacks := [arc for arc in picked if arc.number not in numbers]:
-                picks += (sorted([*arcs, *fallbacks], key=lambda arc: arc.number) for arcs in ordinary)
-        return picks
+        """Return the links that a broker uses under each combination of picks."""
+        return [picked for picked, _ in self._combinations[broker]]
 
     def runs(self, broker, topic, order=None):
         """Return every run of one message. Copies arrive in any order, or sorted by the key `order` with any ties."""

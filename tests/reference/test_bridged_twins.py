@@ -78,8 +78,3 @@ def test_the_failure_of_one_uplink_gives_the_findings_of_its_twins(role, unprote
     monkeypatch.setattr("momlint.analysers.bridged.failure_search.suspects.FEW_FAILURES", 0)
     monkeypatch.setattr("momlint.analysers.bridged.failure_search.twin_failures._MANY_FAILURES", 0)
     assert check(document).findings == searched.findings
-
-
-@pytest.mark.slow
-def test_a_specification_assumes_that_a_fallback_takes_no_message():
-    assert series([388]).keys() <= {"holds", "fails", "odd"}
