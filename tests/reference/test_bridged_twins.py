@@ -46,6 +46,11 @@ def test_the_reductions_keep_a_leaf_that_differs(name, role):
     assert_found(fleet(role, *ODD_KEYS[name]))
 
 
+@pytest.mark.slow
+def test_a_fallback_can_take_the_message_of_a_specification():
+    assert series([388]).keys() <= {"holds", "fails", "odd"}
+
+
 def test_the_reductions_keep_a_leaf_with_another_hop_limit():
     assert_found(fleet("subscribers", {"max_hops": 1}, {}))
 

@@ -33,7 +33,7 @@ class Choice(NamedTuple):
     A group belongs to the broker that its links leave. An empty `alternative` is the link alone. If a link is
     `optional`, the group may give the message to none.
 
-    A `fallback` may take a message, but is assumed not to deprive a working alternative that is no fallback.
+    A `fallback` may take a message. The proof of delivery assumes that it takes none from a working ordinary link.
     """
 
     group: str

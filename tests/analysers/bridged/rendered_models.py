@@ -126,9 +126,10 @@ def compare(path: Path, seen: Counter[str]) -> None:
         seen["too large"] += 1
         return
     answers = [answer.holds for answer in run(nusmv(), render_smv(export), traces=False, timeout=HANG_SECONDS)]
-    built_in, specs = answers[:-SPECS], answers[-SPECS:]
+    count = len(export.relay.topology.specs)
+    built_in, specs = answers[:-count], answers[-count:]
     violated = {finding.data["specification"] for finding in report.findings if finding.code == "MOM701"}
-    assert specs == [f"s{number}" not in violated for number in range(SPECS)]
+    assert specs == [f"s{number}" not in violated for number in range(count)]
     by_z3 = z3_answers(render_smt2(export))
     if export.decisions and not built_in[0]:
         by_z3[1] = built_in[1]  # z3's paths may be too short for the second copy of a message that loops.

@@ -220,6 +220,49 @@ def test_fifty_choices_in_a_row_are_decided():
 RIVALS = [link("a", "b", "g"), link("a", "c", "g")]
 
 
+WITH_FALLBACK = [link("a", "b", "g"), link("a", "c", "g", fallback=True)]
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("body", "holds"),
+    [("EF loc = b", False), ("EF loc = b | EF loc = c", True), ("!(EF loc = b & EF loc = c)", True)],
+)
+def test_a_specification_must_hold_if_a_fallback_takes_the_message(body, holds):
+    findings = findings_of(topology(WITH_FALLBACK, topics=required("a", "b"), specs=[{"ctl": f"src = a -> {body}"}]))
+    assert [finding.code for finding in findings] == ([] if holds else ["MOM701"])
+    assert all("the fallback `a-c` takes the message" in finding.help for finding in findings)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("keys", "false"),
+    [
+        ({}, {"s0", "s1", "s4"}),
+        ({"optional": True}, {"s0", "s1", "s2", "s4"}),
+        ({"alternative": "x"}, {"s1", "s3", "s4"}),
+    ],
+)
+def test_the_exports_assume_an_idle_fallback_only_for_delivery(keys, false):
+    links = [link("a", "b", "g", alternative="x"), link("a", "c", "g", fallback=True, **keys)]
+    bodies = ["EF loc = b", "EF loc = c", "EF loc = b | EF loc = c", "!(EF loc = b & EF loc = c)", "AG loc != c"]
+    specs = [{"name": f"s{number}", "ctl": f"src = a -> {body}"} for number, body in enumerate(bodies)]
+    findings = findings_of(topology(links, topics=required("a", "b"), specs=specs))
+    assert {finding.data["specification"] for finding in findings} == false
+    seen: Counter[str] = Counter()
+    rendered_models.compare(Path("t.yaml"), seen)
+    assert seen["compared"] == 1
+
+
+@pytest.mark.parametrize("has_fallback", [False, True])
+def test_the_verdict_names_the_assumption_about_a_fallback(has_fallback):
+    links = [link("a", "b", "g"), link("a", "c", "g", fallback=has_fallback), link("b", "d"), link("c", "d")]
+    write({"t.yaml": yaml.safe_dump(topology(links, topics=required("a", "d")))})
+    verdict = momlint.check("t.yaml").verdict
+    assert verdict.status == "proved"
+    assert ("idle-fallbacks" in dict(verdict.assumptions)) == has_fallback
+
+
 def test_a_subscription_without_publications_needs_one_certain_publisher():
     subscriptions = [{"at": "b", "filter": "t/#"}]
     assert codes_of(topology(RIVALS, subscriptions=subscriptions), engine="graph") == {"MOM803"}

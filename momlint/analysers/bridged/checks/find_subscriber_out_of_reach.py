@@ -25,6 +25,9 @@ def find(context: BridgedContext) -> Iterator[Draft]:
     if context.outcomes.finished:
         subscribing = [topic.name for topic in context.topology.topics if not topic.publishers]
         yield from context.run(phrase("delivery-check"), check_lists, subscribing)
+    relay = context.outcomes.relay
+    if relay.has_choices and relay.forks.has_fallback and (context.required_routes or relay.wanted):
+        context.assumed.add("idle-fallbacks")
 
 
 def check_requirements(context: BridgedContext) -> list[Draft]:

@@ -37,13 +37,15 @@ class ChoiceGroup(NamedTuple):
 class Forks:
     """The forks of a topology, by broker and by arc. An arc without a fork gets every copy.
 
-    `groups` has the group of each arc that a broker need not pick.
+    `groups` has the group of each arc that a broker need not pick. `possible` is like `of_arc`, but lets a fallback
+    take the copy from a working link. Its alternatives may overlap.
     """
 
     def __init__(self, arcs: Iterable[tuple[int, int, Choice]]) -> None:
         """Group the working arcs, given as (number, tail, choice)."""
         self.at: dict[int, list[Fork]] = {}
         self.of_arc: dict[int, Fork] = {}
+        self.possible: dict[int, Fork] = {}
         self.groups: dict[int, ChoiceGroup] = {}
         groups: dict[tuple[int, str, bool], dict[str, list[int]]] = {}
         members: dict[tuple[int, str], dict[int, Choice]] = {}
@@ -62,9 +64,17 @@ class Forks:
                 fork = Fork(tail, tuple(map(tuple, alternatives.values())), is_optional)
                 self.at.setdefault(tail, []).append(fork)
                 self.of_arc.update((number, fork) for numbers in fork.alternatives for number in numbers)
-        for choices in members.values():
+        for (tail, _), choices in members.items():
+            fork = _possible_fork(tail, choices)
+            if fork.optional or len(fork.alternatives) > 1:
+                self.possible.update(dict.fromkeys(choices, fork))
             if len((choice_group := _group_of(choices)).alternatives) > 1:
                 self.groups.update(dict.fromkeys(choices, choice_group))
+
+    @property
+    def has_fallback(self) -> bool:
+        """Return whether some fallback could take a copy from a working link."""
+        return any(group.depriving for group in self.groups.values())
 
     def replacing(self, arc: int, earlier: Iterable[int]) -> frozenset[int] | None:
         """Return those of some `earlier` parallel arcs that a broker may pick with an arc, or None if it must pick one.
@@ -102,12 +112,23 @@ class Forks:
         return self.groups | dict.fromkeys(chain(*joint.alternatives), joint)
 
 
-def _group_of(choices: Mapping[int, Choice]) -> ChoiceGroup:
-    """Return the group that some arcs of one broker form."""
+def _alternatives_of(choices: Mapping[int, Choice]) -> tuple[tuple[int, ...], ...]:
     by_name: dict[str, list[int]] = {}
     for number, choice in choices.items():
         by_name.setdefault(choice.alternative, []).append(number)
-    alternatives = tuple(map(tuple, by_name.values()))
+    return tuple(map(tuple, by_name.values()))
+
+
+def _possible_fork(broker: int, choices: Mapping[int, Choice]) -> Fork:
+    """Return the fork of a group whose broker may pick among the ordinary arcs, or among all arcs."""
+    regular = {number: choice for number, choice in choices.items() if not choice.fallback}
+    alternatives = dict.fromkeys((*_alternatives_of(regular), *_alternatives_of(choices)))
+    return Fork(broker, tuple(alternatives), any(choice.optional for choice in choices.values()))
+
+
+def _group_of(choices: Mapping[int, Choice]) -> ChoiceGroup:
+    """Return the group that some arcs of one broker form."""
+    alternatives = _alternatives_of(choices)
     regular = [choice for choice in choices.values() if not choice.fallback]
     if any(choice.optional for choice in regular or choices.values()):
         return ChoiceGroup((*alternatives, ()), frozenset())

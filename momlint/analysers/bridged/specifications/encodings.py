@@ -47,7 +47,7 @@ class _Rule(NamedTuple):
     - `barred`: the copy came over the same connection (split horizon), or the broker has no transit.
     - `avoids`, `marks`: the member of the visited set that blocks the link, and the one that it adds.
     - `raises`: the hop counter that the link increments.
-    - `picks`: the decisions of a choice, each with the outcome that picks the link and with where it applies.
+    - `picks`: the decisions of a choice, each with the outcomes that pick the link and with where it applies.
     """
 
     link: ExportedLink
@@ -58,7 +58,7 @@ class _Rule(NamedTuple):
     avoids: int | None
     marks: int | None
     raises: int | None
-    picks: list[tuple[int, int, Table]]
+    picks: list[tuple[int, tuple[int, ...], Table]]
 
 
 def render_smv(export: Export, specs: Sequence[int] | None = None) -> str:
@@ -177,7 +177,7 @@ def _rules(export: Export, identities: dict[str, int]) -> Iterator[_Rule]:
             avoids = identities.get(relay.identity[arc.head] or "")
         raises = None if arc.unguarded or arc.counter < 0 or not relay.most_hops else arc.counter
         text = _shown(f"{relay.names[arc.tail]} to {relay.names[arc.head]}")
-        picks = [(*pick, export.table(("colour", "name"), rows)) for pick, rows in link.picked.items()]
+        picks = [(*pick, export.table(("colour", "demand", "name"), rows)) for pick, rows in link.picked.items()]
         yield _Rule(
             link,
             text,

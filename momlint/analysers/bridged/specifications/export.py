@@ -33,7 +33,8 @@ from momlint.base.phrasing import counted
 
 #: The maximum number of forwarding steps of all example topics.
 MAX_STEPS = 1_000_000
-#: Whose subscriptions create demand: those of the plain check, of the entries of ``topics``, or of ``specs``.
+#: The kind of property that a message is for: the plain check, the entries of ``topics``, or ``specs``.
+#: It decides whose subscriptions create demand, and whether a fallback can take the message from a working link.
 DEMANDS = ("subscriptions", "requirements", "specifications")
 SUBSCRIPTIONS, REQUIREMENTS, SPECIFICATIONS = range(3)
 #: The number of the name that a topic gets once it has grown without limit.
@@ -69,8 +70,8 @@ class ExportedLink:
     renames: dict[int, int] = field(default_factory=dict)
     #: The (colour, demand, name) triples for which an on-demand link has demand.
     demanded: set[tuple[int, int, int]] = field(default_factory=set)
-    #: Maps a number in `Export.decisions` and an outcome to the (colour, name) pairs that need this outcome.
-    picked: dict[tuple[int, int], set[tuple[int, int]]] = field(default_factory=dict)
+    #: Maps a number in `Export.decisions` and some outcomes to the (colour, demand, name) triples that need one.
+    picked: dict[tuple[int, tuple[int, ...]], set[tuple[int, int, int]]] = field(default_factory=dict)
 
 
 class ExportedClaim(NamedTuple):
@@ -96,6 +97,7 @@ class Export:
         self.model, self.relay = model, model.relay
         self.scenarios = model.scenarios
         self.has_demand = any(arc.demand_hops is not None for arc in self.relay.arcs)
+        self.has_demand |= bool(model.formulas) and any(arc.choice and arc.choice.fallback for arc in self.relay.arcs)
         self.names: dict[Tokens, int] = {(): TOO_LONG}
         self.messages: dict[PublishedMessage, SpecMessage] = {}
         self._classes: dict[tuple[int, int], Classes] = {}
@@ -132,7 +134,7 @@ class Export:
         return [{columns[number]: values for number, values in zip(varying, row, strict=True)} for row in ordered]
 
     def demand(self, wanted: int) -> int:
-        """Return the value of `demand` for a kind of property. It does not vary if every link always forwards."""
+        """Return the value of `demand` for a kind of property. It varies only if the kinds differ."""
         return wanted if self.has_demand else SUBSCRIPTIONS
 
     @cached_property
@@ -318,16 +320,17 @@ class Export:
         grown = set()
         for start, (colour, _, relay, topic_class) in self.messages.items():
             grown |= {(broker, topic_class.called(topic)) for broker, topic in topic_class.deep}
+            forks = relay.forks.possible if start.demand == SPECIFICATIONS else relay.forks.of_arc
             for (broker, topic), steps in topic_class.steps.items():
                 name = self._name(topic_class.called(topic))
                 names_at[broker].add(name)
                 for step in steps:
                     link = link_of(relay, step.arc, step.nth, colour)
                     link.demanded.add((colour, start.demand, name))
-                    if relay.has_choices and (fork := relay.forks.of_arc.get(step.arc)):
+                    if fork := forks.get(step.arc):
                         decision = self.decisions.setdefault((fork, name), len(self.decisions))
-                        outcome = next(number for number, arcs in enumerate(fork.alternatives) if step.arc in arcs)
-                        link.picked.setdefault((decision, outcome), set()).add((colour, name))
+                        outcomes = tuple(number for number, arcs in enumerate(fork.alternatives) if step.arc in arcs)
+                        link.picked.setdefault((decision, outcomes), set()).add((colour, start.demand, name))
         # Number the links, and apply their filters to those names.
         scope, ordered = FilterIndex(self.relay), [links[key] for key in sorted(links)]
         for number, link in enumerate(ordered, 1):

@@ -1,7 +1,7 @@
 """Lists the run-time choices under which a message may violate a specification.
 
 At a fork, a broker gives a copy to one of several alternatives. A *decision* is a fork together with one name of the
-message, and a *way of choosing* picks an outcome for each decision.
+message, and a *way of choosing* picks an outcome for each decision. A fallback is an alternative like any other.
 
 The search picks one decision at a time. If the formula certainly holds whatever the open decisions are, it skips all
 the ways that complete the current picks. For CTL, a three-valued evaluation decides this.
@@ -41,7 +41,7 @@ def resolved(
     message: SpecMessage, formula: Formula, owners: NDArray[np.int64], *, is_ltl: bool
 ) -> Iterator[SpecMessage | None]:
     """Yield the message under each way of choosing, or None for skipped ways. Raises `TooLarge` or `TooManyStates`."""
-    forks = message.relay.forks.of_arc if message.relay.has_choices else {}
+    forks = message.relay.forks.possible if message.relay.has_choices else {}
     steps = message.found.steps.items() if forks else ()
     decisions = {(forks[step.arc], name) for (_, name), outgoing in steps for step in outgoing if step.arc in forks}
     if not decisions:
@@ -83,7 +83,7 @@ class _OpenCopies(CopyStates):
     def __init__(self, message: SpecMessage, owners: NDArray[np.int64], picks: _Picks) -> None:
         super().__init__(message, owners)
         self.undecided: _Decision | None = None
-        forks, numbers = message.relay.forks.of_arc, {copy: state for state, copy in enumerate(self.states)}
+        forks, numbers = message.relay.forks.possible, {copy: state for state, copy in enumerate(self.states)}
         #: The decisions of each state, as the successors under each outcome. The first has only one outcome.
         self._decisions: list[list[list[list[int]]]] = []
         for copy in self.states:

@@ -170,7 +170,8 @@ def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
         spec.formula_place(),
         text,
         label="false",
-        help="correct the links or filters (`momlint trace` shows every copy of the message), or the specification",
+        help="correct the links or filters (`momlint trace` shows every copy of the message), or the specification"
+        + _about_fallback(message, copies),
         data={"specification": spec.name or ""},
         witness=Witness(
             source=source,
@@ -180,6 +181,18 @@ def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
         ),
     )
     return replace(named(draft, scenario), message=text) if scenario.colour else draft
+
+
+def _about_fallback(message: SpecMessage, copies: CopyStates) -> str:
+    """Return a clause for the help if a fallback has taken a copy from a working link. Delivery assumes otherwise."""
+    relay = message.relay
+    for copy in copies.states:
+        for step, _ in message.sends(copy):
+            group = relay.forks.groups.get(step.arc)
+            if group is not None and any(step.arc in arcs for arcs in group.depriving):
+                link = relay.topology.links[relay.arcs[step.arc].link]
+                return f"; here the fallback `{link.id}` takes the message, which a specification must allow for"
+    return ""
 
 
 def _is_monotone(formula: Formula, *, rising: bool) -> bool:

@@ -128,8 +128,8 @@ class ChoiceEntry(Model):
     optional: Flag = Field(False, description="If true, the broker may also pick no link of the group.")
     fallback: Flag = Field(
         False,
-        description="If true, delivery and specifications assume that this link takes no message from the group's "
-        "working ordinary links. It can always get a further copy, and so cause a loop or a duplicate.",
+        description="If true, the proof of delivery assumes that the broker picks this link only while the group's "
+        "ordinary links are down. It can always cause a loop or a duplicate, or violate a specification.",
     )
 
 
