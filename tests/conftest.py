@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, is_hypothesis_test, settings
+from hypothesis.internal.conjecture import providers
 
 from momlint.base import spreading
 from momlint.cli import main
@@ -36,6 +37,10 @@ spreading.SPREAD_SECONDS = float("inf")
 # Only a run of all tests looks for new examples. The others repeat a sample, so that a commit has one result.
 settings.register_profile("momlint", deadline=None, derandomize=not ALL, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("momlint")
+if not ALL:
+    # Hypothesis also draws the constants of all imported modules. It must parse each module for that, and the
+    # examples of a test then depend on the tests that ran before it.
+    pytest.MonkeyPatch().setattr(providers, "_get_local_constants", providers.Constants)
 
 
 @pytest.hookimpl(wrapper=True)
