@@ -153,6 +153,7 @@ def test_random_round_trip(seed: int) -> None:
 @pytest.mark.parametrize(
     "file", sorted((CHECKOUT / "examples").glob("*/topology.yaml")), ids=lambda path: path.parent.name
 )
+@pytest.mark.exhaustive(3)
 def test_example_round_trip(file: Path, folder: Path, run: Run) -> None:
     rendered = run("render", str(file), "--to", "graphml", "-o", "x.graphml")
     assert rendered.code == 0, rendered.err

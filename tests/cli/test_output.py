@@ -52,7 +52,7 @@ def start(topology: Path, output: str, *arguments: str, most: int | None = None)
     "form", ["json", *(pytest.param(form, marks=pytest.mark.slow) for form in ("text", "sarif", "junit"))]
 )
 @pytest.mark.parametrize("there", [True, False])
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(5)
 def test_a_disk_that_fails(form: str, there: bool, topology: Path) -> None:
     report = topology.parent / "report"
     if there:

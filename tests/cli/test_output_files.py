@@ -81,6 +81,7 @@ def test_no_part_of_a_design_is_overwritten(run: Run, command: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", WRITERS)
+@pytest.mark.exhaustive(3)
 def test_an_earlier_output_is_replaced(run: Run, command: str) -> None:
     write_design()
     for _ in range(2):

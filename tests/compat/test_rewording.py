@@ -111,6 +111,6 @@ def test_decisions_do_not_depend_on_wording(tmp_path: Path) -> None:
 def test_recorded_findings_do_not_depend_on_wording(tmp_path: Path) -> None:
     cases = {
         str(number): {"files": case["files"], "check": case["check"], "fix": False}
-        for number, case in enumerate(RECORDING if ALL else RECORDING[::10])
+        for number, case in enumerate(RECORDING if ALL else RECORDING[::25])
     }
     assert any(seen["findings"] for seen in compare(tmp_path, cases).values())

@@ -109,6 +109,7 @@ def test_estimating_work_opens_no_file(tmp_path: Path, monkeypatch: pytest.Monke
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--jobs", "2"], ["--shard-seconds", "600"]])
+@pytest.mark.exhaustive(2)
 def test_standard_input_works_with_workers(options: list[str]) -> None:
     ran = subprocess.run(
         [sys.executable, "-m", "momlint", "check", "-", "--format", "json", *options],

@@ -150,7 +150,7 @@ def test_no_command_is_forgotten() -> None:
 @pytest.mark.parametrize(
     ("case", "shell"), mostly_slow(WRITING, MAIN, "2>/dev/full") + mostly_slow(FIRST, MAIN, "<&- 2>&-"), ids=named
 )
-@pytest.mark.exhaustive(14)
+@pytest.mark.exhaustive(29)
 def test_unwritable_standard_error(case: Case, shell: str, tmp_path: Path) -> None:
     ran = momlint(case, tmp_path, shell)
     assert ran.returncode == case.code
@@ -164,7 +164,7 @@ def test_unwritable_standard_error(case: Case, shell: str, tmp_path: Path) -> No
     ids=named,
 )
 @pytest.mark.slow
-@pytest.mark.exhaustive(14)
+@pytest.mark.exhaustive(29)
 def test_unwritable_standard_output(case: Case, shell: str, tmp_path: Path) -> None:
     """The exit code changes to 2 only if a report is lost."""
     ran = momlint(case, tmp_path, shell)
@@ -180,7 +180,7 @@ def test_unwritable_standard_output(case: Case, shell: str, tmp_path: Path) -> N
 
 @pytest.mark.slow
 @pytest.mark.parametrize("case", mostly_slow([case for case in FIRST if case.prints]), ids=named)
-@pytest.mark.exhaustive(4)
+@pytest.mark.exhaustive(9)
 def test_a_closed_pipe(case: Case, tmp_path: Path) -> None:
     ran = momlint(case, tmp_path, "; echo $? >&3; } 3>&2 | true", before="{")
     assert ran.stderr.splitlines()[-1] == str(case.code)
@@ -191,7 +191,7 @@ def test_a_closed_pipe(case: Case, tmp_path: Path) -> None:
     "shell", ["<&-", *(pytest.param(shell, marks=pytest.mark.slow) for shell in ("</dev/full", ">/dev/null <&- 2>&-"))]
 )
 @pytest.mark.slow
-@pytest.mark.exhaustive(4)
+@pytest.mark.exhaustive(11)
 def test_unreadable_standard_input(case: Case, shell: str, tmp_path: Path) -> None:
     """Standard input is closed or endless."""
     if shell == "</dev/full" and "--max-file-mb" not in case.arguments:
@@ -203,7 +203,7 @@ def test_unreadable_standard_input(case: Case, shell: str, tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("case", mostly_slow([case for case in ALL if not case.reads]), ids=named)
-@pytest.mark.exhaustive(4)
+@pytest.mark.exhaustive(9)
 @pytest.mark.slow
 def test_a_deleted_working_folder(case: Case, tmp_path: Path) -> None:
     """A command either works without the current folder or reports an error."""

@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.skipif(shutil.which("git") is None, 
 
 
 @pytest.mark.exhaustive(2)
-@pytest.mark.parametrize("kind", ["git", "wheel"])
+@pytest.mark.parametrize("kind", ["wheel", "git"])
 def test_the_tutorial_works_in_a_new_environment(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     if kind == "wheel":
         source = str(request.getfixturevalue("wheel"))

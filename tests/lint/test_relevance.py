@@ -238,7 +238,7 @@ def flows_have_fault(flows, rng):
 )
 def test_a_proof_never_hides_a_fault(generate, files_of, is_faulty):
     outcomes = Counter()
-    for seed in range(1500 if ALL else 25):
+    for seed in range(1500 if ALL else 13):
         rng = random.Random(seed)
         deployment = generate(rng)
         files = files_of(deployment)

@@ -62,7 +62,7 @@ def test_no_feature_has_an_exempt_key():
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive(8)
+@pytest.mark.exhaustive(17)
 @pytest.mark.parametrize("name", FEATURES)
 def test_only_the_sound_file_is_proved(name, tmp_path):
     for has_mistake in (False, True):

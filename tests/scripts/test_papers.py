@@ -18,6 +18,7 @@ PAGE = CHECKOUT / "docs" / "sources.md"
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_page_explains_every_difference(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     code = main(["--plots", str(tmp_path), *([] if ALL else ["--quick"])])
     printed = capsys.readouterr().out

@@ -65,6 +65,6 @@ def compare(seed, monkeypatch):
 
 @pytest.mark.slow
 def test_a_base_changes_no_result(monkeypatch):
-    count = 400 if ALL else 12
+    count = 400 if ALL else 6
     decided = [compare(seed, monkeypatch) for seed in range(count)]
     assert sum(map(bool, decided)) > count / 4

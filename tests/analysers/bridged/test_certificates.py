@@ -101,7 +101,7 @@ def test_random_topologies_are_certified_only_without_loops(generate, monkeypatc
     monkeypatch.setattr(steps, "BASE_STEPS", 2_000)
     monkeypatch.setattr(steps, "MAX_PREFIX", 30)
     results = Counter()
-    for seed in range(1_500 if ALL else 100):
+    for seed in range(1_500 if ALL else 50):
         rng = random.Random(f"certificate {seed}")
         text = generate(rng, dollars=True)
         relay = relay_of(open_bytes(text.encode(), "t.yaml", Access(".")).topologies[0].topology)

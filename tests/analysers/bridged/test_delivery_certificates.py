@@ -124,7 +124,7 @@ def all_paths(relay, longest):
 @pytest.mark.usefixtures("bounded_search")
 def test_random_requirements_are_certified_only_if_they_hold(generate):
     results = Counter()
-    for seed in range(4_000 if ALL else 50):
+    for seed in range(4_000 if ALL else 25):
         text, _, key, _ = with_requirement(random.Random(f"delivery {seed}"), generate)
         relay = relay_from(text)
         try:

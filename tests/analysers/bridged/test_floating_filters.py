@@ -86,7 +86,7 @@ def test_merged_classes_have_the_faults_of_all_combinations(
     generate: Callable[..., str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("momlint.analysers.bridged.deliveries.repairs.MAX_COPIES", 50)
-    rng, smaller, count = random.Random(36), 0, 1000 if ALL else 20
+    rng, smaller, count = random.Random(36), 0, 1000 if ALL else 10
     for text in (random_topology(rng, generate) for _ in range(count)):
         monkeypatch.setattr(Relay, "floating_subscriptions", 0)
         split = Outcomes(relay := relay_of(topology_of(text)), "graph")

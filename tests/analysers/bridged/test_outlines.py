@@ -70,7 +70,7 @@ def results(estate: dict[str, Any]) -> tuple[DeliveryVerdict, list[object], Coun
 
 
 def test_one_requirement_for_many_agrees_with_brute_force(monkeypatch: pytest.MonkeyPatch) -> None:
-    count, seen = 2_000 if ALL else 40, Counter[str]()
+    count, seen = 2_000 if ALL else 20, Counter[str]()
     for seed in range(count):
         estate = random_estate(random.Random(seed))
         monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 1 << 30)
@@ -99,7 +99,7 @@ def with_dead_ends(rng: random.Random) -> dict[str, Any]:
 
 
 def test_outlines_without_dead_ends_change_no_result(monkeypatch: pytest.MonkeyPatch) -> None:
-    count, shortened = 2_000 if ALL else 15, 0
+    count, shortened = 2_000 if ALL else 8, 0
     for seed in range(count):
         estate = with_dead_ends(random.Random(seed))
         monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 1 << 30)
@@ -189,7 +189,7 @@ def without_query_counts(path: Path) -> dict[str, str]:
 
 @pytest.mark.parametrize("has_mistake", [False, True])
 @pytest.mark.parametrize("name", ["weather", "buses", "shops"])
-@pytest.mark.exhaustive(2)
+@pytest.mark.exhaustive(5)
 def test_an_estate_has_the_same_report_without_outlines(
     name: str, has_mistake: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

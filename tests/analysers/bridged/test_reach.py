@@ -174,7 +174,7 @@ def test_only_undelivered_messages_need_changes() -> None:
     """If the suggested change is a single hop limit, applying it delivers the message."""
     rng = random.Random("reach")
     raised = 0
-    for _ in range(800 if ALL else 100):
+    for _ in range(800 if ALL else 50):
         text = random_overlay(rng)
         relay = relay_of(topology_of(text))
         sets = TopicSets(relay.language)

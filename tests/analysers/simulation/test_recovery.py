@@ -60,6 +60,7 @@ def test_without_a_failure_every_packet_takes_two_hops() -> None:
     ("script", "until", "fail", "heal"), [("short-outage", 80.0, 30.0, 60.0), ("long-outage", 150.0, 50.0, 100.0)]
 )
 @pytest.mark.slow
+@pytest.mark.exhaustive(2)
 def test_example_failure_scripts(script: str, until: float, fail: float, heal: float) -> None:
     """PCRT converges sooner than OSPF at the same detection time and loses fewer packets; the detour is 1-2-6-5-3."""
     text = (SIX.parent / f"{script}.txt").read_text(encoding="utf-8")
@@ -137,6 +138,7 @@ def test_timers_that_adapt() -> None:
 
 @pytest.mark.parametrize(("wrap", "unknown"), [("serial", []), ("naive", [255, 257, 259])])
 @pytest.mark.slow
+@pytest.mark.exhaustive(2)
 def test_after_the_largest_sequence_number(wrap: str, unknown: list[int]) -> None:
     """A link flaps until the sequence numbers wrap around at the 255th change.
 

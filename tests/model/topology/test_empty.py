@@ -86,7 +86,7 @@ PAIRS = [
 
 @pytest.mark.parametrize("first", ROUTES, ids=".".join)
 @pytest.mark.slow
-@pytest.mark.exhaustive(14)
+@pytest.mark.exhaustive(28)
 def test_empty_sections_behave_like_absent_sections(first: tuple[Any, ...]) -> None:
     seen = 0
     for name, second in PAIRS:

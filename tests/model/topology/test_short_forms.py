@@ -31,8 +31,8 @@ def outcome(text: str) -> tuple[object, ...]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(500 if ALL else 25))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", range(500 if ALL else 13))
+@pytest.mark.exhaustive(7)
 def test_every_form_gives_the_same_findings(seed: int) -> None:
     data = long_form(random.Random(seed))
     expected = outcome(as_yaml(data))

@@ -62,7 +62,7 @@ def add_redundancy(topology, rng):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(SEEDS))
-@pytest.mark.exhaustive(2)
+@pytest.mark.exhaustive(5)
 def test_workers_and_one_process_agree_with_a_brute_force(monkeypatch, seed):
     rng = Random(seed)
     topology = random_estate(rng)

@@ -125,6 +125,7 @@ def elsewhere(spark: OnSpark, tmp_path: Path) -> tuple[Path, str]:
 
 
 @pytest.mark.parametrize("target", [100.0, 1e-9])
+@pytest.mark.exhaustive(2)
 def test_spark_reads_remote_tables(target: float, spark: OnSpark, elsewhere: tuple[Path, str]) -> None:
     folder, address = elsewhere
     text = planned(folder, target)

@@ -88,7 +88,7 @@ def assert_equal_reports(files: list[str], runner: Runner) -> None:
 
 
 @pytest.mark.parametrize("shape", ["standby", "dual-homed", "loop"])
-@pytest.mark.exhaustive(2)
+@pytest.mark.exhaustive(3)
 def test_colours_in_a_pool_give_the_same_report(tmp_path: Path, shape: str) -> None:
     files = fleet_with_colours(tmp_path, shape)
     with Processes(1, ShardLimits()) as pool:
@@ -210,6 +210,7 @@ def assert_solver_is_sharded(folder: Path, runner: Runner, *, has_mistake: bool)
 
 
 @pytest.mark.parametrize("has_mistake", [False, True])
+@pytest.mark.exhaustive(2)
 def test_the_solver_and_its_replays_in_a_pool(tmp_path: Path, has_mistake: bool) -> None:
     with Processes(2, ShardLimits()) as pool:
         assert_solver_is_sharded(tmp_path, pool, has_mistake=has_mistake)

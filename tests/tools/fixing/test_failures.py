@@ -45,6 +45,7 @@ def rows_in(text: str, delimiter: str) -> list[Row]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("delimiter", "line_end"), [(",", "\n"), (";", "\r\n")])
+@pytest.mark.exhaustive(2)
 def test_routes_in_csv_are_fixed(
     delimiter: str, line_end: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -107,6 +108,7 @@ def without_a_colour(recovery: Recovery, rng: random.Random) -> tuple[str, int]:
 
 @pytest.mark.parametrize("block", range(2))
 @pytest.mark.slow
+@pytest.mark.exhaustive(2)
 def test_a_colour_is_added(block: int) -> None:
     rng = random.Random(70 + block)
     for _ in range(5):

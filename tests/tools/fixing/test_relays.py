@@ -122,6 +122,7 @@ def is_right(text: str, names: list[str]) -> bool:
 
 @pytest.mark.parametrize("more", [1, 2, 3])
 @pytest.mark.slow
+@pytest.mark.exhaustive(2)
 def test_fix_removes_the_fewest_links(more: int) -> None:
     """No smaller set of removed links fixes the topology."""
     rng = random.Random(more)

@@ -58,7 +58,7 @@ def contents(picture):
 
 
 @pytest.mark.parametrize("seed", range(40))
-@pytest.mark.exhaustive(7)
+@pytest.mark.exhaustive(13)
 @pytest.mark.slow
 def test_sharing_changes_no_flow_and_no_path(seed, tmp_path, monkeypatch):
     file = tmp_path / "topology.yaml"
@@ -86,6 +86,7 @@ def test_the_leaves_of_a_hub_share_one_search(tmp_path, monkeypatch):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
+@pytest.mark.exhaustive(3)
 def test_topics_keep_their_receivers_beyond_the_limit_of_paths(seed, tmp_path, monkeypatch):
     file = tmp_path / "fleet.mom.yaml"
     file.write_text(json.dumps(random_fleet(random.Random(seed))))

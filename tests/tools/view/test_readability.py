@@ -104,6 +104,7 @@ def test_a_typed_topic_follows_its_route(browser: Browser, tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("remap", ["", ", add: x-"], ids=["levels", "characters"])
+@pytest.mark.exhaustive(2)
 def test_typed_topics_match_filters_as_in_paho(browser: Browser, tmp_path: Path, remap: str) -> None:
     filters = ["#", "a/#", "+/b", "a/+/ab", "+", "b/a", "$s/#"]
     lines = ["momlint: 1", "brokers: {a: , b: }", "routing: {protocol: relay, syntax: mqtt}", "links:"]

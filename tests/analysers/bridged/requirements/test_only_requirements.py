@@ -19,7 +19,7 @@ from tests.analysers.bridged.requirements.seeds import FAST_SEEDS, SEEDS, genera
 @pytest.mark.parametrize(
     "seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed >= FAST_SEEDS)) for seed in SEEDS[: len(SEEDS) // 3]]
 )
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(7)
 @pytest.mark.slow
 def test_the_records_agree_with_the_walker(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     records: list[CheckedRequirement] = []

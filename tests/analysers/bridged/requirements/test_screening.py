@@ -21,7 +21,7 @@ from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
 
-SEEDS = range(3_000 if ALL else 24)
+SEEDS = range(3_000 if ALL else 12)
 
 
 def test_every_division_agrees_with_the_walker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

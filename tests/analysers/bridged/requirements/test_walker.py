@@ -86,6 +86,7 @@ def test_a_standby_move_can_lead_a_publication_into_an_existing_cycle(tmp_path: 
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_the_deployments_cover_each_kind_verdict_and_rule() -> None:
     counts: Counter[object] = Counter()
     for deployment, expected in map(generated, SEEDS):

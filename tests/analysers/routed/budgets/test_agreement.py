@@ -41,7 +41,7 @@ def answers(script):
 
 
 @pytest.mark.parametrize("seed", range(examples(200)))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(7)
 def test_check_and_z3_alone_agree_with_the_reference(run, monkeypatch, seed):
     rng = Random(seed)
     topology = random_topology(rng)
@@ -68,7 +68,7 @@ def test_check_and_z3_alone_agree_with_the_reference(run, monkeypatch, seed):
 
 
 @pytest.mark.parametrize("seed", range(examples(60)))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(7)
 def test_planned_recovery_tables_keep_the_budgets_of_their_metric(run, seed):
     rng = Random(seed)
     topology = random_topology(rng, latency_metric=True)

@@ -72,8 +72,8 @@ def summary(peaks, measure, *, any_tie):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(2000 if ALL else 30))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", range(2000 if ALL else 15))
+@pytest.mark.exhaustive(7)
 def test_each_route_and_finding_agrees_with_a_brute_force(monkeypatch, searches, seed):
     rng = Random(seed)
     topology = irregular_estate(rng)

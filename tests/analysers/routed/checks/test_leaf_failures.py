@@ -95,7 +95,7 @@ def test_checks_agree_with_brute_force(monkeypatch):
 
     monkeypatch.setattr(implied, "failover_failures", too_many)
     with_gateways, with_failover = recording(GatewayCuts, "start"), recording(failover_cuts, "with_failover_cuts")
-    count, codes = 2_500 if ALL else 30, Counter()
+    count, codes = 2_500 if ALL else 15, Counter()
     for seed in range(count):
         topology = random_estate(Random(seed), has_static_row=seed % 5 == 0)
         report = checked(topology, "graph" if seed % 11 else "auto")

@@ -568,6 +568,7 @@ def test_wrong_engine_answer_fails_replay(topics: bool, monkeypatch: pytest.Monk
 
 @pytest.mark.parametrize("shape", ["mesh", "tree"])
 @pytest.mark.slow
+@pytest.mark.exhaustive(2)
 def test_a_thousand_brokers_are_checked_quickly(shape: str) -> None:
     """1,000 brokers, 3,000 links (or a tree), all pairs; well under a second on a quiet machine."""
     graph = nx.random_regular_graph(6, 1000, seed=3) if shape == "mesh" else nx.random_labeled_tree(1000, seed=3)

@@ -272,6 +272,7 @@ def test_the_reductions_count_the_destinations_that_may_loop() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_generated_topologies_cover_all_cases() -> None:
     lines = [line for seed in range(120) for line in reported(tangled(random.Random(f"transients tangled {seed}")))]
     for said in (

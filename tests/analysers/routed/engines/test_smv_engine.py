@@ -22,7 +22,7 @@ from tests.support.strategies import Case, F, make_overlay, overlays, question
 
 
 @pytest.mark.slow
-@settings(max_examples=320 if ALL else 25, deadline=None)
+@settings(max_examples=320 if ALL else 13, deadline=None)
 @given(overlays(max_n=8))
 def test_four_engines_and_brute_force(case: Case) -> None:
     overlay = case.overlay

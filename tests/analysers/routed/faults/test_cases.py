@@ -49,6 +49,7 @@ def test_case_has_the_expected_findings(path: Path, engine: str) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_every_case_is_reported_in_every_format(run: Run) -> None:
     for path in CASES:
         codes = {expected.split()[0] for expected in EXPECTATION.findall(path.read_text())}

@@ -130,6 +130,7 @@ def test_naive_wraparound_example() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("brokers", [False, True])
 @pytest.mark.parametrize("links", [PATH, TRIANGLE, SQUARE], ids=["path", "triangle", "square"])
+@pytest.mark.exhaustive(5)
 def test_small_networks_converge(links: tuple[tuple[int, int], ...], brokers: bool) -> None:
     assert explored(world(links, brokers=brokers)) == {}
 
@@ -143,6 +144,7 @@ def test_full_mesh_of_four_converges(brokers: bool) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("links", [TRIANGLE, SQUARE], ids=["triangle", "square"])
+@pytest.mark.exhaustive(2)
 def test_small_networks_converge_with_the_solver(links: tuple[tuple[int, int], ...]) -> None:
     assert solved(world(links)) == {}
 

@@ -159,7 +159,7 @@ def past_its_dictionary(path: Path, column: str, version: str) -> None:
 @pytest.mark.parametrize("version", ["1.0", "2.0"])
 @pytest.mark.parametrize("column", ["broker", "to", "via", "colours"])
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(7)
 def test_indices_past_their_dictionary(column: str, version: str, tmp_path: Path) -> None:
     """Expect a finding instead of a crash. The check runs in a subprocess because pyarrow might abort."""
     past_its_dictionary(tmp_path / "t.parquet", column, version)

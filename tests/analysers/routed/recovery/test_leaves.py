@@ -217,6 +217,7 @@ def test_a_leaf_gets_default_routes_in_csv() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--output", "t.csv"), ("--output", "t.parquet")])
+@pytest.mark.exhaustive(2)
 def test_the_plan_is_proved_with_progress(options: tuple[str, ...], capsys: pytest.CaptureFixture[str]) -> None:
     steps: list[str] = []
     LISTENERS.append(steps.append)
@@ -233,6 +234,7 @@ def test_the_plan_is_proved_with_progress(options: tuple[str, ...], capsys: pyte
 
 
 @pytest.mark.slow
+@pytest.mark.exhaustive
 def test_default_routes_change_no_finding_about_a_single_uplink() -> None:
     text = STORES.replace("{hq: ,", "{hq: , lone: {transit: false},").replace("links: [", "links: [[lone, hub-a], ")
     text = text.replace("[hq, hub-a], max_hops: 3", "[hq, hub-a, lone], max_hops: 2")

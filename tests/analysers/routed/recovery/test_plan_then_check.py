@@ -90,7 +90,7 @@ def judge(tmp_path: Path, graph: nx.Graph, tolerate: str, ending: str) -> None:
 @pytest.mark.parametrize("path", FEW, ids=lambda path: path.stem)
 @pytest.mark.parametrize(("tolerate", "ending"), [("single-link", "yaml"), ("single-broker", "parquet")])
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(7)
 def test_a_few_networks(tmp_path: Path, path: Path, tolerate: str, ending: str) -> None:
     judge(tmp_path, load(path), tolerate, ending)
 
@@ -125,6 +125,6 @@ def test_the_published_example_networks(tmp_path: Path, name: str, tolerate: str
 @pytest.mark.slow
 @pytest.mark.parametrize("path", NETWORKS, ids=lambda path: path.stem)
 @pytest.mark.parametrize(("tolerate", "ending"), [("single-link", "csv"), ("single-broker", "yaml")])
-@pytest.mark.exhaustive(23)
+@pytest.mark.exhaustive(47)
 def test_every_network(tmp_path: Path, path: Path, tolerate: str, ending: str) -> None:
     judge(tmp_path, load(path), tolerate, ending)

@@ -196,7 +196,7 @@ def test_mutations_keep_problems_inside_their_files():
     files[TASKS] += SHOVELS + INSTALL.replace("b.conf.j2", "t.j2")
     write(files)
     generator = random.Random(27)
-    for _ in range(1_000 if ALL else 40):
+    for _ in range(1_000 if ALL else 20):
         name = generator.choice([TASKS, "site.yml", "inventory/hosts", "roles/r/templates/t.j2"])
         text = files[name]
         start, other = generator.randrange(len(text)), generator.randrange(len(text))

@@ -250,7 +250,7 @@ def _with_key(random, chart):
 
 @rendered
 @pytest.mark.parametrize("seed", seeds(8))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(7)
 def test_an_unlisted_key_matters_only_in_a_release_of_a_broker(seed):
     own, changed = _with_key(Random(seed), "gate")
     assert_decides(CHART | own, changed, render=True)

@@ -66,7 +66,7 @@ def test_object_that_is_defined_twice_in_one_file_is_reported():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40))
-@pytest.mark.exhaustive(3)
+@pytest.mark.exhaustive(7)
 def test_project_is_the_same_when_read_from_its_own_files(seed):
     random = Random(seed)
     files = {}

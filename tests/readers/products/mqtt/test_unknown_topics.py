@@ -139,7 +139,7 @@ def faults(report):
 @pytest.mark.slow
 def test_each_claim_holds_for_concrete_values():
     claims = Counter()
-    for seed in range(800 if ALL else 25):
+    for seed in range(800 if ALL else 13):
         rng = random.Random(seed)
         files = {f"{name}.conf": random_broker(rng, name) for name in "pqr"}
         if "$" not in "".join(files.values()):
