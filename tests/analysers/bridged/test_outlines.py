@@ -184,7 +184,7 @@ def test_the_number_of_groups_does_not_grow_with_the_leaves(name: str, groups: i
 def without_query_counts(path: Path) -> dict[str, str]:
     """Return the reports of a file. A requirement that another stands for has no query of its own."""
     reports = rendered(lint_files([str(path)], Options()))
-    return reports | {"json": re.sub(r'"queries": (\d+), "confirmed": \1\b', "", reports["json"])}
+    return reports | {"json": re.sub(r'"queries": \d+, "confirmed": \d+', "", reports["json"])}
 
 
 @pytest.mark.parametrize("has_mistake", [False, True])

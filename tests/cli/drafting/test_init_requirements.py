@@ -17,6 +17,9 @@ EXAMPLES = CHECKOUT / "examples"
 OTHER_EXAMPLES = {
     *("clients", "fifty-brokers", "first", "own-rules", "real-networks", "relayed", "ring", "simulation", "sites"),
     *("six-brokers", "three-brokers", "triangle", "helm", "kustomize", "templates", "rabbitmq-operator", "estates"),
+    *("designs", "service-levels"),
+    # Not every address of these routers is multicast, so the draft's `any-address` gets MOM309.
+    *("qpid", "retail"),
 }
 
 
