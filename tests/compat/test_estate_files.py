@@ -19,7 +19,6 @@ def test_a_certificate_verifies(run, name):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("form", ["csv", "parquet", "yaml"])
-@pytest.mark.exhaustive(2)
 def test_planned_tables_are_proved(run, form):
     report = json.loads(run("check", f"planned-{form}.yaml", "--format", "json").out)
     assert report["verdict"]["status"] == "proved"

@@ -158,7 +158,6 @@ def test_a_renamed_definition_warns_at_the_importing_line() -> None:
     ],
 )
 @pytest.mark.slow
-@pytest.mark.exhaustive(5)
 def test_an_old_name_gives_the_same_object(old: str, new: str) -> None:
     run(f"{old}\n{new}\nassert old is new")
 

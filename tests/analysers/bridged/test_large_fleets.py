@@ -70,7 +70,6 @@ def findings(text: str) -> list[Finding]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("features", FLEETS)
-@pytest.mark.exhaustive(2)
 def test_reduction_keeps_the_findings(features: str, monkeypatch: pytest.MonkeyPatch) -> None:
     expected = findings(fleet(features, 6))
     assert {finding.code for finding in expected} == FLEETS[features]

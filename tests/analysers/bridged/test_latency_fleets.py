@@ -62,7 +62,7 @@ def fleet(leaves: int, shape: str) -> Estate:
 @pytest.mark.parametrize("shape", ["up", "down", "own"])
 @pytest.mark.parametrize("key", ["latency_ms", "processing_ms"])
 @pytest.mark.parametrize("extra_ms", [0.5, 10.5], ids=["after a failure", "normally"])
-@pytest.mark.exhaustive(7)
+@pytest.mark.exhaustive(3)
 def test_the_reductions_keep_the_one_slow_leaf(shape: str, key: str, extra_ms: float) -> None:
     leaves = SAMPLE_FROM + 10 if ALL and shape == "up" and extra_ms > 10 else 120
     assert leaves * leaves > PRUNE_FROM

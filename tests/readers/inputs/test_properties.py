@@ -58,7 +58,7 @@ def test_a_copied_environment_repeats_every_finding(kind, seed):
 @seeded
 @every_product
 @pytest.mark.slow
-@pytest.mark.exhaustive(11)
+@pytest.mark.exhaustive(5)
 def test_an_unrelated_deployment_changes_no_finding(kind, seed):
     random = Random(f"unrelated {kind} {seed}")
     write(environment(kind, random), "prod")
@@ -71,7 +71,7 @@ def test_an_unrelated_deployment_changes_no_finding(kind, seed):
 
 @seeded
 @every_product
-@pytest.mark.exhaustive(13)
+@pytest.mark.exhaustive(7)
 @pytest.mark.slow
 def test_every_command_sees_the_same_deployments(kind, seed, repository):
     random = Random(f"commands {kind} {seed}")

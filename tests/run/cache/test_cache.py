@@ -257,7 +257,6 @@ MORE = "cloudformation", "ecs", "helm", "instructions", "kustomize", "mirrormake
 
 @pytest.mark.slow
 @pytest.mark.parametrize("example", FORMATS + MORE if ALL else FORMATS)
-@pytest.mark.exhaustive(3)
 def test_reports_are_identical_after_random_changes(check, example):
     rng, hits = random.Random(example), 0
     shutil.copytree(CHECKOUT / "examples" / example, ".", dirs_exist_ok=True)

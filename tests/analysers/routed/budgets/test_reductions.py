@@ -42,7 +42,7 @@ def without_credits(value):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(examples(150)))
-@pytest.mark.exhaustive(7)
+@pytest.mark.exhaustive(3)
 def test_the_reductions_change_no_report(run, monkeypatch, seed):
     rng = Random(seed)
     topology = irregular_estate(rng) if seed % 2 else random_estate(rng)

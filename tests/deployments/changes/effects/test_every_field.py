@@ -92,7 +92,7 @@ def fields():
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive(49)
+@pytest.mark.exhaustive(25)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_an_edit_is_judged_or_named(seed, fields, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
