@@ -48,7 +48,9 @@ def test_the_reductions_keep_a_leaf_that_differs(name, role):
 
 @pytest.mark.slow
 def test_a_fallback_can_take_the_message_of_a_specification():
-    assert series([388]).keys() <= {"holds", "fails", "odd"}
+    outcomes = series([388])
+    assert outcomes
+    assert outcomes.keys() <= {"holds", "fails", "odd"}
 
 
 def test_the_reductions_keep_a_leaf_with_another_hop_limit():

@@ -234,6 +234,13 @@ def test_a_specification_must_hold_if_a_fallback_takes_the_message(body, holds):
     assert all("the fallback `a-c` takes the message" in finding.help for finding in findings)
 
 
+@pytest.mark.parametrize("links", [WITH_FALLBACK, WITH_FALLBACK[::-1]], ids=["last", "first"])
+def test_a_fallback_is_not_blamed_if_the_ordinary_link_violates_the_specification_too(links):
+    (finding,) = findings_of(topology(links, specs=[{"ctl": "src = a -> AG loc = a"}]))
+    assert finding.witness.walk == ("a", "b")
+    assert "fallback" not in finding.help
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("keys", "false"),

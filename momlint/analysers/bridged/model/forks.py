@@ -120,10 +120,13 @@ def _alternatives_of(choices: Mapping[int, Choice]) -> tuple[tuple[int, ...], ..
 
 
 def _possible_fork(broker: int, choices: Mapping[int, Choice]) -> Fork:
-    """Return the fork of a group whose broker may pick among the ordinary arcs, or among all arcs."""
-    regular = {number: choice for number, choice in choices.items() if not choice.fallback}
-    alternatives = dict.fromkeys((*_alternatives_of(regular), *_alternatives_of(choices)))
-    return Fork(broker, tuple(alternatives), any(choice.optional for choice in choices.values()))
+    """Return the fork of a group whose broker may pick among the ordinary arcs, or among all arcs.
+
+    The ordinary alternatives come last, because the search for a violation tries those first.
+    """
+    ordinary = _alternatives_of({number: choice for number, choice in choices.items() if not choice.fallback})
+    others = [arcs for arcs in _alternatives_of(choices) if arcs not in ordinary]
+    return Fork(broker, (*others, *ordinary), any(choice.optional for choice in choices.values()))
 
 
 def _group_of(choices: Mapping[int, Choice]) -> ChoiceGroup:
