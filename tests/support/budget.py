@@ -15,3 +15,12 @@ _SHARE = 10
 def examples(count: int) -> int:
     """Return the number of examples to run out of `count`."""
     return count if ALL else count // _SHARE
+
+
+#: The factor by which ``MOMLINT_TEST_SCALE`` lengthens each series.
+SCALE = int(os.environ.get("MOMLINT_TEST_SCALE", "1"))
+
+
+def seeds(count: int) -> range:
+    """Return the seeds of a series. CI runs exactly `count` of them."""
+    return range(count * SCALE)
