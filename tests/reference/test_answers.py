@@ -10,7 +10,7 @@ from momlint.analysers.bridged.answers.routes import BridgedAnswers
 from momlint.analysers.routed.answers.routes import RoutedAnswers
 from tests.reference import bridged_comparison, bridged_levels, routed_levels, routed_series
 from tests.reference.answers_series import KINDS, disagreements, topology_from
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
 
@@ -20,8 +20,8 @@ def test_the_answers_agree_with_the_reference(kind):
     seen = Counter()
     # In the bridged files 419 and 587, a broker needs its own messages back under a new name.
     # In 809, a link stays at its standby. In 63, a message reaches a forbidden broker.
-    seeds = range(2000) if ALL else [*range(60), 63, 419, 587, 809, 991]
-    assert [(seed, line) for seed in seeds for line in disagreements(kind, seed, seen)] == []
+    sample = [*seeds(60), 63, 419, 587, 809, 991]
+    assert [(seed, line) for seed in sample for line in disagreements(kind, seed, seen)] == []
     assert {"holds", "lost", "exempt", "down", "in doubt" if kind == "routed" else "leaks"} <= seen.keys()
 
 
@@ -45,7 +45,7 @@ def assert_agrees(report, statuses):
 
 
 #: The seeds of the files with one ``tolerate``, and of those whose entries have their own.
-_SEEDS = [(seed, False) for seed in range(500 if ALL else 30)] + [(seed, True) for seed in range(500 if ALL else 10)]
+_SEEDS = [(seed, False) for seed in seeds(30)] + [(seed, True) for seed in seeds(10)]
 
 
 @pytest.mark.parametrize(("seed", "has_levels"), _SEEDS)

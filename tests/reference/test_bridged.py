@@ -12,7 +12,7 @@ from tests.reference.bridged_generator import combined, features_of, generate, i
 from tests.reference.bridged_laws import COSTLY_LAWS, LAWS, QUICK_LAWS
 from tests.reference.bridged_levels import with_levels
 from tests.reference.bridged_scope_laws import alone, required_routes
-from tests.support.budget import ALL, examples
+from tests.support.budget import SCALE, seeds
 
 #: The number of files in one test.
 BLOCK = 100
@@ -85,7 +85,7 @@ def test_the_comparison_notices_a_missed_and_a_false_fault(kind):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("first", range(0, examples(5000), BLOCK))
+@pytest.mark.parametrize("first", range(0, 500 * SCALE, BLOCK))
 def test_check_agrees_with_the_reference_and_the_laws_hold(first):
     statuses, features, applied = Counter(), set(), set()
     for seed in range(first, first + BLOCK):
@@ -107,7 +107,7 @@ def test_check_agrees_with_the_reference_and_the_laws_hold(first):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(1000) if ALL else range(20, 40))
+@pytest.mark.parametrize("seed", seeds(20, first=20))
 def test_service_levels_agree_with_the_reference_and_the_laws(seed):
     document = with_levels(seed)
     report = check(document, reduced=is_reduced(seed))
@@ -118,7 +118,7 @@ def test_service_levels_agree_with_the_reference_and_the_laws(seed):
 
 @pytest.mark.slow
 def test_check_requires_the_routes_of_the_reference_where_features_meet():
-    for seed in range(examples(380)):
+    for seed in seeds(38):
         document = combined(seed)
         assert disagreements(document, check(document, reduced=is_reduced(seed))) == [], seed
         # These files have several faults, so one loss could stand in for another.

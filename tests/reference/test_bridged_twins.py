@@ -5,7 +5,7 @@ import pytest
 from tests.reference.bridged import faults_of
 from tests.reference.bridged_comparison import check, disagreements
 from tests.reference.bridged_twins import series
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 EDGES = ["edge1", "edge2", "edge3"]
 #: The keys that the link and the broker of the last edge get. Each breaks delivery or a budget in both directions.
@@ -70,7 +70,7 @@ def test_the_reductions_keep_a_leaf_whose_own_level_a_filter_tells_apart(level):
 @pytest.mark.slow
 def test_a_specification_holds_for_alike_edges_only_if_it_holds_for_each():
     # The seeds 2 and 18 take three times as long as the rest of the sample.
-    outcomes = series(range(300) if ALL else sorted({*range(30)} - {2, 18}))
+    outcomes = series(sorted({*seeds(30)} - {2, 18}))
     assert outcomes.keys() == {"holds", "fails", "odd"}
 
 

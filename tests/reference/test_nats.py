@@ -9,7 +9,7 @@ import pytest
 import momlint
 from tests.deployments.designs.kind_estates import ClusteredEstate, design_of, topology_text
 from tests.reference.nats import faults_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.reductions import forced_reductions
 from tests.support.repositories import write
 
@@ -31,7 +31,7 @@ def timed_links(estate, latency):
     return [link | {"latency_ms": latency(link["kind"], *link["between"])} for link in links]
 
 
-@pytest.mark.parametrize("seed", range(100 if ALL else 6))
+@pytest.mark.parametrize("seed", seeds(6))
 def test_check_agrees_with_the_reference(seed):
     estate, draw = ClusteredEstate(f"reference {seed}", most_servers=15), random.Random(seed)
 

@@ -13,30 +13,29 @@ from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import random_topology
 from tests.reference.routed_laws import LAWS, alone, broken_laws, size
 from tests.reference.routed_series import checked, compare, differences
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 RULES = Path(__file__).parents[2] / "rules"
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(2000 if ALL else 500))
+@pytest.mark.parametrize("seed", seeds(500))
 def test_check_agrees_with_the_reference_and_the_laws(seed):
     """Each file runs with and without the reductions. The sample takes the other laws in turn."""
     assert compare(seed).wrong == []
     others = [law for law in LAWS if law is not size]
-    assert broken_laws(seed, LAWS if ALL else (size, others[seed // 10 % len(others)])).wrong == []
+    assert broken_laws(seed, (size, others[seed // 10 % len(others)])).wrong == []
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(2000) if ALL else range(19, 35))
+@pytest.mark.parametrize("seed", seeds(16, first=19))
 def test_service_levels_agree_with_the_reference_and_the_laws(seed):
     assert compare(seed, has_levels=True).wrong == []
-    laws = LAWS if ALL else [LAWS[seed % len(LAWS)]]
-    assert broken_laws(seed, (alone, *laws), has_levels=True).wrong == []
+    assert broken_laws(seed, (alone, LAWS[seed % len(LAWS)]), has_levels=True).wrong == []
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(200 if ALL else 4))
+@pytest.mark.parametrize("seed", seeds(4))
 def test_nusmv_agrees_with_the_reference(seed):
     nusmv()
     topology = random_topology(Random(f"nusmv {seed}"))
@@ -44,26 +43,26 @@ def test_nusmv_agrees_with_the_reference(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(200 if ALL else 10))
+@pytest.mark.parametrize("seed", seeds(10))
 def test_a_proved_file_gets_a_certificate_that_verifies(seed):
     assert routed_certificates.compare(seed).wrong == []
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(500 if ALL else 8))
+@pytest.mark.parametrize("seed", seeds(8))
 def test_the_solvers_agree_on_the_exports(seed):
     nusmv()
     assert routed_exports.compare(seed).wrong == []
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(500 if ALL else 6))
+@pytest.mark.parametrize("seed", seeds(6))
 def test_a_planned_file_stays_proved(seed):
     assert routed_plans.compare(seed).wrong == []
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(200 if ALL else 3))
+@pytest.mark.parametrize("seed", seeds(3))
 def test_a_planned_file_with_service_levels_stays_proved(seed):
     assert routed_plans.compare(seed, has_levels=True).wrong == []
 

@@ -1,10 +1,6 @@
-"""After one random edit, `trace`, `why`, `diff`, `view`, `render` and `fix` agree with the reference, as `check` does.
-
-``MOMLINT_TEST_SEEDS=1000:4000`` selects other seeds.
-"""
+"""After one random edit, `trace`, `why`, `diff`, `view`, `render` and `fix` agree with the reference."""
 
 import json
-import os
 from itertools import permutations, product
 from pathlib import Path
 from random import Random
@@ -20,11 +16,10 @@ from momlint.tools.view.showing import faults_in
 from tests.reference.routed import NORMAL, REFUTING, RoutedNetwork, Scenario
 from tests.reference.routed_generator import edited, elements_of, sound_topology
 from tests.reference.routed_series import text_of, without_root_causes
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_folder")]
 
-SEEDS = range(*map(int, os.environ.get("MOMLINT_TEST_SEEDS", "0:2000" if ALL else "0:14").split(":")))
 VIOLATED = ("late", "lost")
 
 
@@ -166,7 +161,7 @@ def assert_fix_breaks_nothing(network, *, safe):
     assert not [finding for finding in result.gone if (finding.code, finding.data) in left]
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("seed", seeds(14))
 def test_all_commands_agree_with_the_reference(run, seed, monkeypatch):
     monkeypatch.setattr("momlint.tools.view.gathering.arrange", lambda *_: None)  # The layout decides no result.
     rng = Random(seed)
@@ -178,7 +173,7 @@ def test_all_commands_agree_with_the_reference(run, seed, monkeypatch):
     assert_fix_breaks_nothing(new, safe=seed % 2 == 0)
 
 
-@pytest.mark.parametrize("seed", SEEDS if ALL else SEEDS[:6])
+@pytest.mark.parametrize("seed", seeds(6))
 def test_diff_passes_no_broken_route_that_it_does_not_list(run, seed, monkeypatch):
     monkeypatch.setattr("momlint.analysers.routed.difference.MAX_PROMISED", 0)
     monkeypatch.setattr("momlint.analysers.routed.compared_scope.MAX_ENTRIES", 1)

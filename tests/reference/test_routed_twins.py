@@ -8,11 +8,11 @@ from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_series import checked, differences
 from tests.reference.routed_specs import random_spec
 from tests.reference.routed_twins import topology_with_odd_edge
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(140)))
+@pytest.mark.parametrize("seed", seeds(14))
 def test_the_reductions_keep_a_destination_that_differs(seed):
     rng = Random(f"odd destination {seed}")
     topology = topology_with_odd_edge(rng, seed)

@@ -21,6 +21,6 @@ def examples(count: int) -> int:
 SCALE = int(os.environ.get("MOMLINT_TEST_SCALE", "1"))
 
 
-def seeds(count: int) -> range:
+def seeds(count: int, first: int = 0) -> range:
     """Return the seeds of a series. CI runs exactly `count` of them."""
-    return range(count * SCALE)
+    return range(first, first + count * SCALE)
