@@ -20,6 +20,7 @@ if TYPE_CHECKING:
         Assumption,
         Coverage,
         Evidence,
+        Limit,
         Omission,
         Property,
         PropertyState,
@@ -35,6 +36,7 @@ __all__ = [
     "Coverage",
     "Evidence",
     "Finding",
+    "Limit",
     "MomlintError",
     "Omission",
     "Position",
@@ -65,7 +67,7 @@ _ELSEWHERE = {
     **dict.fromkeys(
         ("Verdict", "Status", "State", "Property", "PropertyState", "RequirementState"), "findings.verdict"
     ),
-    **dict.fromkeys(("Assumption", "Coverage", "Evidence", "Omission", "RequiredClient"), "findings.verdict"),
+    **dict.fromkeys(("Assumption", "Coverage", "Evidence", "Limit", "Omission", "RequiredClient"), "findings.verdict"),
 }
 
 

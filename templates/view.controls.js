@@ -88,14 +88,16 @@ function showTheme() {
 function showVerdict() {
   const isDetail = (text) => text.startsWith(" ");
   const sentences = data.verdict.filter((text) => !isDetail(text)).map((text) => h("p", {}, words(text)));
-  const details = data.verdict.filter(isDetail).map((text) => h("p", { class: "small" }, words(text)));
+  const isLimits = (text) => text.trimStart().startsWith("Not covered:");
+  const detail = (text) => h("p", { class: "small" }, words(text));
+  const details = data.verdict.filter((text) => isDetail(text) && !isLimits(text)).map(detail);
   // With several deployments, the details start with a line for each. Those lines are padded for a terminal.
   const deployments = data.deployments.map(([name, result]) => h("p", { class: "small" }, h("code", {}, name), ": ", words(result)));
   details.splice(0, deployments.length, ...deployments);
   const unfolded = Math.min(deployments.length, MOST_DETAILS) || 1;
   const folded = details.length > unfolded + 1 ? details.splice(unfolded) : [];
   sentences.at(-1)?.classList.add("outcome");
-  $("verdict").replaceChildren(...sentences, ...details);
+  $("verdict").replaceChildren(...sentences, ...details, ...data.verdict.filter(isLimits).map(detail));
   if (folded.length) $("verdict").append(h("details", {}, h("summary", { class: "small" }, `Assumptions and other details (${folded.length})`), folded));
   document.body.dataset.status = data.status;
 }

@@ -28,6 +28,7 @@ from momlint.findings.verdict import (
     Credit,
     ExemptRoute,
     LevelScope,
+    Limit,
     Property,
     ReachingClient,
     RequiredClient,
@@ -519,6 +520,8 @@ class Proof:
     service_levels: tuple[LevelScope, ...] = ()
     #: The number of topologies with a planned colour that does not bind every topic.
     with_planned_levels: int = 0
+    #: What the claims do not cover.
+    limits: frozenset[Limit] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

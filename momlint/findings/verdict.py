@@ -243,6 +243,25 @@ class Assumption(NamedTuple):
     links: int = 0
 
 
+class Limit(NamedTuple):
+    """Something that momlint did not check, although a reader could take a claim to include it.
+
+    `name` is a key of `momlint.report.limits.LIMITS`. `subjects` names the entries or links that it concerns, if its
+    wording lists them.
+    """
+
+    name: str
+    subjects: tuple[str, ...] = ()
+
+
+def merged_limits(limits: Iterable[Limit]) -> tuple[Limit, ...]:
+    """Return one limit for each name, with all its subjects. Names and subjects are sorted."""
+    subjects: dict[str, set[str]] = {}
+    for limit in limits:
+        subjects.setdefault(limit.name, set()).update(limit.subjects)
+    return tuple(Limit(name, tuple(sorted(subjects[name]))) for name in sorted(subjects))
+
+
 class Omission(enum.StrEnum):
     """Why a verdict does not cover a declared link."""
 
@@ -326,3 +345,4 @@ class Verdict(NamedTuple):
     unprotected: tuple[str, ...] = ()
     #: The groups of topics of each topology in which an entry has its own ``tolerate``.
     service_levels: tuple[LevelScope, ...] = ()
+    limits: tuple[Limit, ...] = ()

@@ -29,12 +29,14 @@ from momlint.findings.verdict import (
     Credit,
     Evidence,
     ExemptRoute,
+    Limit,
     Property,
     PropertyState,
     RequirementState,
     State,
     Status,
     Verdict,
+    merged_limits,
     total_coverage,
 )
 
@@ -73,6 +75,7 @@ def decide(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Verdi
         exemptions=proof.exemptions,
         unprotected=tuple(sorted(set(proof.unprotected))),
         service_levels=proof.service_levels,
+        limits=merged_limits(_limits(proof)),
     )
 
 
@@ -231,6 +234,12 @@ def _assumptions(proof: Proof) -> Iterator[Assumption]:
         yield Assumption("after-failure-keep")
 
 
+def _limits(proof: Proof) -> Iterator[Limit]:
+    yield from proof.limits
+    if proof.specifications_without_failures:
+        yield Limit("specifications-in-failures")
+
+
 def _evidence(findings: Iterable[Finding]) -> tuple[Evidence, ...]:
     evidence = {
         Evidence(finding.code, finding.file, finding.span.start.line, is_acceptable=finding.meaning.is_acceptable)
@@ -274,6 +283,7 @@ def combine(verdicts: Sequence[Verdict]) -> Verdict:
         exemptions=tuple(exemptions),
         unprotected=tuple(sorted(unprotected)),
         service_levels=tuple(sorted(level for verdict in verdicts for level in verdict.service_levels)),
+        limits=merged_limits(limit for verdict in verdicts for limit in verdict.limits),
     )
 
 

@@ -22,7 +22,8 @@ from momlint.report.assumptions import (
     assumed_recovery,
     exempt_lines,
 )
-from momlint.report.link_coverage import covered_lines, links_claim, omitted_lines
+from momlint.report.limits import not_covered
+from momlint.report.link_coverage import covered_lines, links_claim
 
 #: The claim of a proof whose requirements hold without any route between two brokers.
 _ONLY_LOCAL: Final = "each topic has its publisher and its subscriber at one broker"
@@ -73,7 +74,8 @@ def proved(report: Report) -> tuple[str, list[str]]:
     return main_claim, [
         *_scope(report),
         *_also_proved(other_claims),
-        *(omitted_lines(coverage) if coverage.covered else covered_lines(coverage)),
+        *(() if coverage.covered else covered_lines(coverage)),
+        *not_covered(report.verdict, has_claims=True),
         *_unchecked_delivery(report.proof),
         *assumed_conditions(report),
         *assumed_of_clients(report.verdict.requirements, report.proof.reaching),
@@ -89,8 +91,11 @@ def proved_briefly(report: Report) -> tuple[str, list[str]]:
     if len(report.verdict.deployments) < 2:  # The line of each deployment has its own claims.
         lines += _also_proved(other_claims)[:1]
     coverage = report.verdict.coverage
-    lines += omitted_lines(coverage) if coverage.covered else covered_lines(coverage)
-    lines += (*exempt_lines(report.proof), *_unchecked_delivery(report.proof))
+    if not coverage.covered:
+        lines += covered_lines(coverage)
+    lines += exempt_lines(report.proof)
+    lines += not_covered(report.verdict, has_claims=True)
+    lines += _unchecked_delivery(report.proof)
     return main_claim, lines
 
 
@@ -125,11 +130,7 @@ def _claims(report: Report, *, with_provisos: bool) -> Iterator[str]:
     if proof.slowest_ms and holds(verdict, Property.BUDGETS):
         yield f"routes with a latency budget take at most {proof.slowest_ms:,.15g} ms"
     if proof.specifications and holds(verdict, Property.SPECIFICATIONS):
-        claim = counted(proof.specifications, "specification holds", "specifications hold")
-        if proof.specifications_without_failures:
-            scenarios = " and the declared scenarios" if any(proof.specifications_without_failures) else ""
-            claim += f" in normal operation{scenarios} (specifications omit tolerated failures)"
-        yield claim
+        yield counted(proof.specifications, "specification holds", "specifications hold")
     if verdict.coverage.covered and holds(verdict, Property.LINKS):
         yield links_claim(verdict.coverage)
     statements: Counter[ProvedStatement] = Counter()

@@ -14,6 +14,7 @@ from momlint.report import assumptions, causes, claims, obstacles
 from momlint.report.census import unchecked_lines, unchecked_summary
 from momlint.report.deployments import DEPLOYMENTS_SHOWN, deployment_lines, proved_share
 from momlint.report.folding import folded
+from momlint.report.limits import NOT_COVERED, not_covered
 from momlint.report.link_coverage import covered_lines
 
 #: The words that begin the verdict. Scripts search for them, so they never change and begin no other line.
@@ -79,14 +80,14 @@ def _in_full(report: Report, requirements_named: int) -> tuple[str, list[str]]:
     verdict = report.verdict
     clause, details = _WORDINGS[verdict.status](report)
     if verdict.status is not Status.PROVED:
-        details += _partial_results(report, requirements_named)
+        details += _partial_results(report, requirements_named, has_claims=_claims_something(report))
         if _claims_something(report) or verdict.status is Status.NOTHING_TO_PROVE:
             details += assumptions.assumed_conditions(report)
             details += assumptions.assumed_of_clients(verdict.requirements, report.proof.reaching)
         details += assumptions.assumed_of_covered_links(report)
         details += assumptions.assumed_recovery(verdict.assumptions)
     details += assumptions.covered_values(report.verdict, verbose=True)
-    return clause, [*details, *unchecked_lines(verdict.census), *_limits(report)]
+    return clause, [*details, *unchecked_lines(verdict.census), *_run_remarks(report)]
 
 
 def _in_brief(report: Report, requirements_named: int) -> tuple[str, list[str]]:
@@ -104,15 +105,17 @@ def _in_brief(report: Report, requirements_named: int) -> tuple[str, list[str]]:
         is_unaffected = all(entry.state is State.HOLDS for entry in verdict.requirements)
         if verdict.status is Status.FAILED and is_unaffected:
             details += covered_lines(verdict.coverage)
+            details += not_covered(verdict, has_claims=False)
         else:
-            details += _partial_results(report, requirements_named)
+            has_claims = _claims_something(report) and verdict.status is not Status.FAILED
+            details += _partial_results(report, requirements_named, has_claims=has_claims)
         has_assumptions = _claims_something(report) or verdict.coverage.covered or BASE_RUNS in report.proof.assumed
         last_sentences = (
             [assumptions.assumed_briefly(report)] if has_assumptions and verdict.status is not Status.FAILED else []
         )
     if verdict.status is not Status.FAILED:
         details += assumptions.covered_values(report.verdict, verbose=False)
-    details += (*unchecked_summary(verdict.census), *_limits(report))
+    details += (*unchecked_summary(verdict.census), *_run_remarks(report))
     last_sentences = [*filter(None, last_sentences)]
     if last_sentences and not {*_in_full(report, requirements_named)[1]} <= {*details, *last_sentences}:
         last_sentences.append("See `--verbose`.")
@@ -123,7 +126,7 @@ def _packed(sentences: Sequence[str]) -> list[str]:
     """Fill lines with sentences. A sentence is divided only if it is longer than a line."""
     lines: list[str] = []
     for sentence in sentences:
-        if lines and len(lines[-1]) + len(sentence) < _LINE_LENGTH:
+        if lines and len(lines[-1]) + len(sentence) < _LINE_LENGTH and not sentence.startswith(NOT_COVERED):
             lines[-1] += f" {sentence}"
         else:
             lines += folded(sentence, _LINE_LENGTH, len(INDENT)).split("\n")
@@ -136,16 +139,17 @@ def _claims_something(report: Report) -> bool:
     return any(entry.state is State.HOLDS for entry in verdict.requirements) or bool(proved_share(verdict.deployments))
 
 
-def _partial_results(report: Report, requirements_named: int) -> list[str]:
+def _partial_results(report: Report, requirements_named: int, *, has_claims: bool) -> list[str]:
     from momlint.report.requirements import requirement_lines
 
     return [
         *covered_lines(report.verdict.coverage),
         *requirement_lines(report.verdict.requirements, requirements_named),
+        *not_covered(report.verdict, has_claims=has_claims),
     ]
 
 
-def _limits(report: Report) -> Iterator[str]:
+def _run_remarks(report: Report) -> Iterator[str]:
     """Yield the bounds of the checks, and what the run has left out or could leave out."""
     proof = report.proof
     yield from proof.bounds

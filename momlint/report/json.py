@@ -14,7 +14,7 @@ from momlint.base.escaping import json_printable
 from momlint.base.old_files import is_old, plain_name
 from momlint.findings import span_object
 from momlint.findings.masking import mask
-from momlint.findings.verdict import LevelScope, SolverCheck
+from momlint.findings.verdict import LevelScope, Limit, SolverCheck
 from momlint.report.census import census_object
 from momlint.report.requirements import count_by_state
 
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from momlint.findings import Affected, Data, Finding, Related, Report, Witness
     from momlint.findings.root_causes import RootCause
     from momlint.findings.verdict import Coverage, DeploymentState, Evidence, PropertyState, RequirementState, Verdict
+from momlint.report.limits import described_limit
 
 #: Increase this when a key is removed or changes its meaning. Adding a key does not need a new version.
 VERSION = 1
@@ -70,7 +71,7 @@ def _verdict_text(verdict: Verdict) -> str:
 
 
 def verdict_object(verdict: Verdict) -> dict[str, Any]:
-    """Convert a verdict to a JSON object. Every key is always present."""
+    """Convert a verdict to a JSON object."""
     return {
         "status": verdict.status.value,
         "properties": [_property_object(checked) for checked in verdict.properties],
@@ -80,10 +81,15 @@ def verdict_object(verdict: Verdict) -> dict[str, Any]:
         "coverage": coverage_object(verdict.coverage),
         "census": census_object(verdict.census),
         "deployments": [*map(_deployment, verdict.deployments)],
+        **({"limits": [*map(_limit_object, verdict.limits)]} if verdict.limits else {}),
         **({"exemptions": [route._asdict() for route in verdict.exemptions]} if verdict.exemptions else {}),
         **({"unprotected": list(verdict.unprotected)} if verdict.unprotected else {}),
         **({"service_levels": [*map(_service_level, verdict.service_levels)]} if verdict.service_levels else {}),
     }
+
+
+def _limit_object(limit: Limit) -> dict[str, Any]:
+    return {"name": limit.name, "subjects": list(limit.subjects), "description": described_limit(limit)}
 
 
 def _service_level(level: LevelScope) -> dict[str, Any]:

@@ -33,14 +33,11 @@ def links_claim(coverage: Coverage) -> str:
 
 
 def covered_lines(coverage: Coverage) -> Iterator[str]:
-    """Yield the share of covered links and the reasons for the rest, if the input declares any such link."""
+    """Yield the share of covered links, if the input declares any such link."""
     if coverage.declared:
         yield f"Covered: {share(coverage)}."
-    yield from omitted_lines(coverage)
 
 
-def omitted_lines(coverage: Coverage) -> Iterator[str]:
-    """Yield a line that counts the omitted links by reason, if there are any."""
-    if coverage.omitted:
-        reasons = ", ".join(f"{OMISSIONS[reason]} ({number:,})" for reason, number in coverage.omitted)
-        yield f"Not covered: {reasons}. `momlint inspect` lists these links."
+def omitted_links(coverage: Coverage) -> str:
+    """Count the omitted links by reason."""
+    return ", ".join(f"{OMISSIONS[reason]} ({number:,})" for reason, number in coverage.omitted)

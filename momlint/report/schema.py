@@ -122,6 +122,8 @@ def _verdict() -> dict[str, Any]:
     solver_checks = [check.value for check in SolverCheck if check is not SolverCheck.NONE]
     credit = {"solver": {"enum": solver_checks}, "trusted": list_of({"enum": [work.value for work in Trusted]})}
     checked = {"name": name, "state": state, "findings": findings, "engines": TEXTS}
+    wording = {**TEXT, "description": "The wording can change."}
+    limit = object_of({"name": TEXT, "subjects": TEXTS, "description": wording})
     entry = object_of(requirement, {"clients": list_of(client)})
     return object_of(
         {
@@ -133,6 +135,7 @@ def _verdict() -> dict[str, Any]:
         },
         {
             "coverage": _link_coverage(),
+            "limits": {**list_of(limit), "description": "What the claims do not cover."},
             "exemptions": list_of(_exempt_route()),
             "unprotected": TEXTS,
             "service_levels": list_of(

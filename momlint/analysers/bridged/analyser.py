@@ -14,6 +14,7 @@ from momlint.analysers.bridged.asking import DISAGREEMENT
 from momlint.analysers.bridged.claims import forbidden_claims, keys_allowing_duplicates, survival_claims
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.credits import credits_of
+from momlint.analysers.bridged.limits import declared_limits
 from momlint.analysers.checks import checks_of
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.scopes import specifications_without_failures, tolerated_loss
@@ -145,6 +146,7 @@ class _BridgedAnalysis:
             Property.BUDGETS: context.required_routes and has_budget,
             Property.SPECIFICATIONS: context.specifications,
         }
+        properties = [name for name, is_checked in checked.items() if is_checked]
         return Outcome(
             Summary(
                 brokers=len(topology.brokers),
@@ -175,9 +177,10 @@ class _BridgedAnalysis:
                 requirements=context.ledger.records(context.loaded),
                 claims=claims | survivors,
                 assumed=dict.fromkeys(sorted(context.assumed - context.settled), 0),
-                checked=frozenset(name for name, is_checked in checked.items() if is_checked),
+                limits=frozenset((*context.not_covered, *declared_limits(topology, properties))),
+                checked=frozenset(properties),
                 credits=credits_of(
-                    (name for name, is_checked in checked.items() if is_checked),
+                    properties,
                     context.followed,
                     context.request.engine,
                     specifications=context.specifications,

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
     from momlint.analysers.bridged.loops.advice import Adviser
     from momlint.analysers.bridged.propagation.outcomes import Outcomes
+    from momlint.findings.verdict import Limit
     from momlint.model.topology.load import LoadedTopology
 
 #: The default time limit per query, in seconds.
@@ -60,6 +61,8 @@ class BridgedContext:
         #: The conditions that the clusters of the required stores assume, and those that the clients' links replace.
         self.assumed: set[str] = set()
         self.settled: frozenset[str] = frozenset()
+        #: What the checks have left out, for the verdict's ``Not covered``.
+        self.not_covered: set[Limit] = set()
         #: The MOM816 problems, each of which makes the result incomplete.
         self.gaps: list[Problem] = []
         self.delivery_drafts: list[Draft] = []

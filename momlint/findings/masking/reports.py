@@ -74,6 +74,7 @@ def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
     return verdict._replace(
         requirements=requirements,
         assumptions=assumptions,
+        limits=tuple(limit._replace(subjects=tuple(map(mask_text, limit.subjects))) for limit in verdict.limits),
         census=census,
         deployments=deployments,
         exemptions=exemptions,

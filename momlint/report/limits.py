@@ -1,0 +1,38 @@
+"""Words what a verdict does not cover."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from momlint.base.phrasing import listed
+from momlint.findings.verdict import Limit, Verdict
+from momlint.report.link_coverage import omitted_links
+
+#: These words always begin a line.
+NOT_COVERED: Final = "Not covered:"
+#: A noun phrase for each limit, in the order of the verdict. ``{subjects}`` stands for `Limit.subjects`.
+LIMITS: Final = {
+    "messages-during-failover": "messages sent before the network has reacted to a failure (see `durable`)",
+    "specifications-in-failures": "specifications in tolerated failures",
+}
+
+
+def described_limit(limit: Limit) -> str:
+    """Return the noun phrase for one limit."""
+    return LIMITS[limit.name].format(subjects=listed(limit.subjects) if limit.subjects else "")
+
+
+def not_covered(verdict: Verdict, *, has_claims: bool) -> Iterator[str]:
+    """Yield one line for the limits and the omitted links, if there are any. A verdict without claims has no limits."""
+    clauses = []
+    if has_claims:
+        order = list(LIMITS)
+        for limit in sorted(verdict.limits, key=lambda limit: order.index(limit.name)):
+            clauses.append(described_limit(limit))
+    advice = ""
+    if verdict.coverage.omitted:
+        clauses.append(omitted_links(verdict.coverage))
+        advice = " `momlint inspect` lists these links."
+    if clauses:
+        yield f"{NOT_COVERED} {'; '.join(clauses)}.{advice}"
