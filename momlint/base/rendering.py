@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 @functools.cache
 def template(name: str) -> Template:
-    """Return the template `name`, such as ``cut.smt2.j2``.
+    """Return the template `name`, such as ``smt/cut.smt2.j2``.
 
     Rendering fails on undefined variables. Raises `momlint.base.errors.InternalError` if the template is missing.
     """

@@ -16,9 +16,11 @@ CHECKOUT = Path(resources.__file__).parents[2]
 
 
 def test_a_checkout_reads_its_own_folders() -> None:
-    text = (CHECKOUT / "templates" / "trap.smt2.j2").read_text(encoding="utf-8")
-    assert resources.read_text("templates", "trap.smt2.j2") == text
-    assert {"bounded.smt2.j2", "cut.smt2.j2", "trap.smt2.j2"} <= set(resources.names("templates", ".smt2.j2"))
+    text = (CHECKOUT / "templates" / "smt/trap.smt2.j2").read_text(encoding="utf-8")
+    assert resources.read_text("templates", "smt/trap.smt2.j2") == text
+    assert {"smt/bounded.smt2.j2", "smt/cut.smt2.j2", "smt/trap.smt2.j2"} <= set(
+        resources.names("templates", ".smt2.j2")
+    )
 
 
 def test_a_missing_file_is_an_internal_error() -> None:

@@ -55,7 +55,5 @@ def test_the_first_example_reaches_each_named_module_and_template(run):
 
 def test_the_index_lists_exactly_the_solver_templates():
     index = (CHECKOUT / "templates" / "README.md").read_text(encoding="utf-8")
-    queries = {
-        path.name for path in (CHECKOUT / "templates").glob("*.j2") if not path.name.startswith(("view", "studio"))
-    }
+    queries = {f"{path.parent.name}/{path.name}" for path in (CHECKOUT / "templates").glob("sm[tv]/*.j2")}
     assert set(re.findall(r"`(\S+\.j2)`", index)) == queries

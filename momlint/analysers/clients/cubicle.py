@@ -76,7 +76,7 @@ class Unsafe(NamedTuple):
 
 def render(form: PubsubModel, name: str) -> str:
     """Render the clients and all their properties as one Cubicle file."""
-    return template("clients.cub.j2").render(m=CubicleModel(form), name=_comment(name))
+    return template("smt/clients.cub.j2").render(m=CubicleModel(form), name=_comment(name))
 
 
 class _Infeasible(Exception):

@@ -1,6 +1,6 @@
 """Decides the bounded failover check with an SMT solver, which chooses the events, their order and the failures.
 
-templates/failover.smt2.j2 gives every step a timestamp, so each model is a run of the protocol. Unlike `explore`, this
+``failover.smt2.j2`` gives every step a timestamp, so each model is a run of the protocol. Unlike `explore`, this
 engine uses no state-space reduction. The two engines share only the data model.
 
 The code uses the template's letters, because they form the names of solver variables:
@@ -302,7 +302,7 @@ class _Script:
         world = self.world
         publishers = self.publishers
         crashes = combinations(self.failures, world.bound.crashes + 1)
-        return template("failover.smt2.j2").render(
+        return template("smt/failover.smt2.j2").render(
             events=self.events,
             options=self.options,
             sites=self.sites,

@@ -94,7 +94,7 @@ class DomainQuery(NamedTuple):
         def members_of(pools: Collection[int]) -> list[int]:
             return [member for member, pool in enumerate(pool_of) if pool in pools]
 
-        return template("stores.smt2.j2").render(
+        return template("smt/stores.smt2.j2").render(
             self._asdict(), pool_of=pool_of, members_of=members_of, most_domains=most_domains
         )
 

@@ -44,7 +44,7 @@ class StoreQuery(NamedTuple):
 
     def script(self) -> str:
         """Return a script that has a model if some placement and failure stop the store."""
-        return template("stores.smt2.j2").render(self._asdict())
+        return template("smt/stores.smt2.j2").render(self._asdict())
 
 
 def shape_of(placement: CopyPlacement, copies: int, needs: int, outage: Outage) -> StoreQuery:

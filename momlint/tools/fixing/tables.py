@@ -168,7 +168,7 @@ class RouteSolver:
             for (colour, location), hops in self._hops.items()
         ]
         levels = sorted({level for entry in entries for hop in entry.hops if hop.falls for level in hop.falls})
-        text: str = template("fix_routes.smt2.j2").render(
+        text: str = template("smt/fix_routes.smt2.j2").render(
             p=_Problem(entries, tables, levels), title="which rows have to change?"
         )
         return text

@@ -4,7 +4,7 @@ Each box of a case is a *piece* of a box of the opening picture, its *origin*. A
 stack, keep the position of their origin. The brokers that leave a stack take the nearest free places, preferably in
 the stack's own layer. A link whose ends stay keeps its path. All lengths are in pixels.
 
-``templates/view.anchoring.js`` applies the same rules to the cases that have no layout in the page.
+``templates/web/view.anchoring.js`` applies the same rules to the cases that have no layout in the page.
 """
 
 from __future__ import annotations

@@ -67,7 +67,7 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
     # The template needs only the names and the attributes of the elements.
     elements = Picture(picture.name, picture.file, picture.kind, picture.brokers, picture.links, noun=picture.noun)
     elements = replace(elements, parts=picture.parts, part_links=picture.part_links, clients=picture.clients)
-    return template("view.svg.j2").render(
+    return template("web/view.svg.j2").render(
         picture=_printable(masked(elements)),
         sheet=sheet,
         width=width,

@@ -3,7 +3,7 @@
 A broker is drawn in its outermost set that is not *opened* (see `momlint.tools.view.broker_sets`). It has a box of its
 own if there is no such set, or if it is in the *focus*.
 
-``templates/view.overview.js`` applies the same rules to the sets that the reader opens.
+``templates/web/view.overview.js`` applies the same rules to the sets that the reader opens.
 
 The labels of an overview:
 

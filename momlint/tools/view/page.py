@@ -55,7 +55,7 @@ _SCRIPTS = (
     "clients",
     "controls",
 )
-_SHEETS = ("view.css", "view.clients.css")
+_SHEETS = ("web/view.css", "web/view.clients.css")
 
 
 def page(gathered: PageContent, title: str) -> str:
@@ -64,7 +64,7 @@ def page(gathered: PageContent, title: str) -> str:
     sheets = _SHEETS if has_clients else _SHEETS[:1]
     styles = "".join(resources.read_text("templates", name) for name in sheets)
     script = _script([name for name in _SCRIPTS if has_clients or name != "clients"])
-    return template("view.html.j2").render(
+    return template("web/view.html.j2").render(
         title=printable(title),
         version=__version__,
         styles=styles,
@@ -77,9 +77,9 @@ def page(gathered: PageContent, title: str) -> str:
 
 def studio_page(data: dict[str, Any]) -> tuple[str, str]:
     """Return the studio page and its content security policy, which allows requests to the studio server."""
-    styles = "\n".join(resources.read_text("templates", name) for name in (*_SHEETS, "studio.css"))
-    script = _script(_SCRIPTS) + resources.read_text("templates", "studio.js")
-    text = template("studio.html.j2").render(
+    styles = "\n".join(resources.read_text("templates", name) for name in (*_SHEETS, "web/studio.css"))
+    script = _script(_SCRIPTS) + resources.read_text("templates", "web/studio.js")
+    text = template("web/studio.html.j2").render(
         title=printable(data["title"]),
         version=__version__,
         styles=styles,
@@ -96,7 +96,7 @@ def studio_page(data: dict[str, Any]) -> tuple[str, str]:
 
 def _script(names: Sequence[str]) -> str:
     """Join the parts of the page's script into one scope."""
-    parts = "\n".join(resources.read_text("templates", f"view.{name}.js") for name in names)
+    parts = "\n".join(resources.read_text("templates", f"web/view.{name}.js") for name in names)
     return f'"use strict";\n(() => {{\n{parts}}})();\n'
 
 

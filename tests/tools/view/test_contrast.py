@@ -8,7 +8,7 @@ import pytest
 
 from tests.support.paths import CHECKOUT
 
-STYLES = (CHECKOUT / "templates" / "view.css").read_text()
+STYLES = (CHECKOUT / "templates" / "web" / "view.css").read_text()
 TEXT = [
     *(("ink", background) for background in ("paper", "sheet", "broker", "on", "mark", "ok", "moved", "cut", "many")),
     *(("ink", background) for background in ("note-soft", "error-soft")),

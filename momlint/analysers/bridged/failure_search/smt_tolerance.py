@@ -221,7 +221,7 @@ class ToleranceQuery:
         variables = self.model.variables
         budgets = [([variables[unit] for unit in budget.units], budget.limit) for budget in self.model.budgets]
         alternatives = [_limits_of(self.model, case) for case in self.model.alternatives]
-        return template("relay_tolerance.smt2.j2").render(
+        return template("smt/relay_tolerance.smt2.j2").render(
             vars(self), conditions=self.model.conditions, budgets=budgets, ways=reasons, alternatives=alternatives
         )
 

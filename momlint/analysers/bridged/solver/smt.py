@@ -216,7 +216,7 @@ class _Walks:
 
     def _session(self, layers: dict[int, list[int]], length: int) -> SolverSession:
         within = {hop: set(numbers) for hop, numbers in layers.items()}
-        text = template("relay.smt2.j2").render(
+        text = template("smt/relay.smt2.j2").render(
             layers=range(1, length + 1),
             steps=layers,
             last=length,

@@ -59,7 +59,7 @@ class FilterQuery(NamedTuple):
                 for numbers, token in zip(levels, shape.tokens, strict=False):
                     if token is not None:
                         numbers.setdefault(token, len(numbers))
-        return template("relay_filters.smt2.j2").render(self._asdict(), levels=levels)
+        return template("smt/relay_filters.smt2.j2").render(self._asdict(), levels=levels)
 
 
 def is_covered(relay: Relay, topic_class: TopicClass, borders: Sequence[Border]) -> bool:

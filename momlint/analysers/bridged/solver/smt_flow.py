@@ -67,7 +67,7 @@ class OutageQuery(NamedTuple):
     def script(self) -> str:
         """Return the SMT-LIB script."""
         hops = dict(enumerate(self.hops, self.first_hop))
-        return template("relay_outage.smt2.j2").render(self._asdict(), hops=hops)
+        return template("smt/relay_outage.smt2.j2").render(self._asdict(), hops=hops)
 
 
 class TimeBudget(NamedTuple):
@@ -134,7 +134,7 @@ class HopGraph(NamedTuple):
 
     def script(self, *, counting: bool) -> str:
         """Return the SMT-LIB script for loops and, with `counting`, duplicates."""
-        return template("relay_flow.smt2.j2").render(**self._asdict(), counting=counting)
+        return template("smt/relay_flow.smt2.j2").render(**self._asdict(), counting=counting)
 
     def requirement_script(
         self,
@@ -149,7 +149,7 @@ class HopGraph(NamedTuple):
         `counted` has the nodes that cross links, each with their number.
         """
         claims = {"arriving": arriving, "absent": absent}
-        return template("relay_requirement.smt2.j2").render(
+        return template("smt/relay_requirement.smt2.j2").render(
             sources=self.sources,
             decisions=self.decisions,
             counted=dict(counted),
@@ -334,7 +334,7 @@ def trees_script(relay: Relay, families: Sequence[TopicFamily]) -> str:
         # An edge that returns or multiplies messages counts twice, which makes it a cycle.
         for port in ends - core:
             ports[port] += [name, name] if _is_cycle(relay, arcs) else [name]
-    return template("relay_trees.smt2.j2").render(edges=names, ports=ports.values())
+    return template("smt/relay_trees.smt2.j2").render(edges=names, ports=ports.values())
 
 
 def _is_cycle(relay: Relay, arcs: Sequence[Arc]) -> bool:

@@ -50,7 +50,7 @@ class OrderQuery(NamedTuple):
 
     def script(self) -> str:
         """Return the SMT-LIB script."""
-        return template("relay_order.smt2.j2").render(self._asdict())
+        return template("smt/relay_order.smt2.j2").render(self._asdict())
 
 
 def order_query(

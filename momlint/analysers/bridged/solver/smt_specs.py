@@ -53,7 +53,7 @@ class SpecQuery(NamedTuple):
         groups = strong_components(dict(enumerate(self.successors)), range(len(self.successors)))
         components = {state: number for number, group in enumerate(groups) if len(group) > 1 for state in group}
         width = max(map(len, groups), default=1).bit_length()
-        return template("relay_spec.smt2.j2").render(self._asdict(), components=components, width=width)
+        return template("smt/relay_spec.smt2.j2").render(self._asdict(), components=components, width=width)
 
 
 def spec_query(relay: Relay, found: TopicClass, formula: Formula) -> SpecQuery:

@@ -83,7 +83,7 @@ def render_smv(export: Export, specs: Sequence[int] | None = None) -> str:
         spec, formula = model.formulas[number]
         written = writer.write(fold(formula, partial(_by_colour, export)))
         written_specs.append((spec.logic, _shown(spec.name or spec.text), export.is_declared[number], written))
-    return template("relay.smv.j2").render(
+    return template("smv/relay.smv.j2").render(
         **common,
         symbols=symbols,
         legend=[
@@ -110,7 +110,7 @@ def render_smt2(export: Export) -> str:
     counts["l"] = len(export.links) + 1
     letters = {"src": "b", "node": "b", "colour": "c", "topic": "t", "name": "t", "demand": "d", "via": "l"}
     letters["probe_via"] = "l"
-    return template("relay_export.smt2.j2").render(
+    return template("smt/relay_export.smt2.j2").render(
         **_common(export),
         symbols={variable: _numbers(letter, counts[letter]) for variable, letter in letters.items()},
         texts={**texts, "demand": DEMANDS},

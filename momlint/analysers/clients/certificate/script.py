@@ -125,4 +125,4 @@ def term(word: str, terms: Sequence[str]) -> str:
 
 def render(script: InvariantScript) -> str:
     """Render a script as SMT-LIB text."""
-    return template("clients.smt2.j2").render(s=script, number_of=number_of, term=term)
+    return template("smt/clients.smt2.j2").render(s=script, number_of=number_of, term=term)

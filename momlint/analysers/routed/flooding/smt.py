@@ -1,6 +1,6 @@
 """Decide the bounded recovery check with an SMT solver, which chooses the timing of all steps.
 
-Each failure sequence gets one script (templates/flooding.smt2.j2) with a timestamp for every possible step. Unlike
+Each failure sequence gets one script (templates/smt/flooding.smt2.j2) with a timestamp for every possible step. Unlike
 `explore`, this engine uses no state-space reduction. The two engines share only the data model.
 
 A solver variable is named by a prefix and the id of a notice or of one transmitted copy:
@@ -310,7 +310,7 @@ class _Script:
             if self.alive[-1][broker]
             for port in world.ports[broker]
         ]
-        return template("flooding.smt2.j2").render(
+        return template("smt/flooding.smt2.j2").render(
             width=self.width,
             strikes=self.strikes,
             brokers=world.n,

@@ -1,6 +1,6 @@
 """Decide routing queries with an SMT solver by searching for *traps*: sets of brokers that a message cannot leave.
 
-Start with `engine`, which builds the verdict. ``templates/*.smt2.j2`` hold the encodings, and `encode` and `entries`
+Start with `engine`, which builds the verdict. ``templates/smt/`` holds the encodings, and `encode` and `entries`
 supply their data. `solve` enumerates the failed deliveries, `cutsets` answers fault-tolerance queries, and `witnessed`
 confirms large queries. Importing this package does not import z3, pysmt or jinja2.
 """

@@ -304,7 +304,7 @@ class BudgetScript(RouteScript):
 
     def text(self, names: CommentNames | None = None) -> str:
         """Render the script, with comments if `names` is given."""
-        return template("budgets.smt2.j2").render(s=self, names=names)
+        return template("smt/budgets.smt2.j2").render(s=self, names=names)
 
 
 def check_stubs(model: BudgetModel) -> None:

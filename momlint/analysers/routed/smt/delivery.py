@@ -77,7 +77,7 @@ class SeparationScript:
 
     def text(self) -> str:
         """Render the script."""
-        return template("separations.smt2.j2").render(s=self)
+        return template("smt/separations.smt2.j2").render(s=self)
 
 
 def _any_joined(terms: Mapping[Server, str], paths: CorePaths, unprotected: frozenset[int]) -> str:
@@ -138,7 +138,7 @@ class LossScript(RouteScript):
 
     def text(self, names: CommentNames | None = None) -> str:
         """Render the script, with comments if `names` is given."""
-        return template("losses.smt2.j2").render(s=self, names=names)
+        return template("smt/losses.smt2.j2").render(s=self, names=names)
 
 
 def loss_scripts(model: BudgetModel, demands: Iterable[Demand]) -> Iterator[LossScript]:

@@ -72,5 +72,5 @@ def too_far(
     model: BudgetModel, budgets: Collection[Budget], open_script: Callable[[str], SolverSession]
 ) -> set[Budget]:
     """Return those of the `budgets` that the distances of their routes do not prove. May raise `GaveUp`."""
-    session = open_script(template("distances.smt2.j2").render(s=DistanceScript(model, budgets)))
+    session = open_script(template("smt/distances.smt2.j2").render(s=DistanceScript(model, budgets)))
     return {budget for number, budget in enumerate(budgets) if session.find(f"over_{number}") is not None}

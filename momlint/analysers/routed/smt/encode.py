@@ -1,6 +1,6 @@
 """Convert a routing query into template data: `PathScript` for routing tables and `CutScript` for connectivity.
 
-The encodings are in ``templates/*.smt2.j2``. This module supplies their hops, colours and sources. A *colour* is a
+The encodings are in ``templates/smt/*.smt2.j2``. This module supplies their hops, colours and sources. A *colour* is a
 failure scenario, and a *delta* is a routing entry in which a colour differs from the base table.
 
 For unbounded arrival queries, `EntryGraph` builds the script from `PathScript`. Other scripts cover many destinations,
@@ -53,12 +53,12 @@ def template_of(question: RoutingQuery, n: int) -> str:
     if an ``arrive-within`` query has a missing or negative bound.
     """
     if question.kind == "connected":
-        return "cut.smt2.j2"
+        return "smt/cut.smt2.j2"
     if question.kind == "arrive":
-        return "trap.smt2.j2"
+        return "smt/trap.smt2.j2"
     if question.bound is None or question.bound < 0:
         raise ValueError("a hop limit query needs a bound of at least 0")
-    return "trap.smt2.j2" if question.bound >= n - 1 else "bounded.smt2.j2"
+    return "smt/trap.smt2.j2" if question.bound >= n - 1 else "smt/bounded.smt2.j2"
 
 
 class _Arcs:
@@ -213,7 +213,7 @@ class _Encoder:
 
     def __init__(self, overlay: Overlay, question: RoutingQuery) -> None:
         n = overlay.n
-        self._bound = question.bound if template_of(question, n) == "bounded.smt2.j2" else None
+        self._bound = question.bound if template_of(question, n) == "smt/bounded.smt2.j2" else None
         self._overlay = overlay
         self._n = n
         self._arcs = _Arcs(overlay, question)

@@ -223,7 +223,7 @@ class SmtEngine:
     def _check(self, name: str, limits: SolverLimits, **data: object) -> None:
         """Raise `WrongWitness` if the solver finds a wrong label with the template `name`."""
         self.has_used_witness = True
-        if open_session(self._solver, template(f"{name}.smt2.j2").render(**data), limits).find() is not None:
+        if open_session(self._solver, template(f"smt/{name}.smt2.j2").render(**data), limits).find() is not None:
             raise WrongWitness(phrase("witness-refused", engine=self.name))
 
     def survey(

@@ -60,7 +60,7 @@ def expected_seconds(overlay: Overlay, question: RoutingQuery) -> float:
     The estimate assumes correct tables. Each failing colour and destination adds about 0.5 ms. Above ten seconds the
     result is a lower bound. Raises `ValueError` for an invalid hop bound.
     """
-    layers = max(1, question.bound or 0) if template_of(question, overlay.n) == "bounded.smt2.j2" else 1
+    layers = max(1, question.bound or 0) if template_of(question, overlay.n) == "smt/bounded.smt2.j2" else 1
     dests = distinct(question.dests[question.sources != question.dests])
     hops = len(dests) * (len(overlay.arc_tail) if question.kind == "connected" else overlay.n)
     seconds = len(dests) * PER_DESTINATION + hops * layers * PER_HOP

@@ -87,11 +87,11 @@ def sections_of(overlay: Overlay, question: RoutingQuery) -> Iterator[EntryGraph
 def bare(n: int, section: EntryGraph | PathScript | CutScript) -> str:
     """Render one batch for a network of `n` brokers, without comments or names."""
     if isinstance(section, EntryGraph):
-        return template("entries.smt2.j2").render(s=section)
-    name = "cut.smt2.j2" if isinstance(section, CutScript) else "bounded.smt2.j2"
+        return template("smt/entries.smt2.j2").render(s=section)
+    name = "smt/cut.smt2.j2" if isinstance(section, CutScript) else "smt/bounded.smt2.j2"
     return template(name).render(sections=(section,), brokers=range(n), names=None, named=False)
 
 
 def failures(script: FailureScript, names: CommentNames | None = None) -> str:
     """Render ``failures.smt2.j2``, with comments if `names` is given."""
-    return template("failures.smt2.j2").render(s=script, names=names)
+    return template("smt/failures.smt2.j2").render(s=script, names=names)

@@ -53,7 +53,7 @@ def violation_script(
     unrolling.add(formula)
     topics = names.topics if any("topic" in term.variables for term in unrolling.terms) else ()
     counts = {"src": overlay.n, "dest": overlay.n, "colour": overlay.colours, "topic": len(topics) or 1}
-    return template("path_spec.smt2.j2").render(
+    return template("smt/path_spec.smt2.j2").render(
         counts=counts,
         width=max(counts.values()).bit_length(),
         topics=topics,

@@ -80,7 +80,7 @@ class UplinkScript:
 
     def text(self, names: CommentNames | None = None, topic: str = "") -> str:
         """Render the script, with comments about a `topic` if `names` is given."""
-        return template("uplinks.smt2.j2").render(
+        return template("smt/uplinks.smt2.j2").render(
             s=self, names=names, topic=ascii(topic), brokers=range(len(self._is_hub))
         )
 

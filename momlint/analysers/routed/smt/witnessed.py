@@ -250,7 +250,7 @@ def _search_size(overlay: Overlay, question: RoutingQuery) -> float:
     """Estimate the routing entries that the search for an undelivered message reads."""
     n = overlay.n
     entries = n * len(distinct(question.dests))
-    if template_of(question, n) == "bounded.smt2.j2":
+    if template_of(question, n) == "smt/bounded.smt2.j2":
         return (entries + len(overlay.delta_key) + len(question.colours)) * (1 + (question.bound or 0)) * _PER_LAYER
     met = min(entries, _BROKERS_MET * len(question.dests))
     return met + len(overlay.delta_key) * met / n**2 + len(question.colours)

@@ -148,7 +148,7 @@ class _Session:
         dests: dict[int, list[str]] = {}
         for source, dest in self.pairs:
             dests.setdefault(source, []).append(str(dest))
-        return template("arrive.smv.j2").render(
+        return template("smv/arrive.smv.j2").render(
             **self.model.common(),
             columns=self.columns,
             asked=[(f"src = {source}", f"dest in {{{', '.join(dest_names)}}}") for source, dest_names in dests.items()],

@@ -117,7 +117,7 @@ def render_overlay(
     spec_scope = [] if literal else [f"loc = {model.start}"]
     if spec_colours is not None and spec_colours < overlay.colours:
         spec_scope.append(model.one_of_colours(range(spec_colours)))
-    return template("overlay.smv.j2").render(
+    return template("smv/overlay.smv.j2").render(
         **model.common(),
         literal=literal,
         rules=None if rules is None else SmvRules(rules, model.symbols, fixes_ties=bool(formulas)),
@@ -164,7 +164,7 @@ def render_addresses(
         parts += [f"d{i} = {part}" for i, part in enumerate(addresses[arrival.dest])]
         return f"({' & '.join(parts)} & loc = loc_src{model.exempt(arrival)}) -> AF (loc = loc_des)"
 
-    return template("addresses.smv.j2").render(
+    return template("smv/addresses.smv.j2").render(
         **model.common(),
         nowhere=nowhere,
         places=_set((*model.symbols.brokers, nowhere)),
@@ -234,7 +234,7 @@ def render_takeover(names: SpecVocabulary, *, literal: bool = False, specs: Sequ
         for kind, heading in headings.items()
     ]
     groups.append(("Specifications from the topology file", [line(writer) for line in spec_lines]))
-    return template("takeover.smv.j2").render(
+    return template("smv/takeover.smv.j2").render(
         title=comment(names.title or "failover"),
         legend=symbols.legend(names),
         literal=literal,

@@ -28,7 +28,7 @@ def dependencies(question: WhyQuery, limits: SolverLimits) -> Dependencies | Non
     links = sorted({link for step in steps for link in step["links"]})
     names = rows + links
     render = partial(
-        template("why.smt2.j2").render,
+        template("smt/why.smt2.j2").render,
         title=f"{question.source} to {question.dest} in colour {question.colour}",
         brokers=[f"b{broker}" for broker in range(question.overlay.n)],
         lines=names,

@@ -29,7 +29,7 @@ class FilterQuery:
             for number, field in enumerate(self._fields)
             for index, test in enumerate(field.tests)
         }
-        text = template("aws_filters.smt2.j2").render(
+        text = template("smt/aws_filters.smt2.j2").render(
             fields=self._fields,
             atoms=atoms,
             passes=passes,
