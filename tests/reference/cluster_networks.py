@@ -1,0 +1,44 @@
+"""Rewrites a design in the terms of the bridged reference: a broker for each cluster, and no product's defaults."""
+
+from itertools import combinations
+
+from tests.reference.cluster_stores import supercluster_of
+
+ROUTING = {
+    "kafka": {"syntax": "kafka"},
+    "nats": {"syntax": "nats", "guard": {"split_horizon": "connection"}},
+    "rabbitmq": {"syntax": "amqp", "product": "rabbitmq"},
+}
+
+
+def folded(design):
+    """Return the network of a design. Its failures and groups still name members."""
+    product = design["routing"]["product"]
+    brokers = {broker.get("cluster", name): {} for name, broker in design["brokers"].items()}
+    links = design.get("links", [])
+    if product == "kafka":
+        links = [*map(_flow, links)]
+    elif product == "nats":
+        links = [link for link in links if link["kind"] == "leaf"] + _gateways(brokers, links)
+    return design | {"routing": ROUTING[product], "brokers": brokers, "links": links}
+
+
+def _flow(link):
+    """Spell out MirrorMaker's default policy. It adds the source's name, and skips names that show the target."""
+    if link.get("kind") == "identity":
+        return link
+    filters = [{"filter": pattern, "deny": True} for pattern in (f"{link['to']}.*", f"*.{link['to']}.*")]
+    filters += [{"filter": pattern, "add": f"{link['from']}."} for pattern in link.get("topics", ["*"])]
+    return link | {"topics": filters}
+
+
+def _gateways(brokers, links):
+    """Return the full mesh that the servers discover. A message crosses at most one gateway."""
+    written = {frozenset(link["between"]): link for link in links}
+    gateways = []
+    for first, second in combinations(brokers, 2):
+        if second in supercluster_of(first, links):
+            discovered = {"id": f"{first}--{second}", "between": [first, second]}
+            link = written.get(frozenset((first, second)), discovered)
+            gateways.append(link | {"counter": "gateway", "max_hops": 1})
+    return gateways

@@ -1,0 +1,119 @@
+"""Compares ``check`` with the reference on random designs with clusters. Each seed gives one for each product.
+
+python -m tests.reference.cluster_series FIRST COUNT [--shrink]
+"""
+
+import argparse
+import gc
+import sys
+from collections import Counter
+from itertools import product
+
+from tests.reference.bridged_comparison import KINDS, check, entry_states, text_of
+from tests.reference.bridged_generator import is_reduced
+from tests.reference.cluster_generator import PRODUCTS, generate
+from tests.reference.clusters import faults_of
+from tests.reference.confirmations import confirmation_of
+from tests.reference.shrinking import shrunk
+
+#: The code and severity of a finding → the kinds of fault that it can report.
+CLUSTER_KINDS = KINDS | {
+    ("MOM504", "error"): {"store", "refused"},
+    ("MOM820", "error"): {"empty-standby", "not-durable"},
+}
+#: Warnings about a part of the file that has no effect. The reference does not define them.
+ADVICE = {("MOM205", "warning"), ("MOM503", "warning")}
+#: One mistake gets one finding. So a kind of fault needs none beside a finding of these kinds.
+HIDDEN_BY = {
+    "core-cut": {"loss", "cut", "stranded"},
+    "empty-standby": {"loss"},
+}
+
+
+def disagreements(design, report):
+    """Return one line for each way in which a report differs from the reference. Equal causes give equal lines."""
+    faults = [*faults_of(design)]
+    expected = {fault.kind for fault in faults}
+    if report.verdict.status == "proved":
+        if faults:
+            return [f"false proof: {' and '.join(sorted(expected))}"]
+        return [] if confirmation_of(report) == "confirmed" else ["z3 did not confirm the proof"]
+    lines = [f"failure: {failure}" for failure in report.failures]
+    findings = {(finding.code, finding.severity.value) for finding in report.findings if finding.severity != "note"}
+    reported = set()
+    for code, severity in sorted(findings - ADVICE):
+        kinds = CLUSTER_KINDS.get((code, severity), set())
+        reported |= kinds
+        if kinds.isdisjoint(expected):
+            lines.append(f"false {code} {severity}")
+    lines += [f"missed {kind}" for kind in sorted(expected - reported) if reported.isdisjoint(HIDDEN_BY.get(kind, ()))]
+    if not (faults or findings):
+        lines.append(f"a sound design is {report.verdict.status.value}")
+    return lines or sorted({*_entry_disagreements(design, report, faults)})
+
+
+def _entry_disagreements(design, report, faults):
+    for key, states in entry_states(design, report).items():
+        kinds = {fault.kind for fault in faults if fault.entry == key}
+        if kinds and states == {"holds"}:
+            yield f"an entry holds despite {' and '.join(sorted(kinds))}"
+        if "fails" in states and not kinds:
+            yield "an entry fails without a fault"
+
+
+def smallest(design, seed, line):
+    """Shrink a design for as long as it is valid, and gives the same line."""
+    expected = {fault.kind for fault in faults_of(design)}
+
+    def still_differs(smaller):
+        try:
+            if {fault.kind for fault in faults_of(smaller)} != expected:
+                return False
+        except (KeyError, IndexError, TypeError, ValueError):
+            return False  # The removal has left no valid file.
+        report = check(smaller, reduced=is_reduced(seed))
+        is_valid = not any(finding.code.startswith("MOM1") for finding in report.findings)
+        return is_valid and line in disagreements(smaller, report)
+
+    return shrunk(design, still_differs)
+
+
+def describe(design, seed):
+    """Print a design, an example of each kind of its faults, and its report."""
+    print(text_of(design), end="")
+    for fault in {(fault.kind, fault.entry): fault for fault in reversed([*faults_of(design)])}.values():
+        print(f"# reference: {fault}")
+    report = check(design, reduced=is_reduced(seed))
+    print(f"# check: {report.verdict.status.value} {entry_states(design, report)}")
+    for finding in report.findings:
+        print(f"#   {finding.code} {finding.severity.value}: {finding.message}")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("first", type=int, help="the first seed")
+    parser.add_argument("count", type=int, help="the number of seeds")
+    parser.add_argument("--shrink", action="store_true", help="print a shrunk file for each class of disagreement")
+    arguments = parser.parse_args()
+    gc.set_threshold(100_000)  # The collector would spend a tenth of the time on the caches.
+    classes = Counter()
+    verdicts = Counter()
+    kinds = Counter()
+    for seed, name in product(range(arguments.first, arguments.first + arguments.count), PRODUCTS):
+        design = generate(name, seed)
+        report = check(design, reduced=is_reduced(seed))
+        verdicts[report.verdict.status.value] += 1
+        kinds.update({fault.kind for fault in faults_of(design)} or ["none"])
+        for line in disagreements(design, report):
+            print(f"{name} {seed}: {line}", flush=True)
+            classes[line] += 1
+            if arguments.shrink and classes[line] == 1:
+                describe(smallest(design, seed, line), seed)
+    print(f"{verdicts.total()} designs, {classes.total()} disagreements")
+    print(f"verdicts: {dict(verdicts.most_common())}")
+    print(f"faults: {dict(kinds.most_common())}")
+    return 1 if classes else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

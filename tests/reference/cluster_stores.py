@@ -1,0 +1,112 @@
+"""The reference for the stores of a design: lists each permitted placement, and counts the copies that remain."""
+
+from collections import defaultdict
+from functools import cache
+from itertools import combinations, permutations, product
+from typing import NamedTuple
+
+MAX_STREAM_COPIES = 5
+BOTH_ROLES = "broker", "controller"
+
+
+class Cluster(NamedTuple):
+    """The members of one cluster, by what they do."""
+
+    product: str
+    members: frozenset
+    #: The members that can hold a copy.
+    holders: tuple
+    #: The holders in each rack. It is empty if they have no racks.
+    racks: tuple
+    #: The members of which a majority must work. For NATS, they include those of the whole supercluster.
+    voters: frozenset
+
+    @property
+    def capacity(self):
+        """Return the most copies that a store can have here."""
+        if self.product == "nats":
+            return min(len(self.racks or self.holders), MAX_STREAM_COPIES)
+        return len(self.holders)
+
+    def refuses(self, entry):
+        """Return whether a publisher cannot create the store of an entry here."""
+        return self.product != "rabbitmq" and entry.get("replicas", 1) > self.capacity
+
+    def is_writable(self, entry, down):
+        """Return whether the store of an entry accepts a write under every placement, while some members are down."""
+        if self.product == "nats" and "replicas" not in entry:
+            return True  # Core NATS has no stream, and needs no quorum.
+        if len(self.voters - down) < majority(len(self.voters)):
+            return False
+        copies = min(entry.get("replicas", 1), self.capacity)
+        needed = min(entry.get("min_insync_replicas", 1), copies) if self.product == "kafka" else majority(copies)
+        return all(len(placement - down) >= needed for placement in placements(self, copies))
+
+
+def majority(count):
+    return count // 2 + 1
+
+
+@cache
+def placements(cluster, copies):
+    """Return each set of members on which the product may put the copies of a store."""
+    if not cluster.racks:
+        return frozenset(map(frozenset, combinations(cluster.holders, copies)))
+    found = set()
+    if cluster.product == "nats":
+        for racks in combinations(cluster.racks, copies):
+            found.update(map(frozenset, product(*racks)))
+        return frozenset(found)
+    for racks in permutations(cluster.racks):
+        for ordered_racks in product(*map(permutations, racks)):
+            found.add(frozenset(_dealt(ordered_racks)[:copies]))
+    return frozenset(found)
+
+
+def _dealt(racks):
+    """Return the members in the order in which Kafka takes them: one from each rack in turn."""
+    members = []
+    for turn in range(max(map(len, racks))):
+        members += [rack[turn] for rack in racks if turn < len(rack)]
+    return members
+
+
+def supercluster_of(name, links):
+    """Return a cluster and those that chains of gateways join to it."""
+    joined = [name]
+    for cluster in joined:
+        for link in links:
+            if link.get("kind") == "gateway" and cluster in link["between"]:
+                joined += [end for end in link["between"] if end not in joined]
+    return joined
+
+
+def clusters_of(design):
+    """Return the clusters of a design by name."""
+    brokers = design["brokers"]
+    members = defaultdict(list)
+    for name, broker in brokers.items():
+        if "cluster" in broker:
+            members[broker["cluster"]].append(name)
+
+    def with_role(cluster, role):
+        return [name for name in members[cluster] if role in brokers[name].get("roles", BOTH_ROLES)]
+
+    clusters = {}
+    for name in [*members]:
+        holders = with_role(name, "broker")
+        racks = defaultdict(list)
+        for holder in holders:
+            if "rack" in brokers[holder]:
+                racks[brokers[holder]["rack"]].append(holder)
+        voters = set()
+        for joined in supercluster_of(name, design.get("links", ())):
+            voters.update(with_role(joined, "controller"))
+        clusters[name] = Cluster(
+            product=design["routing"]["product"],
+            members=frozenset(members[name]),
+            holders=tuple(holders),
+            racks=tuple(map(tuple, racks.values())),
+            voters=frozenset(voters),
+        )
+    return clusters

@@ -1,0 +1,189 @@
+"""The reference for designs with clusters and zones. It tries every failure of members, and every placement.
+
+It reads the long form, and imports nothing from momlint. `bridged` judges delivery between whole clusters. This module
+adds these kinds of fault:
+
+| Kind | Meaning |
+|---|---|
+| refused | A publisher's cluster cannot hold as many copies as the entry states |
+| store | A store at an end of a route, or one on each of its paths, lacks copies or a quorum |
+| stranded | Clients lose their cluster or their zone, and have no working failover target |
+| empty-standby | The subscribers of a durable entry move to a broker that has no earlier messages for them |
+| not-durable | A durable entry has no stream at a NATS cluster, or needs a NATS link without a backlog |
+"""
+
+from collections import defaultdict
+from itertools import combinations, product
+from typing import NamedTuple
+
+from tests.reference.bridged import ROLES, SHORT_FORMS, Fault, Reference, Scenario, as_list
+from tests.reference.cluster_networks import folded
+from tests.reference.cluster_stores import clusters_of
+
+
+class Outage(NamedTuple):
+    """The members, plain brokers and links that are down together."""
+
+    down: frozenset = frozenset()
+    #: Those that are down because their zone is.
+    in_lost_zones: frozenset = frozenset()
+
+
+def faults_of(design):
+    """Yield the faults of a design."""
+    return ClusterReference(design).faults()
+
+
+class ClusterReference(Reference):
+    """The clients, stores and failures of one design."""
+
+    def __init__(self, design):
+        self.servers = design["brokers"]
+        self.product = design["routing"]["product"]
+        self.clusters = clusters_of(design)
+        self._scenarios = {}
+        super().__init__(folded(design))
+
+    # What may fail
+
+    def _expanded(self, names):
+        """Return the members, plain brokers and links that some names of groups, clusters or those stand for."""
+        groups = self.document.get("groups", {})
+        down = set()
+        for name in names:
+            if name in groups:
+                down |= self._expanded(groups[name])
+            elif name in self.clusters:
+                down |= self.clusters[name].members
+            else:
+                down.add(name)
+        return frozenset(down)
+
+    def _sharing(self, label):
+        """Return the servers of each zone, or of each site."""
+        servers = defaultdict(set)
+        for name, server in self.servers.items():
+            if label in server:
+                servers[server[label]].add(name)
+        return [*servers.values()]
+
+    def outages_within(self, tolerate):
+        """Return every outage that a value of ``tolerate`` covers."""
+        outages = {}
+        for item in as_list(tolerate):
+            limits = SHORT_FORMS[item] if isinstance(item, str) else item
+            units = {
+                "zones": self._sharing("zone"),
+                "sites": self._sharing("site"),
+                "brokers": [{name} for name in sorted(self._expanded(limits.get("among", self.servers)))],
+                "groups": [self._expanded([group]) for group in self.document.get("groups", {})],
+                "links": [{link["id"]} for link in self.document["links"]],
+            }
+            choices = [_unions(units[kind], limits.get(kind, 0)) for kind in units]
+            for in_lost_zones, *others in product(*choices):
+                outages[Outage(in_lost_zones.union(*others), in_lost_zones)] = None
+        return [*outages]
+
+    def outages_of(self, key):
+        """Return normal operation, the colours and the outages that an entry tolerates."""
+        colours = [Outage(self._expanded(names)) for names in self.failures.get("colours", {}).values()]
+        tolerate = self.entries[key].get("tolerate", self.failures.get("tolerate", []))
+        return [*dict.fromkeys([Outage(), *colours, *self.outages_within(tolerate)])]
+
+    def lost_in(self, down):
+        """Return the links and whole brokers that are lost. A cluster is lost only with its last member."""
+        lost = set(down)
+        for name, cluster in self.clusters.items():
+            lost -= cluster.members
+            if cluster.members <= down:
+                lost.add(name)
+        return frozenset(lost)
+
+    def stopped(self, names):
+        return self.lost_in(self._expanded(names))
+
+    def failures_within(self, tolerate):
+        return [*dict.fromkeys(self.lost_in(outage.down) for outage in self.outages_within(tolerate))]
+
+    def _scenario(self, lost):
+        if lost not in self._scenarios:
+            self._scenarios[lost] = Scenario(self, lost)
+        return self._scenarios[lost]
+
+    # What is required
+
+    def faults(self):
+        for key, entry in self.entries.items():
+            for name in entry["publishers"]:
+                if name in self.clusters and self.clusters[name].refuses(entry):
+                    yield Fault("refused", key, broker=name)
+            routes = [route for route in self.requirements if route.subscriber.key == key]
+            for outage, route in product(self.outages_of(key), routes):
+                for kind, broker in self._violations(route, outage):
+                    yield Fault(kind, key, tuple(sorted(outage.down)), route.publisher.home, route.topic, broker)
+        yield from (fault for fault in super().faults() if fault.kind != "stranded")
+
+    def _violations(self, route, outage):
+        """Yield the kind and the broker of each fault that a route has in an outage."""
+        scenario = self._scenario(self.lost_in(outage.down))
+        ends = []
+        for client, role in zip((route.publisher, route.subscriber), ROLES, strict=True):
+            ends.append(scenario.server(client, role))
+            if ends[-1] is None and self._needs_target(client.home, outage):
+                yield "stranded", client.home
+        blocked = self._unwritable(route, outage.down) - scenario.failed
+        if blocked.intersection(ends):
+            yield "store", min(blocked.intersection(ends))
+        elif blocked and all(ends) and self._depends_on(route, scenario, blocked):
+            yield "store", min(blocked)
+        if self.entry_of(route.subscriber).get("durable"):
+            yield from self._durability_violations(route, scenario, ends)
+
+    def _needs_target(self, broker, outage):
+        """Return whether the clients of a lost broker must have somewhere to go."""
+        if broker in self.clusters or broker in outage.in_lost_zones:
+            return broker not in self.failures.get("unprotected", ())
+        return broker in self.failures.get("takeover", {})
+
+    def _unwritable(self, route, down):
+        """Return the clusters at which a store of a route would refuse a write."""
+        entries = [self.entry_of(route.subscriber)]
+        if self.product == "kafka":
+            for key, entry in self.entries.items():
+                if "replicas" in entry and self.filter_of(key).matches(route.topic):
+                    entries.append(entry)
+        unwritable = set()
+        for (name, cluster), entry in product(self.clusters.items(), entries):
+            if not cluster.is_writable(entry, down):
+                unwritable.add(name)
+        return unwritable
+
+    def _depends_on(self, route, scenario, elements):
+        """Return whether a route delivers, but only through some of these clusters or links."""
+        return scenario._delivers(route) and not self._scenario(scenario.failed | elements)._delivers(route)
+
+    def _durability_violations(self, route, scenario, ends):
+        entry = self.entry_of(route.subscriber)
+        home = route.subscriber.home
+        _, target = ends
+        without_backlog = frozenset()
+        if self.product == "nats":
+            without_backlog = frozenset(link["id"] for link in self.document["links"] if not link.get("durable"))
+            if "replicas" not in entry:
+                yield from (("not-durable", end) for end in ends if end in self.clusters)
+            if all(ends) and self._depends_on(route, scenario, without_backlog):
+                yield "not-durable", target
+        has_all_clients = {*entry["publishers"], *entry["subscribers"]} == {home}
+        needs_copy = self.product == "kafka" or home in self.clusters or has_all_clients
+        if needs_copy and target not in (home, None):
+            to_standby = route._replace(subscriber=route.subscriber._replace(home=target))
+            if not self._scenario(without_backlog)._delivers(to_standby):
+                yield "empty-standby", target
+
+
+def _unions(units, most):
+    """Return what each choice of at most `most` units stops."""
+    unions = []
+    for size in range(most + 1):
+        unions += [frozenset().union(*chosen) for chosen in combinations(units, size)]
+    return unions
