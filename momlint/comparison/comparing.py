@@ -250,6 +250,7 @@ class BaseComparison:
             moved = self._promises.at_edits(own.findings, texts)
             located = FileResult(_unaccepted(moved.values(), versions, options), sources=own.sources)
             own.sources |= _missing_sources(located, versions)
+            self._promises.mask_edits(located.findings, own)
             self._changes.apply_new_ignores(located)
             own.findings = [finding for finding in own.findings if finding not in moved] + located.findings
         return FileResult()

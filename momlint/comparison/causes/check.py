@@ -74,7 +74,7 @@ class ChangedLines:
         opened = open_input(unit, self._options, ALONE)
         pointers: list[tuple[list[int], RootCause]] = []
         for explanation in self._search(subject, is_rendered=opened.is_rendered):
-            quoter = Quoter(explanation, self._texts, result)
+            quoter = Quoter(explanation, self._texts, result, opened)
             cause = cause_of(explanation, quoter, required_lines(opened), is_deployment=subject.is_deployment)
             if cause.line is None:
                 positions = [at for at, finding in enumerate(result.findings) if finding in explanation.findings]

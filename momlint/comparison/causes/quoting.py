@@ -5,39 +5,75 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
-from momlint.comparison.causes.search import Explanation, contents_with
+from momlint.base.credentials import SourceLines, credentials_of
+from momlint.comparison.causes.read_values import ReadValues
+from momlint.comparison.causes.search import Explanation, has_refused_login
 from momlint.findings import Position, Related, Span
 from momlint.findings.masking import mask_lines
+from momlint.findings.masking.comparisons import unread_words
 from momlint.lint.results import FileResult
+from momlint.model.opened import Opened
 from momlint.revisions.changed_texts import ChangedTexts
-from momlint.revisions.hunks import Hunk, WordEdit, word_edits
+from momlint.revisions.hunks import Hunk, WordEdit, applied, word_edits
 from momlint.source.decoding import decode
 
 #: An instruction quotes at most this many characters of each version.
 _MAX_QUOTED: Final = 60
+#: A cause locates this many further lines.
+MAX_OTHERS: Final = 3
 
 
 class Quoter:
     """Quotes the hunks of an explanation. It adds their files to the `result`, so that the report can show them.
 
-    A mistake can keep a reader from recognising a credential. So whatever a trial has read as one stays masked too.
+    The excerpt and the help both quote the result of `_masked`. A mistake can keep a reader from recognising a
+    credential, so whatever the trial has read as one stays masked too.
     """
 
-    def __init__(self, explanation: Explanation, texts: ChangedTexts, result: FileResult) -> None:
+    def __init__(self, explanation: Explanation, texts: ChangedTexts, result: FileResult, opened: Opened) -> None:
+        self._values = ReadValues([opened, explanation.outcome.opened])
+        self._is_about_login = has_refused_login(explanation.findings)
         renamed = explanation.rename.hunks[:1] if explanation.rename else ()
+        hunks = (*explanation.hunks[: MAX_OTHERS + 1], *explanation.missed[:MAX_OTHERS], *renamed)
+        self._lines = {hunk.file: texts.lines(hunk.file) for hunk in hunks}
         self._secrets: set[str] = set()
-        self._lines: dict[str, Sequence[str]] = {}
-        for hunks in (explanation.hunks, explanation.missed, renamed):
-            self._lines |= {hunk.file: texts.lines(hunk.file) for hunk in hunks}
-            for content in (contents_with(frozenset(hunks), texts) or {}).values():
-                tried = decode(content)[0].lines
-                self._secrets.update(_masked_words(tried, mask_lines(tried)))
-        self._masked: dict[str, Sequence[str]] = {}
+        #: The masked text of each hunk of one line.
+        self._replacements: dict[Hunk, str] = {}
+        for hunk in hunks:
+            self._add_replacement(hunk, explanation.outcome.result)
+        self._shown: dict[str, Sequence[str]] = {}
         for file, lines in self._lines.items():
             known = credentials_of(lines) | credentials_of(result.sources.get(file, ()))
-            result.sources[file] = SourceLines(lines, known | FileCredentials(values=self._secrets))
-            self._masked[file] = mask_lines(result.sources[file])
+            own_hunks = [hunk for hunk in hunks if hunk.file == file]
+            result.sources[file] = self._masked(SourceLines(lines, known), own_hunks)
+            self._shown[file] = mask_lines(result.sources[file])
+
+    def _add_replacement(self, hunk: Hunk, trial: FileResult) -> None:
+        """Mask the text that a hunk puts into its file, with the marks that the trial has made in it."""
+        lines = self._lines[hunk.file]
+        content = "".join(f"{line}\n" for line in applied(lines, [hunk]))
+        tried = decode(content.encode(errors="replace"))[0].lines
+        self._secrets.update(_masked_words(tried, mask_lines(tried)))
+        if not hunk.is_one_line:
+            return
+        read = trial.sources.get(hunk.file, ())
+        if [*read] == tried:
+            tried = SourceLines(tried, credentials_of(tried) | credentials_of(read))
+        inverse = hunk._replace(text=(lines[hunk.lines.start],))
+        self._replacements[hunk] = mask_lines(self._masked(tried, [inverse]))[hunk.lines.start]
+
+    def _masked(self, lines: Sequence[str], hunks: Sequence[Hunk]) -> SourceLines:
+        """Mark what may be secret in and beside some hunks of one file."""
+        numbers = {number for hunk in hunks for number in range(hunk.lines.start - 1, hunk.lines.stop + 1)}
+        masked = self._values.masked(hunks[0].file, lines, numbers)
+        masked.credentials.values |= self._secrets
+        if self._is_about_login:
+            starts = mask_lines(lines).starts
+            for hunk in hunks:
+                for number in hunk.lines:
+                    for start, end in _edited_values(lines[number], hunk):
+                        masked.credentials.ranges.add((starts[number] + start, starts[number] + end))
+        return masked
 
     def span(self, hunk: Hunk) -> Span:
         """Return the words that a hunk replaces, or else its first line that is not empty."""
@@ -59,13 +95,9 @@ class Quoter:
             return None
         edit, line = self._edit(hunk), self._lines[hunk.file][hunk.lines.start]
         written = line[edit.start : edit.end]
-        if self._masked[hunk.file][hunk.lines.start][edit.start : edit.end] != written:
+        if self._shown[hunk.file][hunk.lines.start][edit.start : edit.end] != written:
             return None
-        if self._has_secret(hunk.text[0], edit.start, edit.start + len(edit.former)):
-            return None
-        is_one_cell = bool(written) and not any(sign in written + edit.former for sign in ",;\t")
-        # The old text of a sheet may be in a column that no output shows.
-        if hunk.file.lower().endswith((".csv", ".tsv", ".txt")) and not is_one_cell:
+        if not self._replacements[hunk].startswith(edit.former, edit.start):
             return None
         if max(len(written), len(edit.former)) > _MAX_QUOTED or "`" in written + edit.former:
             return None
@@ -84,11 +116,7 @@ class Quoter:
             return f"change `{written}` back to `{former}`"
         if written or former:
             return f"restore `{former}`" if former else f"remove `{written}` again"
-        return f"undo the change of {'this line' if len(hunk.lines) == 1 else lines}"
-
-    def _has_secret(self, line: str, start: int, end: int) -> bool:
-        """Return whether a part of a line overlaps a secret."""
-        return any(secret in line[max(start - len(secret) + 1, 0) : end + len(secret) - 1] for secret in self._secrets)
+        return "undo this change" if len(hunk.lines) == 1 else f"undo this change in {lines}"
 
     def _edit(self, hunk: Hunk) -> WordEdit:
         """Return one edit that covers all those of a line."""
@@ -96,6 +124,17 @@ class Quoter:
         edits = word_edits(former, line)
         start, end = edits[0].start, edits[-1].end
         return WordEdit(start, end, former[start : len(former) - (len(line) - end)])
+
+
+def _edited_values(line: str, hunk: Hunk) -> Iterator[tuple[int, int]]:
+    """Yield the offsets of the edited words in a line of a hunk, and of the whole values that contain them."""
+    values = [*unread_words(line, ())]
+    if not hunk.is_one_line:
+        yield from values
+        return
+    for edit in word_edits(hunk.text[0], line):
+        yield edit.start, edit.end
+        yield from ((start, end) for start, end in values if start <= edit.end and edit.start <= end)
 
 
 def _masked_words(lines: Iterable[str], masked_lines: Iterable[str]) -> Iterator[str]:

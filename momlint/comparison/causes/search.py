@@ -40,12 +40,12 @@ class Remedy(enum.Enum):
 
 
 class Explanation(NamedTuple):
-    """The `hunks` of a trial, and the findings that it removes. `holds` is True if no fault remains."""
+    """The `hunks` of a trial, the findings that it removes, and its `outcome`."""
 
     remedy: Remedy
     hunks: Suspect
     findings: frozenset[Finding]
-    holds: bool
+    outcome: Outcome
     #: The rename that the hunks complete. After an undo, one whose completion in the `missed` lines works too.
     rename: Rename | None = None
     missed: Suspect = ()
@@ -167,6 +167,7 @@ class Search:
             missed = sorted(self._missed(rename), key=lambda hunk: -clues.rating(hunk))
             # One edited line is a mistake, unless it gives a new name to something with one other use.
             is_mistake = len(missed) > 1 or clues.is_at(rename.hunks[0]) or _is_slip_or_number(rename)
+            is_mistake |= has_refused_login(findings)  # A new password is no new name.
             if missed and not (len(rename.hunks) == 1 and is_mistake):
                 incomplete.append((clues.rating(missed[0]), rename, missed))
         incomplete.sort(key=lambda entry: -entry[0])
@@ -208,7 +209,7 @@ class Search:
             return None
         if not removed <= self._seen and self._unedited is not None and self._unedited.is_decided:
             removed = removed.difference(Comparison(self._faults, self._unedited.faults).removed)
-        return Explanation(remedy, hunks, removed, outcome.holds) if removed else None
+        return Explanation(remedy, hunks, removed, outcome) if removed else None
 
     def _has_new_fault(self, comparison: Comparison, outcome: Outcome) -> bool:
         """Return whether a trial adds a fault. A mistake may have concealed a different one that the base has too."""
@@ -246,6 +247,11 @@ def contents_with(hunks: frozenset[Hunk], texts: ChangedTexts) -> dict[str, byte
             return None
         contents[file] = "".join(f"{line}\n" for line in applied(texts.lines(file), own)).encode(errors="replace")
     return contents
+
+
+def has_refused_login(findings: frozenset[Finding]) -> bool:
+    """Return whether the cause of some findings may be a credential."""
+    return any(finding.kind == "refused-login" for finding in findings)
 
 
 def _is_slip_or_number(rename: Rename) -> bool:

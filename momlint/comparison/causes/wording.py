@@ -3,18 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import Final
 
 from momlint.base.phrasing import counted
-from momlint.comparison.causes.quoting import Quoter
+from momlint.comparison.causes.quoting import MAX_OTHERS, Quoter
 from momlint.comparison.causes.search import Explanation, Remedy
 from momlint.findings import Finding, Related, plainest_first
 from momlint.findings.meaning import FindingRole
 from momlint.findings.root_causes import RootCause
 from momlint.revisions.hunks import Hunk
-
-#: A cause locates this many further lines.
-_MAX_OTHERS: Final = 3
 
 
 def cause_of(
@@ -23,7 +19,7 @@ def cause_of(
     """Return the root cause of an explanation's findings. `required` has the lines that state what must hold."""
     remedy, (hunk, *others) = explanation.remedy, explanation.hunks
     lead = plainest_first(sorted(explanation.findings, key=lambda finding: finding.sort_key))[0]
-    outcome = "every requirement then holds" if explanation.holds else "that adds no other finding"
+    outcome = "every requirement then holds" if explanation.outcome.holds else "that adds no other finding"
     own_place = (Related(lead.file, lead.span, lead.label or "the finding is here"),) if is_deployment else ()
     is_required = any((hunk.file, number + 1) in required for number in hunk.lines)
 
@@ -45,7 +41,7 @@ def cause_of(
         # Removing a new link or setting would defeat the change.
         return RootCause(Related(lead.file, lead.span, lead.label or "the change adds this"))
     advice = f"{instruction}; {outcome}"
-    missed = tuple(quoter.place(line, "this line has the old value") for line in explanation.missed[:_MAX_OTHERS])
+    missed = tuple(quoter.place(line, "this line has the old value") for line in explanation.missed[:MAX_OTHERS])
     if missed:
         advice += f"; or make the same change in {counted(len(explanation.missed), 'other line')}"
     elif lead.help and (lead.meaning.role is not FindingRole.FAULT or (is_deployment and _is_within(lead, hunk))):
@@ -63,7 +59,7 @@ def _incomplete_rename(
     instruction = f"change `{old}` to `{new}`" if is_quotable else "make the same change here"
     if others:
         instruction += f", and likewise in {counted(len(others), 'other line')}"
-    places = [quoter.place(other, "the change misses this line too") for other in others[:_MAX_OTHERS]]
+    places = [quoter.place(other, "the change misses this line too") for other in others[:MAX_OTHERS]]
     places.append(quoter.place(renamed, "renamed here"))
     line = quoter.place(hunk, "the change misses this line")
     return RootCause(line, f"{instruction}; {outcome}", suspects=(*places, *own_place))

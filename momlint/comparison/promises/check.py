@@ -10,6 +10,7 @@ from itertools import chain
 from typing import Final
 
 from momlint.base.old_files import old_name
+from momlint.comparison.causes.read_values import ReadValues
 from momlint.comparison.causes.search import contents_with
 from momlint.comparison.promises.locating import EditSearch, at_edit
 from momlint.comparison.promises.records import Weakening
@@ -89,6 +90,13 @@ class WeakerPromises:
                 if hunk := search.cause_of(weakening, note):
                     moved[note] = self._selected(at_edit(note, hunk, texts))
         return moved
+
+    def mask_edits(self, notes: Iterable[Finding], result: FileResult) -> None:
+        """Mask the unread values on the lines of some notes, in the sources of their `result`."""
+        values = ReadValues(opened for _, opened in (*self._olds, *self._news))
+        for note in notes:
+            lines = result.sources.get(note.file, ())
+            result.sources[note.file] = values.masked(note.file, lines, [note.span.start.line - 1])
 
     def _selected(self, note: Finding) -> Finding:
         return replace(note, is_hidden=not self._options.selects_in(note.file, _CODE))

@@ -7,12 +7,12 @@ length, its keys, the values that `is_harmless` accepts, and the names that the 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Final, overload
 
 from momlint.base.old_files import is_old
 from momlint.findings import Finding
-from momlint.findings.masking.harmless import is_harmless
+from momlint.findings.masking.harmless import SWITCH, is_harmless
 from momlint.findings.masking.text import MASK
 
 _UNKNOWN_KEY_RULES: Final = ("MOM813", "MOM814", "MOM816", "MOM840")
@@ -33,6 +33,10 @@ _INNER_VALUE: Final = re.compile(rf"\[[^\[\]{{}}=]*+\]|(?:{_QUOTED}|\$\{{[^}}]*+
 _COMMENT: Final = re.compile(r"\s++(?:#|//) .*")
 #: A value that only refers to other text: a variable, an anchor or the start of a block scalar.
 _REFERENCE: Final = re.compile(r"""["']?(?:\$\{[\w.]++\}|(?:var|local|each)\.[\w.]++)["']?,?|[|>][+-]?""")
+#: The heading of a group in an inventory.
+_SECTION: Final = re.compile(r"\[[a-z_-]++(?::vars|:children)?\]")
+#: The direction of a link, or a small count.
+_CHOICE: Final = re.compile(r"in|out|both|\d{1,2}")
 _WORD: Final = re.compile(r"""[^\s"',\[\]{}]++""")
 
 
@@ -89,11 +93,33 @@ def harmless_parts(line: str, names: Collection[str] = ()) -> str:
     def shown(word: re.Match[str]) -> str:
         return word[0] if word[0].removesuffix(":") in names else "*" * len(word[0])
 
-    return "".join(text if is_shown else _WORD.sub(shown, text) for text, is_shown in _parts(line))
+    return "".join(text if is_shown else _WORD.sub(shown, text) for text, is_shown in _parts(line, is_harmless))
 
 
-def _parts(line: str) -> Iterator[tuple[str, bool]]:
-    """Divide a line into parts, each with whether it is harmless."""
+def unread_words(line: str, read: Collection[str]) -> Iterator[tuple[int, int]]:
+    """Yield the offsets of the words in a line of variables, except for keys, switches and the `read` values."""
+    if _SECTION.fullmatch(line):
+        return
+    offset = 0
+    for text, is_shown in _parts(line, lambda _, value: value in read):
+        for word in () if is_shown else _WORD.finditer(text):
+            # A host of an inventory has several variables on its line.
+            key = _KEY.match(word[0]) if offset == 0 and word.start() else None
+            start = key.end() if key else 0
+            if not _is_read(word[0][start:], read):
+                yield offset + word.start() + start, offset + word.end()
+        offset += len(text)
+
+
+def _is_read(word: str, read: Collection[str]) -> bool:
+    """Return whether a word is a read value, a choice, or an address that has only read parts."""
+    if word in read or SWITCH.fullmatch(word) or _CHOICE.fullmatch(word):
+        return True
+    return all(part in read for part in re.split("[:/]", re.sub(r"^\w+://", "", word)) if part)
+
+
+def _parts(line: str, accepts: Callable[[str, str], bool]) -> Iterator[tuple[str, bool]]:
+    """Divide a line into parts, each with whether it is harmless. `accepts` judges a key with its value."""
     header = _BLOCK.match(line)
     offset = header.end() if header else 0
     yield line[:offset], True
@@ -114,7 +140,7 @@ def _parts(line: str) -> Iterator[tuple[str, bool]]:
         offset = inner.end() if inner else line_end
         value = line[start:offset]
         name = key and (key["name"] or key["spaced"] or key["directive"])
-        yield value, bool(name and (_REFERENCE.fullmatch(value) or is_harmless(name, value.strip(" \"',"))))
+        yield value, bool(name and (_REFERENCE.fullmatch(value) or accepts(name, value.strip(" \"',"))))
         if not inner:
             yield line[offset:], False
             return

@@ -36,7 +36,7 @@ _QUALIFIERS: Final = frozenset(
 _COMPOUNDS: Final = re.compile(r"\b(routing(?= key)|(?:cluster|node|broker|subnet)(?= ids?\b)|mount(?= path)) ")
 #: Anything below a field with one of these words is secret, as in `secretKeyRef.name`.
 SECRET_FIELD: Final = re.compile(r"(?i)pass|secret|token|credential|cookie|api.?key|\bur[il]\b")
-_SWITCH: Final = re.compile(r"(?i)true|false|yes|no|on|off|null|none")
+SWITCH: Final = re.compile(r"(?i)true|false|yes|no|on|off|null|none")
 #: A number, a name, a filter, a path, an image or a list of those. An assignment or a URL can carry a secret.
 _PLAIN: Final = re.compile(r"""(?!.*://)[\w.:/@#*>+^$|\\(){}\[\]"', -]{0,200}""")
 
@@ -45,7 +45,7 @@ def is_harmless(setting: str, value: str) -> bool:
     """Return whether a value is known to be no secret. `setting` is a key, or a path of keys joined by dots."""
     if SECRET_FIELD.search(setting):
         return False
-    if _SWITCH.fullmatch(value):
+    if SWITCH.fullmatch(value):
         return True
     return _is_harmless_name(setting) and _PLAIN.fullmatch(value) is not None and mask(value) == value
 
