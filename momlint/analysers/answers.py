@@ -176,7 +176,7 @@ class Stop(NamedTuple):
     #: The line to blame. A client or a store has a `location` in its own file instead.
     place: Place | None = None
     location: Location | None = None
-    #: A clause that describes the fault of a `client` or a `store`.
+    #: A clause that describes the fault of a `client` or a `store`, or a name that the subscriber does not read.
     clause: str = ""
     client: ClientEnd | None = None
     store: Store | None = None

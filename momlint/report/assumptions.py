@@ -100,6 +100,7 @@ _OTHER_CONDITIONS: Final = {
     "same-client-id": "a restarted bridge keeps its host name, and with it its client id",
     "shared-store": "a primary and its backup mount the same lasting store",
     "standby-backlog": "a standby broker accepts the queued messages that a bridge sends to it after a failover",
+    "standby-subscriptions": "a `takeover` target already has the queue, stream or session of each durable subscriber",
     "takeover-backlog": "subscribers already read at their `takeover` target when queued messages arrive there",
     "balanced-spread": "no scale-down has unbalanced the spread of the members",
     "machine-for-each-member": "there is a machine for each member (see `failures.domains`)",

@@ -14,6 +14,8 @@ NOT_COVERED: Final = "Not covered:"
 #: A noun phrase for each limit, in the order of the verdict. ``{subjects}`` stands for `Limit.subjects`.
 LIMITS: Final = {
     "messages-during-failover": "messages sent before the network has reacted to a failure (see `durable`)",
+    "lost-broker": "messages that a lost broker had not yet forwarded, and consumers' positions",
+    "empty-standby": "earlier messages at a failover target that gets no copy under the subscribed name ({subjects})",
     "specifications-in-failures": "specifications in tolerated failures",
 }
 

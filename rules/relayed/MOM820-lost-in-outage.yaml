@@ -1,6 +1,6 @@
 code: MOM820
 id: lost-in-outage
-title: Messages are lost while a link is down
+title: Messages are lost in an outage
 severity: error
 since: "0.3.0"
 verdict:
@@ -12,8 +12,10 @@ why: >-
   `durable` requires that a message arrives even if a link on its path is down when it is published. QoS 0, a clean or
   expiring session, an early acknowledgement or a temporary queue loses such messages without an error. The check covers
   one link at a time, for an outage of any length, and accepts a second path that avoids the link. It assumes that
-  publishers use QoS 1 or persistent messages without an expiry, that brokers stay up, and that queues have room.
+  publishers use QoS 1 or persistent messages without an expiry, and that queues have room.
   The connection of a required client is a link too, so its `acks`, QoS and clean session count.
+  In a design, the `takeover` target of the subscribers must also get the topic in normal operation, under a name that
+  they read. That applies to Kafka, to declared clusters, and to an entry whose clients are all at one broker.
 remedy: >-
   Change the setting that the finding shows. Consumers must then tolerate a duplicate after an outage, and the sending
   broker needs room for the backlog. If some loss is acceptable, remove `durable`.

@@ -55,7 +55,8 @@ def _durable(topology: Topology, *, has_restarts: bool) -> ProvedStatement:
         event += ", also during the outage of a link" if topology.links else ""
     else:
         event = "the outage of any one link"
-        conditions.append("brokers stay up")
+        if not topology.may_lose_brokers:  # Otherwise the scope and the limits say what may fail.
+            conditions.append("brokers stay up")
     conditions.append("records are kept" if topology.syntax == "kafka" else "queues have room")
     return ProvedStatement(f"durable route survives {event}", f"durable routes survive {event}", tuple(conditions))
 

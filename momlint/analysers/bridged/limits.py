@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
+from momlint.analysers.broker_losses import BrokerLosses
 from momlint.findings.verdict import Limit, Property
 
 if TYPE_CHECKING:
@@ -15,6 +16,17 @@ def declared_limits(topology: Topology, checked: Collection[Property]) -> Iterat
     """Yield the limits of the `checked` properties. A check adds those of its own search to its context."""
     if Property.FAULT_TOLERANCE in checked and _requires_transient_delivery(topology):
         yield Limit("messages-during-failover")
+    if any(topic.durable for topic in topology.topics) and _may_lose_whole_broker(topology):
+        yield Limit("lost-broker")
+
+
+def _may_lose_whole_broker(topology: Topology) -> bool:
+    """Return whether a declared failure stops a plain broker, or all members of a cluster."""
+    losses = BrokerLosses(topology)
+    for broker in range(len(topology.brokers)):
+        if losses.colour([broker]) is not None or losses.tolerated(topology.tolerate, [broker]) is not None:
+            return True
+    return False
 
 
 def _requires_transient_delivery(topology: Topology) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 from functools import partial
 
-from momlint.analysers.bridged.checks.find_lost_in_outage import check_outages, check_stores_in_restarts
+from momlint.analysers.bridged.checks.find_lost_in_outage import check_outages, check_standbys, check_stores_in_restarts
 from momlint.analysers.bridged.checks.find_requirement_in_doubt import check_clients
 from momlint.analysers.bridged.checks.find_store_unavailable import check_stores
 from momlint.analysers.bridged.checks.find_subscriber_out_of_reach import (
@@ -36,6 +36,8 @@ def only_requirements(context: BridgedContext) -> tuple[CheckedRequirement, ...]
 
     if context.durable_keys:
         run(phrase("durability-check"), lambda: check_outages(context), context.durable_keys)
+    if context.durable_keys and context.topology.takeover_places:
+        run(phrase("empty-standby-check"), lambda: check_standbys(context), context.durable_keys)
     if context.restarting_keys:
         run(phrase("restart-check"), lambda: check_stores_in_restarts(context), context.restarting_keys)
     for _, outcomes, _ in level_searches(context.outcomes, is_listed=verdict is not None):

@@ -36,7 +36,7 @@ def replayed(
 
 def reason_of(route: ReplayedRoute) -> tuple[str, Location | None]:
     """Return why a route loses a message, as a clause, and the setting of the client or the store that does."""
-    return (route.stop.clause, route.stop.location) if route.stop and route.is_stopped else (_LOST, None)
+    return (route.stop.clause, route.stop.location) if route.stop and route.stop.clause else (_LOST, None)
 
 
 def destination_of(query: FlowQuery, reception: Reception) -> Destination:

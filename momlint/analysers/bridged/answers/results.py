@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.answers import Route, RouteAnswer, Status, Stop, Walk, overruns_of
 from momlint.analysers.bridged.answers.walks import RequirementWalks, walk_along
+from momlint.analysers.bridged.deliveries.unread_names import name_after_failover
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.route_results import Result, RouteResults, RouteSet
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
@@ -128,7 +129,7 @@ class ScenarioAnswers:
         return counts
 
     def without_walk(self, route: Route) -> RouteAnswer:
-        """Return the answer without a search for its path. It has a stop only if that is at a client or a store."""
+        """Return the answer without a search for its path. It has a stop only if that is at an end or a store."""
         routes, moved = self._checker.sets[route.group], self.scenario.moved
         results = self._results_of(route.group).items()
         result = next(name for name, publishers in results if publishers >> route.publisher & 1)
@@ -159,7 +160,21 @@ class ScenarioAnswers:
             return Stop("store", dest, dest, location=location, clause=_stalling(store), store=store)
         if result == "lost" and routes.subscriber.client and (key, routes.subscriber) in self._unbound:
             return Stop("unwanted", dest, dest, client=routes.subscriber.client)
-        return None
+        return self._unread_name(routes, publisher) if result == "lost" else None
+
+    def _unread_name(self, routes: RouteSet, publisher: int) -> Stop | None:
+        """Return the stop of a message that arrives after a failover, but under a name that is not read."""
+        moved = self.scenario.moved
+        source = moved.publishers.get(publisher, publisher)
+        subscriber = routes.subscriber.moved(moved.subscribers)
+        if source is None or subscriber is None:
+            return None
+        key = routes.requirement.topic.name
+        unread = name_after_failover(self.scenario, self.results.verdict.lost, key, source, subscriber)
+        if unread is None:
+            return None
+        clause = f"after the failover it has the name `{unread.name}`, but {unread.stated.message}"
+        return Stop("unwanted", subscriber.broker, subscriber.broker, place=unread.stated.place, clause=clause)
 
     @cached_property
     def _unbound(self) -> set[tuple[str, object]]:

@@ -1,12 +1,15 @@
-"""MOM820: reports the durable messages that an outage or a restart loses."""
+"""MOM820: reports the durable messages that an outage, a restart or a failover loses."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 
 from momlint.analysers.bridged.context import BridgedContext
+from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
+from momlint.findings.verdict import Limit
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
@@ -15,6 +18,8 @@ def find(context: BridgedContext) -> Iterator[Draft]:
         yield from context.run(phrase("durability-check"), check_outages, durable)
     if restarting := context.restarting_keys:
         yield from context.run(phrase("restart-check"), check_stores_in_restarts, restarting)
+    if context.topology.takeover_places:
+        yield from context.run(phrase("empty-standby-check"), check_standbys, context.durable_keys)
 
 
 def check_outages(context: BridgedContext) -> list[Draft]:
@@ -31,6 +36,32 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     stranded, assumed = check_moved_backlogs(relay, durable, configured, context.outcomes.cross_check, context.ledger)
     context.assumed |= assumed
     return [*drafts, *stranded]
+
+
+def check_standbys(context: BridgedContext) -> list[Draft]:
+    """Return the findings about the failover targets of a design. Without ``durable``, an empty one is a limit."""
+    from momlint.analysers.bridged.storage.empty_standbys import StandbySearch
+    from momlint.analysers.bridged.storage.standby_findings import standby_findings
+
+    if context.loaded.configuration is not None or context.verdict is None or context.topology.incomplete:
+        return []
+    outcomes = context.outcomes
+    search = StandbySearch(outcomes.relay)
+    required = [entry for entry in outcomes.listed.required if entry.entry not in outcomes.skipped_keys]
+
+    transient = search.probes([entry for entry in required if not entry.topic.durable])
+    # No claim depends on this search, and the verdict already omits the messages from before a failure.
+    with suppress(TooLarge):
+        for failover, loss in search.empty_standbys(transient, outcomes, context.verdict):
+            copy = f"{loss.requirement.label} at {outcomes.relay.names[failover.target]}"
+            context.not_covered.add(Limit("empty-standby", (copy,)))
+
+    durable = search.probes([entry for entry in required if entry.topic.durable])
+    if durable.requirements and context.topology.syntax != "kafka":
+        context.assumed.add("standby-subscriptions")
+    standbys = search.empty_standbys(durable, outcomes, context.verdict)
+    context.ledger.violate("MOM820", (standby.loss.requirement.topic.name for standby in standbys))
+    return [*standby_findings(outcomes.relay, search.copying, standbys)]
 
 
 def check_stores_in_restarts(context: BridgedContext) -> list[Draft]:

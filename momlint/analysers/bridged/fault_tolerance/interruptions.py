@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
+from momlint.analysers.bridged.deliveries.unread_names import UnreadName
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.unprotected import core_cut, with_uplink_advice
-from momlint.base.phrasing import fields_of, phrase
+from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.findings import Affected, Draft, Witness
 from momlint.model.topology.service_levels import has_service_levels
 
@@ -23,6 +25,12 @@ def interruption(code: str, scenario: Scenario, source: int, broker: int, filter
     return _interruption(code, scenario, (source, broker), filter_, affected, isolated)
 
 
+def with_unread_name(draft: Draft, unread: UnreadName) -> Draft:
+    """Reword an `interruption` whose message arrives after a failover, but under another name."""
+    message = phrase("failover-changes-name", **fields_of(draft.message), name=unread.name, read=unread.read)
+    return replace(draft, message=message, help=unread.advice, related=(unread.stated,))
+
+
 def of_twins(
     draft: Draft, scenario: Scenario, twins: Iterable[tuple[Scenario, Mapping[int, int]]]
 ) -> Iterator[tuple[Scenario, Draft]]:
@@ -37,8 +45,12 @@ def of_twins(
             yield twin, cut_beyond_uplink(twin, source, broker)
         else:
             assert draft.affected is not None
-            filter_ = fields_of(draft.message)["filter"]
-            yield twin, _interruption(draft.code, twin, (source, broker), filter_, draft.affected, twin_isolated)
+            fields = fields_of(draft.message)
+            of_twin = _interruption(draft.code, twin, (source, broker), fields["filter"], draft.affected, twin_isolated)
+            if reason_of(draft.message) == "failover-changes-name":
+                unread = UnreadName(fields["name"], fields["read"], draft.related[0], draft.help)
+                of_twin = with_unread_name(of_twin, unread)
+            yield twin, of_twin
 
 
 def _interruption(

@@ -21,6 +21,7 @@ from momlint.analysers.bridged.deliveries.client_findings import stopped_client,
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check_requirements
 from momlint.analysers.bridged.deliveries.picked_results import combined
 from momlint.analysers.bridged.deliveries.requirement_findings import forbidden_takeover, requirement_drafts
+from momlint.analysers.bridged.deliveries.unread_names import name_after_failover
 from momlint.analysers.bridged.fault_tolerance.exemptions import (
     Exempt,
     RequiredRoutes,
@@ -32,7 +33,7 @@ from momlint.analysers.bridged.fault_tolerance.exemptions import (
     named_when_tolerated,
 )
 from momlint.analysers.bridged.fault_tolerance.failed_targets import has_failed_targets
-from momlint.analysers.bridged.fault_tolerance.interruptions import cut_beyond_uplink, interruption
+from momlint.analysers.bridged.fault_tolerance.interruptions import cut_beyond_uplink, interruption, with_unread_name
 from momlint.analysers.bridged.fault_tolerance.open_subscriptions import OpenSubscriptions
 from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
 from momlint.analysers.bridged.fault_tolerance.sampling import Sampler
@@ -280,6 +281,9 @@ class Survival:
             filter_=self._by_key[key].label,
             affected=Affected(tuple(topics), sum(map(int.bit_count, routes.values()))),
         )
+        unread = name_after_failover(scenario, verdict.lost, key, next(members_of(publishers)), subscriber)
+        if unread is not None:
+            return with_unread_name(draft, unread)
         refusal = next((loss.refusal for loss in verdict.lost if loss.subscriber == subscriber), None)
         return draft if refusal is None else with_refusal(draft, refusal)
 

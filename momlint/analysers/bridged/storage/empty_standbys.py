@@ -1,0 +1,153 @@
+"""Checks that a failover target already has the topics of the subscribers that move to it.
+
+Each entry becomes a *probe*: the same requirement, with its subscribers at their failover targets. The delivery search
+decides the probes in normal operation. A target that misses a topic is an *empty standby*.
+
+The check applies to Kafka, to declared clusters, and to an entry whose clients are all at one broker. Elsewhere the
+links move to the standby with their queued messages (see `moved_backlogs`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cache
+from typing import NamedTuple
+
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Lost
+from momlint.analysers.bridged.fault_tolerance.survival import Survival
+from momlint.analysers.bridged.lowering.listing import RequirementList
+from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.broker_losses import BrokerLosses
+from momlint.base.phrasing import phrase
+from momlint.model.topology.resolved import Tolerate, Topic
+from momlint.model.topology.service_levels import default_tolerate
+from momlint.model.topology.takeover import targets_of
+
+
+class Failover(NamedTuple):
+    """The move of the subscribers of `home` to `target`. The clause `when` names a failure that causes it."""
+
+    home: int
+    target: int
+    when: str
+
+
+class EmptyStandby(NamedTuple):
+    """A failover whose target does not get the messages in `loss`."""
+
+    failover: Failover
+    loss: Lost
+
+
+@dataclass
+class Probes:
+    """The requirements whose subscribers are failover targets."""
+
+    requirements: list[Requirement] = field(default_factory=list)
+    #: The first failover to each target, by the key of the requirement and the target.
+    failovers: dict[tuple[str, int], Failover] = field(default_factory=dict)
+
+
+class StandbySearch:
+    """Finds the empty standbys of one design. `copying` has only the links that can fill a standby."""
+
+    def __init__(self, relay: Relay) -> None:
+        self._topology = relay.topology
+        self._losses = BrokerLosses(relay.topology)
+        self._default_tolerate = default_tolerate(relay.topology)
+        self._entries = {topic.name: topic for topic in relay.topology.topics}
+        self._clusters = {cluster.name for cluster in relay.topology.clusters}
+        self._failovers = cache(self._find_failovers)
+        self.copying = _with_copying_links(relay)
+
+    def probes(self, requirements: Sequence[Requirement]) -> Probes:
+        """Return the probes of those requirements whose subscribers a declared failure moves."""
+        probes = Probes()
+        for requirement in requirements:
+            key = requirement.topic.name
+            targets = []
+            for subscriber, failover in self._moves(requirement):
+                if (key, failover.target) not in probes.failovers:
+                    probes.failovers[key, failover.target] = failover
+                    targets.append(Subscriber(failover.target, subscriber.place))
+            if targets:
+                # A budget limits the delivery to the subscribers, and not the copy.
+                topic = replace(requirement.topic, max_hops=None, max_latency_ms=None, normal_latency_ms=None)
+                probes.requirements.append(requirement._replace(topic=topic, subscribers=tuple(targets), never=()))
+        return probes
+
+    def empty_standbys(self, probes: Probes, outcomes: Outcomes, normal: DeliveryVerdict) -> list[EmptyStandby]:
+        """Decide some probes with the engines of `outcomes`. Raises `TooLarge` or `ReplayError`.
+
+        A route that fails in the `normal` verdict is left to MOM803.
+        """
+        if not probes.requirements:
+            return []
+        probed = outcomes.of(_with_subscriptions(self.copying, probes))
+        probed.listed = RequirementList(probes.requirements)
+        search = Survival(probed, probed.pruner, DeliveryVerdict(probed.relay), reported=())
+        verdict = search.normally()
+        if search.undecided:
+            raise TooLarge
+        broken = {(key, end.broker): publishers for (key, end), publishers in normal.undelivered.items()}
+        standbys = []
+        for loss in verdict.lost:
+            key = loss.requirement.topic.name
+            failover = probes.failovers[key, loss.subscriber.broker]
+            reported = broken.get((key, failover.home), 0) | broken.get((key, failover.target), 0)
+            publishers = loss.publishers & ~reported
+            if publishers:
+                standbys.append(EmptyStandby(failover, loss._replace(publishers=publishers)))
+        return standbys
+
+    def _moves(self, requirement: Requirement) -> Iterator[tuple[Subscriber, Failover]]:
+        if requirement.entry is None:
+            return
+        entry = self._entries[requirement.entry]
+        for subscriber in requirement.subscribers:
+            if subscriber.broker in self._topology.takeover and self._needs_copy(entry, subscriber.broker):
+                for failover in self._failovers(subscriber.broker, entry.tolerate or self._default_tolerate):
+                    yield subscriber, failover
+
+    def _needs_copy(self, entry: Topic, home: int) -> bool:
+        if self._topology.syntax == "kafka" or self._topology.brokers[home].id in self._clusters:
+            return True
+        return entry.publishers == entry.subscribers == (home,)
+
+    def _find_failovers(self, home: int, tolerate: Tolerate | None) -> list[Failover]:
+        """Return a failover for each target that is the first working one in some declared failure."""
+        targets = targets_of(self._topology.takeover, home, "subscribers")
+        failovers = []
+        for position, target in enumerate(targets):
+            down = (home, *targets[:position])
+            colour = self._losses.colour(down, up=target)
+            loss = self._losses.tolerated(tolerate, down, up=target)
+            if loss is not None:
+                failovers.append(Failover(home, target, self._losses.when(loss)))
+            elif colour is not None:
+                failovers.append(Failover(home, target, phrase("in-colour", colour=colour.name)))
+        return failovers
+
+
+def _with_subscriptions(relay: Relay, probes: Probes) -> Relay:
+    """Add the subscription that each target has in advance, if a link forwards only on demand."""
+    if not relay.has_demand_links:
+        return relay
+    wanted = [*relay.wanted]
+    for probe in probes.requirements:
+        for target in probe.subscribers:
+            pattern = probe.arriving(relay, target.broker) or probe.published(relay, target.broker)
+            wanted.append(Need(target.broker, pattern, probe.label, target.place))
+    return replace(relay, wanted=tuple(wanted))
+
+
+def _with_copying_links(relay: Relay) -> Relay:
+    """Remove the links of core NATS, which store nothing. With ``durable``, a link stands for a JetStream source."""
+    if relay.topology.product != "nats":
+        return relay
+    links = relay.topology.links
+    return relay.with_arcs([arc for arc in relay.arcs if links[arc.link].durable or links[arc.link].kind == "route"])

@@ -1,0 +1,140 @@
+"""Words MOM820 for the results of `empty_standbys`. The standbys that need the same edit share a finding."""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import NamedTuple
+
+from momlint.analysers.bridged.deliveries.unread_names import UnreadName, mirrored_names_advice, unread_name
+from momlint.analysers.bridged.matching.patterns import TopicSets, whole
+from momlint.analysers.bridged.model.finding_limits import within_limit
+from momlint.analysers.bridged.model.form import Arc, Relay
+from momlint.analysers.bridged.search.arrivals import members_of
+from momlint.analysers.bridged.storage.empty_standbys import EmptyStandby
+from momlint.base.phrasing import listed, phrase
+from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+
+
+class _Fault(NamedTuple):
+    """The messages of `source` do not reach `target`, or else they arrive under an `unread` name."""
+
+    source: int
+    target: int
+    unread: UnreadName | None
+    is_forbidden: bool
+
+
+class _Edit(NamedTuple):
+    """The line to change, with its label and the advice."""
+
+    place: Place
+    label: str
+    advice: str
+
+
+def standby_findings(relay: Relay, copying: Relay, standbys: Sequence[EmptyStandby]) -> Iterator[Draft]:
+    """Yield one finding for each fault. `copying` has only the links that can fill a standby."""
+    faults: dict[_Fault, list[EmptyStandby]] = defaultdict(list)
+    explained = set()
+    for standby in standbys:
+        requirement = standby.loss.requirement
+        target = standby.failover.target
+        if (requirement.label, target) in explained:
+            continue  # A filter has a loss for each class of its topics.
+        explained.add((requirement.label, target))
+        source = next(members_of(standby.loss.publishers))
+        unread = unread_name(copying, standby.loss, source)
+        faults[_Fault(source, target, unread, is_forbidden=target in requirement.topic.never)].append(standby)
+    return within_limit(relay, faults, partial(_draft, relay, copying, faults))
+
+
+def _draft(relay: Relay, copying: Relay, faults: dict[_Fault, list[EmptyStandby]], fault: _Fault) -> Draft:
+    standbys = faults[fault]
+    failover, loss = standbys[0]
+    topic = loss.requirement.label
+    source = relay.names[fault.source]
+    target = relay.names[fault.target]
+    if fault.unread is None:
+        why = phrase("standby-gets-no-copy", source=source)
+    else:
+        why = phrase("standby-has-other-name", name=fault.unread.name)
+    takeover = relay.topology.takeover_places[failover.home]
+    edit = _edit(relay, copying, fault, standbys, takeover)
+    related = [RelatedDraft(loss.requirement.topic.durable_place, "`durable` is required here")]
+    if edit.place != takeover:
+        related.append(RelatedDraft(takeover, f"the subscribers of `{relay.names[failover.home]}` move here"))
+    keys = tuple(standby.loss.requirement.label for standby in standbys)
+    return Draft(
+        "MOM820",
+        edit.place,
+        phrase("empty-standby", when=failover.when, topic=topic, standby=target, why=why),
+        help=edit.advice,
+        witness=Witness(source=source, destination=target, topic=relay.language.text(loss.topic)),
+        affected=Affected(keys, sum(standby.loss.publishers.bit_count() for standby in standbys)),
+        related=tuple(related),
+        label=edit.label,
+        data={"topic": topic, "standby": target},
+    )
+
+
+def _edit(relay: Relay, copying: Relay, fault: _Fault, standbys: Sequence[EmptyStandby], takeover: Place) -> _Edit:
+    source = relay.names[fault.source]
+    target = relay.names[fault.target]
+    if fault.is_forbidden:
+        return _Edit(takeover, "may not have the topic", f"choose another target, because `never` names `{target}`")
+    if fault.unread is not None:
+        return _Edit(fault.unread.stated.place, fault.unread.stated.message, fault.unread.advice)
+    filters = [*dict.fromkeys(standby.loss.requirement.topic.filter for standby in standbys)]
+    direct = _arc_between(copying, fault.source, fault.target)
+    if direct is not None:
+        advice = f"let this link forward {listed(filters)}"
+        if relay.topology.links[direct.link].kind != "identity":
+            advice += _renaming_advice(relay, fault, standbys[0])
+        return _Edit(direct.place, "does not forward the topic", advice)
+    if relay.topology.product == "nats":
+        advice = (
+            f"give the stream at `{target}` a JetStream source at `{source}`, and state that with `durable: true` on "
+            "the links between them"
+        )
+        core_link = _arc_between(relay, fault.source, fault.target)
+        return _Edit(takeover if core_link is None else core_link.place, "core NATS stores no messages", advice)
+    advice = f"add the link `{{from: {source}, to: {target}, topics: {json.dumps(filters)}}}`"
+    opposite = _arc_between(relay, fault.target, fault.source)
+    renaming = _renaming_advice(relay, fault, standbys[0])
+    if opposite is None or not _is_idle(relay, opposite):
+        return _Edit(takeover, "gets no copy", advice + renaming)
+    if relay.topology.links[opposite.link].kind == "identity":
+        renaming = ""
+    advice = f"reverse this link, so that it forwards {listed(filters)} from `{source}` to `{target}`"
+    return _Edit(opposite.place, f"copies only from `{target}` to `{source}`", advice + renaming)
+
+
+def _arc_between(relay: Relay, tail: int, head: int) -> Arc | None:
+    for number in relay.outs[tail]:
+        if relay.arcs[number].head == head:
+            return relay.arcs[number]
+    return None
+
+
+def _is_idle(relay: Relay, arc: Arc) -> bool:
+    """Return whether no declared message reaches the start of an arc in normal operation."""
+    if any(arc.tail in topic.publishers for topic in relay.topology.topics):
+        return False
+    if any(publication.broker == arc.tail for publication in relay.topology.publications or ()):
+        return False
+    return all(other.head != arc.tail for other in relay.arcs)
+
+
+def _renaming_advice(relay: Relay, fault: _Fault, standby: EmptyStandby) -> str:
+    """Return a further step if MirrorMaker would give the copy a name that the subscribers do not read."""
+    if relay.topology.product != "kafka":
+        return ""
+    requirement = standby.loss.requirement
+    mirrored = relay.language.tokens(f"{relay.names[fault.source]}.{relay.language.text(standby.loss.topic)}")
+    read = requirement.arriving(relay, fault.target)
+    if read is not None and TopicSets(relay.language).matches(whole(read), mirrored):
+        return ""
+    return f"; MirrorMaker renames the copy, so also {mirrored_names_advice(requirement.topic)}"
