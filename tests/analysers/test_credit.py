@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 import momlint
-from momlint.analysers.bridged.deliveries import delivery
+from momlint.analysers.bridged.deliveries import required_routes
 from momlint.analysers.bridged.search import graph
 from momlint.analysers.bridged.search.arrivals import Arrivals
 from momlint.analysers.bridged.specifications import specs as bridged_specs
@@ -125,7 +125,7 @@ BRIDGED_BUGS = {
     "duplicate": (CHAIN + "  - {from: a, to: c}\n", (graph.ClassOutcome, "count", one_copy_each)),
     "delivery": (
         CHAIN.replace("durable: true", "topics: [{filter: u}]") + REQUIRED.replace("KEY", "max_hops: 2"),
-        (delivery, "_origins", lambda *_: -1),
+        (required_routes, "origins_at", lambda *_: -1),
     ),
     "forbidden": (
         CHAIN + "topics: {t: {publishers: [a], never: [c]}}\n",

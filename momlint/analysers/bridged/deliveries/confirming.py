@@ -12,7 +12,7 @@ from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.bridged.search.graph import Copy
 from momlint.analysers.bridged.search.states import Spot
 from momlint.analysers.bridged.search.topic_class import Rewritten, TopicClass
-from momlint.analysers.bridged.solver.cross_check import OF_REQUIREMENTS, CrossCheck
+from momlint.analysers.bridged.solver.cross_check import OF_REQUIREMENTS, ArrivalClaim, CrossCheck
 from momlint.analysers.bridged.solver.smt_filters import Border, is_covered
 from momlint.findings.verdict import Property, Trusted
 
@@ -63,6 +63,19 @@ class SolverShare:
             seen[key] += 1
             if seen[key] <= 2:
                 yield origin
+
+    def confirm(
+        self,
+        relay: Relay,
+        followed: Followed,
+        claims: Sequence[ArrivalClaim],
+        hops: int | None = None,
+        *,
+        every_choice: bool = False,
+    ) -> None:
+        """Let the solver confirm some claims, as in `CrossCheck.requirement`. Raises `ReplayError` if it disagrees."""
+        if claims and self._cross_check is not None:
+            self._cross_check.requirement(relay, followed.found, claims, hops, every_choice=every_choice)
 
     def confirm_filters(self, followed: Followed) -> None:
         """Confirm that link filters keep a class from the brokers that it does not reach. Raises `ReplayError`."""

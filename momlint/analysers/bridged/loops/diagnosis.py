@@ -22,6 +22,7 @@ from momlint.analysers.bridged.loops.causes import (
     with_substitutes,
 )
 from momlint.analysers.bridged.loops.renamed_duplicates import renamed_duplicates
+from momlint.analysers.bridged.loops.unguarded import unguarded_classes
 from momlint.analysers.bridged.model.finding_limits import within_limit
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.model.ports import broker_channels, may_loop
@@ -258,10 +259,10 @@ def guarded_loops(outcomes: Outcomes, adviser: Adviser, reported: set[str], *, a
     cycles: list[tuple[_Cycle, str]] = []
     # If the visited set covers every broker, no message returns, regardless of hop limits.
     if limited and None in relay.identity and _may_loop_without_dedicated_limits(relay):
-        for analysed in outcomes.unguarded(hops=False, visited=True):
+        for analysed in unguarded_classes(outcomes, hops=False, visited=True):
             cycles += [(cycle, _HOP_LIMIT) for cycle in _guarded_cycles(outcomes, _HOP_LIMIT, analysed)]
     if relay.remembers and not _is_forest(relay):
-        for analysed in outcomes.unguarded(hops=True, visited=False):
+        for analysed in unguarded_classes(outcomes, hops=True, visited=False):
             cycles += [(cycle, _VISITED_SET) for cycle in _guarded_cycles(outcomes, _VISITED_SET, analysed)]
     for analysed in outcomes.analysed:
         cycles += [(_Cycle(outcomes, analysed, steps), _DEDUPLICATION) for steps in analysed.class_outcome.ended_cycles]

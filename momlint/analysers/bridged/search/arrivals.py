@@ -207,3 +207,11 @@ class FewestLinkPaths:
     def to_nearest(self, spots: Iterable[Spot]) -> Path:
         """Return the path to the nearest of some spots. The messages must reach one of them."""
         return self.to_state(min(self._nearest[spot] for spot in spots if spot in self._nearest)[1])
+
+
+def origins_at(reached: Mapping[Spot, int], spots: Iterable[Spot]) -> int:
+    """Return the set of publishers that reach any of some spots."""
+    origins = 0
+    for spot in spots:
+        origins |= reached.get(spot, 0)
+    return origins

@@ -1,0 +1,158 @@
+"""Judges ``never``: whether a copy of a requirement's messages reaches a forbidden broker or client.
+
+With the links ``a → b → c`` and ``never: [c]``, the search lists the copies at ``b`` and ``c``, each with its
+publishers. The copy at ``c`` is a violation. One possible copy suffices, whereas a delivery must be certain.
+
+A set of publishers is an integer with one bit for each broker. A *spot* is a broker with the topic's name there.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from itertools import islice
+
+from momlint.analysers.bridged.deliveries.confirming import MAX_CONFIRMED, SolverShare
+from momlint.analysers.bridged.deliveries.violations import MAX_EXAMPLES, DeliveryVerdict, Trip
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.search.arrivals import FewestLinkPaths, bit_set, members_of, origins_at
+from momlint.analysers.bridged.search.classes import Rewritten
+from momlint.analysers.bridged.search.following import Followed
+from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossCheck
+from momlint.findings.verdict import Property, Trusted
+from momlint.model.topology.resolved_clients import ClientEnd
+
+
+class ForbiddenCopies:
+    """Adds the forbidden copies of one requirement to a verdict."""
+
+    def __init__(
+        self, requirement: Requirement, verdict: DeliveryVerdict, cross_check: CrossCheck | None, share: SolverShare
+    ) -> None:
+        self._requirement = requirement
+        self._verdict = verdict
+        self._cross_check = cross_check
+        self._share = share
+        self._name = requirement.topic.name
+        self._never = requirement.never
+        #: Whether the classes left the result open, so that `saturate` must decide it.
+        self.needs_saturation = False
+
+    def judge(self, followed: Followed) -> None:
+        """Record the copies of a class that ``never`` forbids."""
+        if followed.dead_ends and self._cross_check is not None:
+            self._cross_check.relies_on(Trusted.REDUCED_NETWORK, [Property.FORBIDDEN_DELIVERY])
+        if self._requirement.readers:
+            self._judge_clients(followed)
+        if self._never:
+            self._judge_brokers(followed)
+
+    def _judge_clients(self, followed: Followed) -> None:
+        """Record the copies of a class that a forbidden client may read, also at the publisher's own broker."""
+        arrivals = followed.arrivals
+        # The search stopped at a topic that keeps growing, so a later name may be readable.
+        self.needs_saturation |= bool(arrivals.search.growth)
+        claims: list[ArrivalClaim] = []
+        for reader, spots in followed.readable.items():
+            sources = arrivals.undropped(origins_at(arrivals.spots, spots), spots)
+            if sources:
+                claims.append(ArrivalClaim((next(members_of(sources)),), (spots,), arrives=True))
+                # A failure scenario reports only new publishers, so each of the first ones needs an example.
+                for source in islice(members_of(self._expose(reader, sources)), MAX_EXAMPLES):
+                    path = arrivals.shortest_path(source, spots)
+                    trip = Trip.of_class(self._requirement, followed, source, reader.broker, path)
+                    self._verdict.forbidden.append(trip._replace(reader=reader))
+            elif not arrivals.search.growth:
+                senders = self._share.publishers(followed, bit_set(arrivals.senders), [spots])
+                claims.append(ArrivalClaim(senders, (spots,), arrives=False))
+        self._share.confirm(self._verdict.relay, followed, claims)
+
+    def _expose(self, reader: ClientEnd, publishers: int) -> int:
+        """Record the publishers whose messages a forbidden client may read, and return those that are new."""
+        before = self._verdict.leaked.get((self._name, reader), 0)
+        self._verdict.leaked[self._name, reader] = before | publishers
+        return publishers & ~before
+
+    def _exempt(self, forbidden: int) -> int:
+        """Return the publishers that may reach a forbidden broker."""
+        return bit_set(self._requirement.topic.exempt_publishers(forbidden))
+
+    def _judge_brokers(self, followed: Followed) -> None:
+        """Record the copies of a class that reach a forbidden broker from another one."""
+        verdict = self._verdict
+        arrivals = followed.arrivals
+        owners = self._verdict.relay.owners
+        leaking = 0
+        paths: dict[int, FewestLinkPaths] = {}
+        claims: list[ArrivalClaim] = []
+        for state, copy in enumerate(arrivals.search.copies):
+            broker = owners[copy.broker]
+            if broker not in self._never:
+                continue
+            sources = arrivals.undropped(arrivals.origins[state] & ~self._exempt(broker), [copy.spot])
+            if not sources:
+                continue
+            leaking |= sources
+            verdict.leaked[self._name, broker] = verdict.leaked.get((self._name, broker), 0) | sources
+            source = next(members_of(sources))
+            if len(claims) < MAX_CONFIRMED:
+                claims.append(ArrivalClaim((source,), ([copy.spot],), arrives=True))
+            if len(verdict.forbidden) < MAX_EXAMPLES:
+                if source not in paths:
+                    paths[source] = arrivals.paths_from(source)
+                path = (
+                    arrivals.shortest_path(source, [copy.spot]) if arrivals.has_race else paths[source].to_state(state)
+                )
+                # End the example where it first enters the forbidden broker.
+                brokers_on_path = [owners[verdict.relay.arcs[step.arc].head] for step in path]
+                length = brokers_on_path.index(broker) + 1
+                verdict.forbidden.append(Trip.of_class(self._requirement, followed, source, broker, path[:length]))
+        if arrivals.search.growth and not leaking:
+            # The search stopped at a topic that keeps growing, so a later name may leak.
+            self.needs_saturation = True
+        elif self._cross_check is not None:
+            claims += self._contained(followed, bit_set(arrivals.senders) & ~leaking)
+            self._share.confirm(verdict.relay, followed, claims)
+
+    def _contained(self, followed: Followed, origins: int) -> Iterable[ArrivalClaim]:
+        """Yield the claims that some origins reach no forbidden broker other than their own."""
+        relay = self._verdict.relay
+        owners = relay.owners
+        steps = followed.found.steps.values()
+        entered = dict.fromkeys((relay.arcs[step.arc].head, step.topic) for outgoing in steps for step in outgoing)
+        spots = [spot for spot in entered if owners[spot[0]] in self._never]
+        if not spots:
+            self._share.confirm_filters(followed)  # The link filters alone keep the class away.
+            return
+        inside = 0
+        for broker, _ in spots:
+            inside |= origins & self._exempt(owners[broker])
+        if origins != inside:
+            yield ArrivalClaim(self._share.publishers(followed, origins ^ inside, [spots]), (spots,), arrives=False)
+        for origin in self._share.publishers(followed, inside, [spots]):
+            if followed.found.steps[origin, Rewritten()]:
+                others = [spot for spot in spots if not self._exempt(owners[spot[0]]) >> origin & 1]
+                yield ArrivalClaim((origin,), (others,), arrives=False)
+
+    def saturate(self, relay: Relay) -> None:
+        """Record the copies that the topic classes do not show, because they are endless. Raises `TooLarge`."""
+        from momlint.analysers.bridged.search.saturation import Saturation
+
+        requirement = self._requirement
+        verdict = self._verdict
+        saturation = Saturation(relay, requirement._replace(subscribers=()))
+        for source, topic, reached_goals in saturation.outcomes():
+            publisher = 1 << source
+            for goal in sorted(goal for goal in reached_goals if goal.kind == "leaks"):
+                broker = goal.target
+                leaked = verdict.leaked.get((self._name, broker), 0)
+                if publisher & ~(leaked | self._exempt(broker)):
+                    verdict.leaked[self._name, broker] = leaked | publisher
+                    path = saturation.path(source, topic, goal)
+                    verdict.forbidden.append(Trip.of_topic(requirement, topic, source, broker, path))
+            for goal in sorted(goal for goal in reached_goals if goal.kind == "read"):
+                reader = requirement.readers[goal.target]
+                if self._expose(reader, publisher):
+                    path = saturation.path(source, topic, goal)
+                    trip = Trip.of_topic(requirement, topic, source, reader.broker, path)
+                    verdict.forbidden.append(trip._replace(reader=reader))
