@@ -1,24 +1,48 @@
-"""Dispatch queries to the graph and SMT engines, and cross-check their answers.
+"""Choose the engine for each query of a routed check, and let a second engine confirm its answer.
 
-The checks reach `QueryRunner` as ``context.ask``. By default, the graph engine answers each query at once.
-`QueryRunner.settle` later repeats the queries with the SMT engine and records any disagreement.
+    --engine   answers at once                                 repeats the query in `settle`
+    auto       the graph engine                                the solver
+    graph      the graph engine                                nothing
+    smt        the solver                                      nothing
+    nusmv      NuSMV for delivery, else the graph engine       nothing
+
+There are three exceptions:
+
+- Specifications always go to momlint's own CTL checker. With ``auto``, the solver repeats them in a small network.
+- The rules measure the budgets themselves, and queue their results with `confirm`, also with ``smt``.
+- With ``auto``, the solver alone answers a search for failures on which the graph engine gives up.
+
+Suppose that a rule asks whether ``a`` reaches ``c`` in every colour. With ``auto``, `decide` returns the graph engine's
+answer, "not in colour 2", and queues it. The rule reports its finding. After the last rule, `settle` asks the solver:
+
+- It also finds exactly colour 2. The answer is confirmed.
+- It reaches a limit. The answer stands, and the report lists it as unconfirmed.
+- It finds anything else. Neither engine wins: the run reports a bug in momlint (MOM902), and proves nothing.
+
+A query that no engine answers is undecided (MOM901). If its own search would be slow, the solver only checks a
+*witness*: numbers from the graph engine that imply the answer, such as the hops that remain from each broker. A
+`Credit` records which engines answered, and whether the solver searched or checked a witness. The verdict states that.
+
+A query is an `EngineRequest`, which knows how to run on each engine and how to compare two answers. Its `subject` names
+it in reports. `Decide` is the request about delivery or connectivity. An `Overlay` holds the links and next hops as
+arrays, and a *pair* is a route.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Sequence
+from collections.abc import Container, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from momlint.analysers.interface import EngineChoice
-from momlint.analysers.routed.questions.failures import CutAnswer, CutSearch, FailureEngine, Survey
+from momlint.analysers.routed.query_limits import in_time, search_each
+from momlint.analysers.routed.questions.failures import CutAnswer, FailureEngine, Survey
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, RoutingQuery, Verdict
 from momlint.analysers.routed.questions.witness import Witnesses, WrongWitness
 from momlint.analysers.routed.requests import (
     Answer,
     Decide,
-    Decider,
     EngineRequest,
     SinglePointsRequest,
     SmallestCutRequest,
@@ -26,8 +50,7 @@ from momlint.analysers.routed.requests import (
     joined,
 )
 from momlint.analysers.solving.limits import QUICK_RLIMIT, QUICK_STEPS, StepBudget
-from momlint.base.clock import cpu_seconds, limited
-from momlint.base.errors import InputTooLarge
+from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Credit, Property, SolverCheck, Trusted, add_credit
 
@@ -48,15 +71,10 @@ if TYPE_CHECKING:
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
     from momlint.model.topology.resolved import Spec, Topology
 
-T = TypeVar("T")
-
 #: The default time limit per query, in seconds.
 QUESTION_SECONDS = 60.0
 #: The advice for a query that ran out of time.
 MORE_TIME = "increase `--timeout`"
-
-#: Solvers give better messages when their own timeouts expire, so our fallback timeout is longer by this factor.
-_GRACE = 1.5
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,45 +124,49 @@ class _SecondAnswer(NamedTuple):
 
 @dataclass(slots=True)
 class QueryRunner:
-    """Runs queries and records the engines used, the undecided queries and any disagreements.
-
-    `engine`: ``graph`` or ``smt`` runs only that engine, except that the rules always measure the budgets.
-    ``auto`` runs the graph engine and cross-checks every query
-    with SMT. ``nusmv`` uses NuSMV for delivery queries and the graph engine for the rest. Specifications always use the
-    CTL engine.
-
-    `timeout`: seconds per query; all engines together take at most twice as long. None selects `QUESTION_SECONDS` and
-    the engines' default resource limits. `nusmv`: the executable, or None to search for it. `solver`: the SMT solver.
-    `spread`: distributes graph and SMT queries to workers; None runs them locally.
-
-    `decided_twice` counts the cross-checked queries. `unconfirmed` holds the subjects of those that ``auto`` left out.
-    `credits` holds the engines that answered the queries of each property.
-    """
+    """Runs the queries of one topology, and records how each ended. The rules reach it as ``context.ask``."""
 
     engine: EngineChoice = "auto"
+    #: The seconds for each query. All engines together take at most twice as long. None means `QUESTION_SECONDS`.
     timeout: float | None = None
+    #: The NuSMV executable, or None to search for it.
     nusmv: str | None = None
     solver: str = "z3"
     engines_used: set[str] = field(default_factory=set)
+    #: The number of queries.
     questions: int = 0
+    #: The number of queries that both engines answered.
     decided_twice: int = 0
+    #: The subjects of the queries that only one engine answered, although `engine` is ``auto``.
     unconfirmed: list[str] = field(default_factory=list)
+    #: The numbers of decided and of violated specifications.
     specifications: int = 0
     false_specifications: int = 0
+    #: The subject and the reason of each query without an answer.
     undecided: list[tuple[str, str]] = field(default_factory=list)
     disagreements: list[Disagreement] = field(default_factory=list)
+    #: Distributes queries over workers. With None, they run in this process.
     spread: Distributor | None = None
+    #: The engines behind each property of the verdict, such as delivery.
     credits: dict[Property, Credit] = field(default_factory=dict)
     #: What the query with each subject leaves undecided if it gives up. By default, that is every topic.
     scopes: dict[str, UndecidedScope] = field(default_factory=dict)
+    #: The answers that `settle` must confirm.
     _waiting: list[_PendingCheck] = field(default_factory=list)
     #: The delivery and connectivity queries that the first engine has proved since the last `settle`.
     _proved: list[Decide] = field(default_factory=list)
     #: The `cpu_seconds` at which the cross-checks must end.
     _deadline: float = 0.0
+    #: Whether the solver has had to take over a search for failures.
     _graph_gave_up: bool = False
     #: The steps that are left for the cross-checks of a run that has failed.
     _budget: StepBudget | None = None
+
+    @property
+    def _seconds(self) -> float:
+        return self.timeout or QUESTION_SECONDS
+
+    # What the rules ask
 
     def __call__(self, overlay: Overlay, question: RoutingQuery, subject: str) -> Verdict:
         """Decide a delivery or connectivity query. `subject` describes the query in reports."""
@@ -163,8 +185,9 @@ class QueryRunner:
     def adopt(self, request: Decide, answer: Deliveries) -> None:
         """Record a delivery query that workers have decided and cross-checked."""
         self.questions += 1
-        self.decided_twice += answer.confirmed
-        if self.engine == "auto" and not (answer.confirmed or answer.undecided):
+        if answer.confirmed:
+            self.decided_twice += 1
+        elif self.engine == "auto" and not answer.undecided:
             self.unconfirmed.append(request.subject)
         self.engines_used |= answer.engines
         self.undecided += [(request.subject, reason) for reason in answer.undecided]
@@ -177,7 +200,7 @@ class QueryRunner:
         """Record an answer that the rules found by graph search, and queue it for `settle`."""
         self.questions += 1
         if self.engine in ("auto", "smt"):
-            self._waiting.append(_PendingCheck(request, answer, self.timeout or QUESTION_SECONDS, "graph"))
+            self._waiting.append(_PendingCheck(request, answer, self._seconds, "graph"))
         else:
             self.engines_used.add("graph")
             add_credit(self.credits, request.properties, Credit(("graph",)))
@@ -204,17 +227,25 @@ class QueryRunner:
         Each engine has one more time limit. With ``auto``, the SMT engine takes the topics that the graph engine
         leaves, and cross-checks none.
         """
-        limit = self.timeout or QUESTION_SECONDS
+        limit = self._seconds
         answers: list[CutAnswer] = [whole] * len(topics)
-        engines: list[FailureEngine] = [] if self.engine == "smt" else [self._graph()]
-        engines += [self._smt(limit)] if self.engine in ("auto", "smt") else []
+        engines: list[FailureEngine] = []
+        if self.engine != "smt":
+            engines.append(self._graph())
+        if self.engine in ("auto", "smt"):
+            engines.append(self._smt(limit))
         for engine in engines:
             waiting = [index for index, answer in enumerate(answers) if isinstance(answer, QueryUndecided)]
             # The smallest topics come first, so that a large one cannot use up their time.
             waiting.sort(key=lambda index: len(topics[index]))
-            arguments = engine.for_part(), request, [topics[index] for index in waiting], limit
-            found = None if self.spread is None else self.spread.smallest_by_topic(*arguments)
-            for index, answer in zip(waiting, found or search_each(*arguments), strict=True):
+            waiting_topics = [topics[index] for index in waiting]
+            local_engine = engine.for_part()  # A copy that starts no workers of its own.
+            new_answers = None
+            if self.spread is not None:
+                new_answers = self.spread.smallest_by_topic(local_engine, request, waiting_topics, limit)
+            if not new_answers:
+                new_answers = search_each(local_engine, request, waiting_topics, limit)
+            for index, answer in zip(waiting, new_answers, strict=True):
                 answers[index] = answer
             if not all(isinstance(answers[index], QueryUndecided) for index in waiting):
                 self.engines_used.add(engine.name)
@@ -234,13 +265,15 @@ class QueryRunner:
         """Check a temporal specification. `decide_spec` describes `moves`, `walks` and `dests`."""
         from momlint.analysers.temporal.result import SpecError, SpecFalse, SpecUndecided
 
-        result = self.decide(
-            Specification(overlay, names, spec, moves, walks, self.timeout or QUESTION_SECONDS, subject, dests=dests)
-        )
+        result = self.decide(Specification(overlay, names, spec, moves, walks, self._seconds, subject, dests=dests))
         if not isinstance(result, SpecError | SpecUndecided):
             self.specifications += 1
-            self.false_specifications += isinstance(result, SpecFalse) and not result.trace.needs_tie
+            # A violation that needs one of several equally short paths is possible, but not certain.
+            if isinstance(result, SpecFalse) and not result.trace.needs_tie:
+                self.false_specifications += 1
         return result
+
+    # The first answer
 
     def decide(self, request: EngineRequest[Answer], passed: float = 0.0, *, is_final: bool = True) -> Answer:
         """Choose an engine, run the request locally or on workers, and record the outcome.
@@ -248,49 +281,76 @@ class QueryRunner:
         With ``auto``, a complete answer from the graph engine is queued for `settle`.
         `passed` is the number of seconds already used. Without `is_final`, the caller records an undecided request.
         """
-        limit, began = self.timeout or QUESTION_SECONDS, cpu_seconds()
-        seconds = max(limit - passed, 0)
-        # If the graph engine gave up once, it will give up on the remaining pairs too, so go straight to SMT.
-        to_smt = self._graph_gave_up and request.falls_to_smt
-        engine = self._smt(seconds) if to_smt else self._engine(request.decider(self.engine))
-        parts = None if self.spread is None else request.spread_over(self.spread, engine.name, self.timeout)
-        answer: Answer | QueryUndecided
-        if parts is None:
-            answer = in_time(engine.name, seconds, partial(request.decided_by, engine), limit)
-        else:
-            answer = parts.answer
+        began = cpu_seconds()
+        seconds = max(self._seconds - passed, 0)
+        engine = self._first_engine(request, seconds)
+        answer, undecided_parts = self._run(request, engine, seconds)
         if not isinstance(answer, QueryUndecided) and not request.is_decidable(answer):
-            return answer
+            return answer  # An invalid request, such as a specification with a syntax error, counts as no query.
         self.questions += 1
         self.engines_used.add(engine.name)
-        if parts is not None and parts.undecided:
-            self.undecided += [(request.subject, reason) for reason in parts.undecided]
-            add_credit(self.credits, request.properties, Credit((engine.name,)))
-            return answer if not isinstance(answer, QueryUndecided) else request.unanswered(answer)
+
+        if undecided_parts:
+            # The faults that the other workers found still count.
+            self._record_undecided(request, engine.name, undecided_parts)
+            return request.unanswered(answer) if isinstance(answer, QueryUndecided) else answer
         if isinstance(request, Decide) and isinstance(answer, QueryProved):
             self._proved.append(request)
-        # Queue the first engine's answer for a cross-check, or let the SMT engine take over if there is no answer.
+
         if self.engine == "auto" and request.is_confirmable(engine.name):
-            passed = cpu_seconds() - began
-            remaining = max(seconds - passed, seconds / 2)
+            used_seconds = cpu_seconds() - began
+            solver_seconds = max(seconds - used_seconds, seconds / 2)
             if not isinstance(answer, QueryUndecided):
-                self._waiting.append(_PendingCheck(request, answer, remaining, engine.name))
+                self._waiting.append(_PendingCheck(request, answer, solver_seconds, engine.name))
                 return answer
-            if request.falls_to_smt and passed < seconds:
+            if request.falls_to_smt and used_seconds < seconds:
+                # The graph engine gave up because of the size of the search, and time remains.
                 self._graph_gave_up = True
-                engine = self._smt(remaining)
+                engine = self._smt(solver_seconds)
                 self.engines_used.add(engine.name)
-                answer = in_time(engine.name, remaining, partial(request.decided_by, engine))
+                answer = in_time(engine.name, solver_seconds, partial(request.decided_by, engine))
+
         if isinstance(answer, QueryUndecided):
-            if answer.advice is not None:
-                scope = self.scopes.get(request.subject, UndecidedScope())
-                self.scopes[request.subject] = scope._replace(advice=answer.advice)
-            if is_final:
-                self.undecided.append((request.subject, answer.reason))
-                add_credit(self.credits, request.properties, Credit((engine.name,)))
-            return request.unanswered(answer)
+            return self._give_up(request, engine.name, answer, is_final=is_final)
         self._credit_alone(request, engine.name)
         return answer
+
+    def _first_engine(self, request: EngineRequest[Any], seconds: float) -> NamedEngine:
+        """Return the engine that answers a request at once."""
+        if self._graph_gave_up and request.falls_to_smt:
+            return self._smt(seconds)  # The graph engine would give up on the remaining routes too.
+        name = request.decider(self.engine)
+        if name == "graph":
+            return self._graph()
+        if name == "smt":
+            return self._smt(self._seconds)
+        if name == "ctl":
+            return Ctl()
+        return self._smv()
+
+    def _run(
+        self, request: EngineRequest[Answer], engine: NamedEngine, seconds: float
+    ) -> tuple[Answer | QueryUndecided, Sequence[str]]:
+        """Run a request, on workers if that pays. Return its answer, and why any worker left its part undecided."""
+        if self.spread is not None:
+            parts = request.spread_over(self.spread, engine.name, self.timeout)
+            if parts is not None:
+                return parts.answer, parts.undecided
+        return in_time(engine.name, seconds, partial(request.decided_by, engine), self._seconds), ()
+
+    def _give_up(self, request: EngineRequest[Answer], engine: str, why: QueryUndecided, *, is_final: bool) -> Answer:
+        """Record that no engine has answered. Return a placeholder, from which the rules derive no finding."""
+        if why.advice is not None:
+            scope = self.scopes.get(request.subject, UndecidedScope())
+            self.scopes[request.subject] = scope._replace(advice=why.advice)
+        if is_final:
+            self._record_undecided(request, engine, [why.reason])
+        return request.unanswered(why)
+
+    def _record_undecided(self, request: EngineRequest[Any], engine: str, reasons: Sequence[str]) -> None:
+        for reason in reasons:
+            self.undecided.append((request.subject, reason))
+        add_credit(self.credits, request.properties, Credit((engine,)))
 
     def _credit_alone(self, request: EngineRequest[Any], engine: str) -> None:
         """Record that only one engine has answered a request."""
@@ -298,6 +358,8 @@ class QueryRunner:
         add_credit(self.credits, request.properties, Credit((engine,), solver))
         if self.engine == "auto":
             self.unconfirmed.append(request.subject)
+
+    # The second answer
 
     def settle(self, *, has_failed: bool = False) -> None:
         """Run the queued cross-checks. They share one time limit, and the original answer stands if it expires.
@@ -308,8 +370,9 @@ class QueryRunner:
         if has_failed and self.engine == "auto":
             self._budget = StepBudget(QUICK_STEPS)
         self._drop_implied()
-        waiting, self._waiting = self._waiting, []
-        self._deadline = cpu_seconds() + (self.timeout or QUESTION_SECONDS)
+        waiting = self._waiting
+        self._waiting = []
+        self._deadline = cpu_seconds() + (self._seconds)
         merged_queries, rest = joined([pending.request for pending in waiting])
         pending_of = {id(pending.request): pending for pending in waiting}
         for merged, parts in merged_queries:
@@ -328,7 +391,8 @@ class QueryRunner:
 
     def _drop_implied(self) -> None:
         """Forget each proved connectivity query that follows from a proof of delivery, so that no count includes it."""
-        proved, self._proved = self._proved, []
+        proved = self._proved
+        self._proved = []
         for request in proved:
             if any(map(request.follows_from, proved)):
                 self.questions -= 1
@@ -337,11 +401,15 @@ class QueryRunner:
     def delivery_fault(
         self, topology: Topology, overlay: Overlay, standbys: Sequence[Sequence[int]]
     ) -> str | QueryUndecided | None:
-        """Run `SmtEngine.delivery_fault` in the time that `settle` has left."""
+        """Let the solver prove delivery without the computed next hops, in the time that `settle` has left.
+
+        Return None for a proof, or else a description of the fault. Each of `standbys` lists brokers that must not all
+        fail together.
+        """
         return self._smt(max(self._deadline - cpu_seconds(), 0)).delivery_fault(topology, overlay, standbys)
 
     def _record(self, pending: _PendingCheck, second: _SecondAnswer) -> None:
-        """Record a result of `_cross_check`."""
+        """Record a queued answer as confirmed, unconfirmed or contradicted. With ``smt``, it needs confirmation."""
         request = pending.request
         engines = (pending.engine, *second.credit.engines)
         if self.engine == "smt" and second.credit.solver is SolverCheck.SEARCH:
@@ -355,7 +423,8 @@ class QueryRunner:
                 self.unconfirmed.append(request.subject)
             return
         # With ``smt``, the solver is the engine of the result and not a second opinion.
-        self.decided_twice += self.engine == "auto"
+        if self.engine == "auto":
+            self.decided_twice += 1
         if second.difference is not None:
             self.disagreements.append(Disagreement(request.subject, second.difference))
 
@@ -376,20 +445,15 @@ class QueryRunner:
         credit = by_witness if engine.has_used_witness else Credit((engine.name,), SolverCheck.SEARCH)
         return _SecondAnswer(request.difference(answer, second), credit)
 
+    # The engines
+
     def witness_solver(self) -> SmtEngine | None:
         """Return an engine for the witness of the budgets, or None if `settle` will not ask for one."""
         from momlint.analysers.solving.choose import has_integers
 
         if self.engine == "auto" or (self.engine == "smt" and not has_integers(self.solver)):
-            return self._smt(self.timeout or QUESTION_SECONDS).for_part()
+            return self._smt(self._seconds).for_part()
         return None
-
-    def _engine(self, decider: Decider) -> NamedEngine:
-        if decider == "graph":
-            return self._graph()
-        if decider == "smt":
-            return self._smt(self.timeout or QUESTION_SECONDS)
-        return Ctl() if decider == "ctl" else self._smv()
 
     def _graph(self) -> GraphEngine:
         from momlint.analysers.routed.graph import GraphEngine
@@ -399,7 +463,7 @@ class QueryRunner:
     def _smv(self) -> SmvEngine:
         from momlint.analysers.routed.smv.engine import SmvEngine
 
-        return SmvEngine(self.nusmv, self.timeout or QUESTION_SECONDS)
+        return SmvEngine(self.nusmv, self._seconds)
 
     def _witnesses(self) -> Witnesses:
         from momlint.analysers.routed.graph.witnesses import GraphWitnesses
@@ -410,42 +474,15 @@ class QueryRunner:
         from momlint.analysers.routed.smt.engine import DEFAULT_RLIMIT, SmtEngine, rlimit_of
         from momlint.analysers.routed.smt.witnessed import WitnessedEngine
 
-        # The default resource limit gives the same result on all but very slow machines.
+        # This limit counts the solver's own steps, so it gives the same result on all but very slow machines.
         rlimit = DEFAULT_RLIMIT if self.timeout is None else rlimit_of(self.timeout)
-        options = seconds, rlimit, self.solver, self.spread
+        spread = self.spread
         if self._budget is not None:
-            options = seconds, min(rlimit, QUICK_RLIMIT), self.solver, None
-        engine = SmtEngine(*options) if witnesses is None else WitnessedEngine(witnesses, *options)
+            rlimit = min(rlimit, QUICK_RLIMIT)
+            spread = None
+        if witnesses is None:
+            engine = SmtEngine(seconds, rlimit, self.solver, spread)
+        else:
+            engine = WitnessedEngine(witnesses, seconds, rlimit, self.solver, spread)
         engine.budget = self._budget
         return engine
-
-
-def search_each(
-    engine: FailureEngine, search: CutSearch, topics: Sequence[NDArray[np.int64]], limit: float
-) -> list[CutAnswer]:
-    """Run a search for the pairs of each topic. They share `limit` seconds, and each gets half of what is left."""
-    deadline = cpu_seconds() + limit
-    answers: list[CutAnswer] = []
-    for number, pairs in enumerate(topics, 1):
-        seconds = max(deadline - cpu_seconds(), 0) / (2 if number < len(topics) else 1)
-        arguments = search.overlay_of(pairs), search.elements, search.promise, search.at_least
-        answers.append(in_time(engine.name, seconds, partial(engine.for_part(seconds).smallest, *arguments), limit))
-    return answers
-
-
-def in_time(
-    engine: str, seconds: float, ask: Callable[[], T | QueryUndecided], limit: float | None = None
-) -> T | QueryUndecided:
-    """Call `ask` with a time limit, and return its result or `QueryUndecided`.
-
-    `limit` is the time allowed for the whole query, of which `seconds` remain. `ask` is skipped if no time remains.
-    """
-    answer: T | QueryUndecided | None = None
-    if seconds:
-        try:
-            answer = limited(seconds if engine == "graph" else _GRACE * seconds, ask)
-        except InputTooLarge as refusal:
-            return QueryUndecided(refusal.reason, advice=refusal.advice)
-    if answer is None:
-        return QueryUndecided(phrase("engine-timeout", engine=engine, limit=limit or seconds))
-    return answer

@@ -13,7 +13,8 @@ from numpy.typing import NDArray
 
 from momlint.analysers.routed.overlay.elements import Elements, with_failures
 from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.query_runner import QUESTION_SECONDS, in_time, search_each
+from momlint.analysers.routed.query_limits import in_time, search_each
+from momlint.analysers.routed.query_runner import QUESTION_SECONDS
 from momlint.analysers.routed.questions.failures import (
     Branch,
     BranchSearch,

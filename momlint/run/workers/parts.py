@@ -22,7 +22,8 @@ from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.latency import Timings, timings
 from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult, sweep, undecided_sweep
 from momlint.analysers.routed.overlay.tables import NEVER
-from momlint.analysers.routed.query_runner import QUESTION_SECONDS, in_time
+from momlint.analysers.routed.query_limits import in_time
+from momlint.analysers.routed.query_runner import QUESTION_SECONDS
 from momlint.analysers.routed.questions.failures import Cut, Survey
 from momlint.analysers.routed.questions.question import (
     Kind,

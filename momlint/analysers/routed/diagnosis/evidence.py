@@ -369,6 +369,10 @@ class EngineResults(SourceMap):
         """Return the routing model with one colour, in which nothing has failed."""
         return with_failures(self.overlay, Elements(self.overlay.links, self.overlay.n), [()])
 
+    def decide_delivery(self) -> NDArray[np.int64]:
+        """Run the delivery query, unless it has run already, and return `broken`."""
+        return self.broken
+
     @property
     def asked_arrival(self) -> bool:
         """Return whether any rule has run the delivery query."""

@@ -130,7 +130,7 @@ class Distributor(Protocol):
     def smallest_by_topic(
         self, engine: FailureEngine, search: CutSearch, topics: Sequence[NDArray[np.int64]], timeout: float
     ) -> list[CutAnswer] | None:
-        """Search the pairs of each topic on the workers; see `momlint.analysers.routed.query_runner.search_each`."""
+        """Search the pairs of each topic on the workers; see `momlint.analysers.routed.query_limits.search_each`."""
         ...
 
     def route_lengths(self, model: BudgetModel, query: LengthQuery) -> MeasuredRoutes | None:

@@ -318,7 +318,7 @@ class _Encoder:
         index_of[colours] = np.arange(len(colours))
         moves = ScriptMoves(
             base=np.where(pair >= 0, base, -1),
-            but=Packing(len(colours)).pack(but_place, index_of[but_colour]),
+            disabled=Packing(len(colours)).pack(but_place, index_of[but_colour]),
             delta_dest=delta_dest,
             delta_colour=index_of[delta_colour],
             delta_loc=delta_loc,

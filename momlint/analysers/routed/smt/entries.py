@@ -1,13 +1,33 @@
-"""Encode arrival queries with one SMT variable per routing entry.
+"""Encode "does every message arrive?" for the solver, with one Boolean for each routing entry.
 
-A colour differs from the base table in only a few entries, and a message follows the base table until it reaches one.
-Colours therefore need no selector. Each entry has a Boolean for "a message that reaches this entry is trapped", and
-each hop is one implication. One script covers all colours of several destinations.
+A *routing entry* is the next hop of one broker towards one destination. Take three brokers, and messages from ``a`` to
+``c``. They normally go ``a → b → c``. In the colour ``red``, the link from ``b`` to ``c`` fails, and ``b`` sends them
+back to ``a``. In ``blue``, ``a`` sends them straight to ``c``. Such a changed entry is an *override*.
 
-A selector would take most of the solver's time. In a colour, a broker's *deciding variable* is that of the first
-changed entry on its path, or else its base one. An entry may be marked as trapped only if its next hop is missing, down
-or marked too. The destination is never marked. A delivery therefore fails exactly when the solver can mark its source.
-momlint repeats the query until it has found every failed delivery.
+    entry   broker   colour   next hop   successor   clause
+    e0      a        normal   b          e1          e0 => e1
+    e1      b        normal   c          e2          e1 => e2
+    e2      c        normal   arrived    none        not e2
+    e3      a        blue     c          e2          e3 => e2
+    e4      b        red      a          e4          e4 => e4
+
+The successor of an override is the next override of its colour on the message's path. From ``b`` in ``red``, the
+message goes to ``a``, and the normal hop of ``a`` brings it back to e4. If the path meets no further override, the
+successor is the normal entry of the next hop. An entry without a working next hop has no successor, and no clause.
+
+A true Boolean means "a message that reaches this entry never arrives". The clauses force each entry that leads to the
+destination to be false. Only those that lead into a loop or a dead end can be true.
+
+In each colour, one entry *decides* the fate of a message: the first override on its normal path, or else the normal
+entry of its publisher. The script asserts that some deciding entry is true, here ``e0 or e3 or e4``. If that is
+unsatisfiable, every message arrives in every colour. Here the solver sets e4, and `entry_deliveries` translates that
+into "from ``a`` to ``c`` in ``red``". momlint then asks again about the other entries, until none can be true.
+
+No variable selects a colour, because that choice would take most of the solver's time. One script thus covers all
+colours of several destinations. ``templates/smt/entries.smt2.j2`` prints it.
+
+There can be millions of entries, so the code works on whole arrays. ``Packing(n)`` stores a pair as the integer
+``first * n + second``, and `distinct` sorts an array and drops its repeats.
 """
 
 from __future__ import annotations
@@ -19,8 +39,8 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from momlint.analysers.routed.overlay.form import NO_HOP
-from momlint.analysers.routed.overlay.keys import Keys, Packing
-from momlint.analysers.routed.overlay.ragged import among, distinct, ramp
+from momlint.analysers.routed.overlay.keys import Packing
+from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.subtrees import Subtrees, Upstream
 
 if TYPE_CHECKING:
@@ -28,199 +48,160 @@ if TYPE_CHECKING:
 
     from momlint.analysers.routed.smt.script_data import PathScript
 
-#: Marks a missing cell or entry.
-_NONE = -1
+#: Marks a missing entry.
+NO_ENTRY = -1
 
 
 class EntryGraph:
-    """A graph that links each routing entry to the next one that a message uses, for a batch of destinations.
+    """The routing entries for a batch of destinations, each with its successor.
 
-    A base entry is numbered by its cell, ``destination index * n + broker``. The destination's own cell means arrival.
-    Colour entries follow, one wherever a colour replaces or removes the base hop. A colour entry points to the next
-    entry of the same colour along the base path, or else to the base entry. Colour entries at one broker that point to
-    the same base entry are merged.
-
-    - `onward`: int64, the entry that follows each entry, or `_NONE`.
-    - `lengths`: int64, the hops to that entry. Only a destination's own cell has 0.
+    The normal table has a row for each destination, and a column for each broker. A normal entry has the number of its
+    *cell* in that table, and the overrides get the numbers after those. A colour is an index into ``script.colours``.
     """
 
-    def __init__(self, walks: PathScript) -> None:
-        self._walks = walks
-        moves = walks.moves
-        rows, self._n = moves.base.shape
-        cells = moves.base.size
-        self._place, self._with_colour = Packing(self._n), Packing(len(walks.colours))
-        place = self._place
-        column = np.arange(rows, dtype=np.int64)[:, None]
-        #: int64[cells]: the cell that each base hop leads to, or `_NONE`.
-        self._next = np.where(moves.base >= 0, place.pack(column, moves.base), _NONE).ravel()
-        delta = self._with_colour.pack(place.pack(moves.delta_dest, moves.delta_loc), moves.delta_colour)
-        #: int64, ascending: the packed (cell, colour index) keys at which a colour overrides the base hop.
-        self._overrides = distinct(np.concatenate((moves.but, delta)))
-        cell, colour = self._with_colour.split(self._overrides)
-        to = np.full(len(self._overrides), _NONE)
-        to[np.searchsorted(self._overrides, delta)] = place.pack(moves.delta_dest, moves.delta_hop)
+    def __init__(self, script: PathScript) -> None:
+        self.script = script
+        normal_hops = script.moves.base
+        row_count, self.broker_count = normal_hops.shape
+        #: Packs (row, broker) into a cell.
+        self.cells = Packing(self.broker_count)
+        #: Packs (cell, colour) into a key.
+        self.keys = Packing(len(script.colours))
+        rows = np.arange(row_count, dtype=np.int64)
+        self._destination_cells = self.cells.pack(rows, np.array(script.dests, np.int64))
 
-        # Number the entries: the base cells, then the merged overrides, then those that lead to another override.
-        next_override, lengths = self._first_overrides(to, colour)
-        stays_in_base = next_override == _NONE  # The path meets no further entry of the colour.
-        merged, which = _numbered(Packing(cells + 1).pack(cell[stays_in_base], to[stays_in_base] + 1))
-        #: int64: the entry number of each key in `_overrides`.
-        self._entry = np.empty(len(self._overrides), np.int64)
-        self._entry[stays_in_base] = cells + which
-        self._entry[~stays_in_base] = cells + len(merged) + np.arange(np.count_nonzero(~stays_in_base))
-        self.onward = np.concatenate(
-            (self._next, Packing(cells + 1).second(merged) - 1, self._entry[next_override[~stays_in_base]])
-        )
-        self.lengths = np.concatenate((np.ones(cells + len(merged), np.int64), lengths[~stays_in_base]))
-        self.lengths[place.pack(np.arange(rows), np.array(walks.dests))] = 0
+        next_cells = self.cells.pack(rows[:, None], normal_hops)
+        #: For each cell, the cell of its normal next hop, or `NO_ENTRY`.
+        self.normal_successors = np.where(normal_hops >= 0, next_cells, NO_ENTRY).ravel()
+        #: For each cell, whether the query concerns the messages that start there.
+        self.is_source = self._mark_sources()
+        #: The key of each override, ascending.
+        self.override_keys, override_targets = self._list_overrides()
+        #: The number of each override's entry.
+        self.override_entries, successors, lengths = self._link_overrides(override_targets)
 
-        #: bool[cells]: the cells at which a queried message starts.
-        self._wanted = np.zeros(cells, np.bool_)
-        counts = [len(sources) for sources in walks.sources]
-        sources = np.fromiter(chain.from_iterable(walks.sources), np.int64, sum(counts))
-        self._wanted[place.pack(np.repeat(np.arange(rows), counts), sources)] = True
+        #: For each entry, its successor or `NO_ENTRY`.
+        self.successors = np.concatenate((self.normal_successors, successors))
+        #: For each entry, the hops to its successor: 2 for e4, and 0 only at a destination. The script does not use
+        #: them. They serve the witness, which gives each entry its distance from the destination.
+        self.lengths = np.concatenate((np.ones(normal_hops.size, np.int64), lengths))
+        self.lengths[self._destination_cells] = 0
 
-    @cached_property
-    def asked(self) -> NDArray[np.int64]:
-        """Return the entries that can determine the outcome of a queried path, in ascending order."""
-        wanted = np.flatnonzero(self._wanted)
-        passed = _onward(wanted, self._next)
-        return distinct(np.concatenate((wanted, self._entry[passed[self._with_colour.first(self._overrides)]])))
+    def _mark_sources(self) -> NDArray[np.bool_]:
+        sources_by_row = self.script.sources
+        counts = [len(sources) for sources in sources_by_row]
+        rows = np.repeat(np.arange(len(counts)), counts)
+        brokers = np.fromiter(chain.from_iterable(sources_by_row), np.int64, sum(counts))
+        is_source = np.zeros(len(self.normal_successors), np.bool_)
+        is_source[self.cells.pack(rows, brokers)] = True
+        return is_source
 
-    @cached_property
-    def met(self) -> NDArray[np.bool_]:
-        """Return a mask of the entries that are reachable from `asked`."""
-        return _onward(self.asked, self.onward)
+    def _list_overrides(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+        """Return the key of each override, and its *target*: the cell of its next hop, or `NO_ENTRY`."""
+        moves = self.script.moves
+        # The four `delta_` arrays list the new hops of the colours, by row, broker, colour and next hop.
+        rerouted_cells = self.cells.pack(moves.delta_dest, moves.delta_loc)
+        rerouted_keys = self.keys.pack(rerouted_cells, moves.delta_colour)
+        # A colour can also disable a normal hop without giving a new one.
+        keys = distinct(np.concatenate((moves.disabled, rerouted_keys)))
+        targets = np.full(len(keys), NO_ENTRY)
+        targets[np.searchsorted(keys, rerouted_keys)] = self.cells.pack(moves.delta_dest, moves.delta_hop)
+        return keys, targets
 
-    def _first_overrides(
-        self, to: NDArray[np.int64], colour: NDArray[np.int64]
-    ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-        """Return the first routing entry on each path that a failure changes, and the hops to it.
+    def _link_overrides(
+        self, targets: NDArray[np.int64]
+    ) -> tuple[NDArray[np.int64], NDArray[np.int64], NDArray[np.int64]]:
+        """Number the overrides. Return the entry of each override, and the successor and length of each new entry."""
+        cell_count = len(self.normal_successors)
+        next_overrides, hops = self._next_overrides(targets)
+        entries = np.empty(len(targets), np.int64)
 
-        Each entry is an index into `_overrides`, or `_NONE`.
+        # After the last override on a path, such as e3, the colour no longer matters. All last overrides with the same
+        # cell and target therefore share one entry. Adding 1 lets `NO_ENTRY` be packed too.
+        is_last = next_overrides == NO_ENTRY
+        cell_and_target = Packing(cell_count + 1)
+        last_hops = cell_and_target.pack(self.keys.first(self.override_keys[is_last]), targets[is_last] + 1)
+        shared_hops = distinct(last_hops)
+        entries[is_last] = cell_count + np.searchsorted(shared_hops, last_hops)
+        shared_successors = cell_and_target.second(shared_hops) - 1
+
+        # Each other override, such as e4, has an entry of its own.
+        is_chained = ~is_last
+        entries[is_chained] = cell_count + len(shared_hops) + np.arange(np.count_nonzero(is_chained))
+        chained_successors = entries[next_overrides[is_chained]]
+
+        successors = np.concatenate((shared_successors, chained_successors))
+        lengths = np.concatenate((np.ones(len(shared_hops), np.int64), hops[is_chained]))
+        return entries, successors, lengths
+
+    def _next_overrides(self, targets: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
+        """Follow the normal hops from the target of each override, up to the next override of the same colour.
+
+        Return its position in `override_keys`, or `NO_ENTRY`, and the hops between the two overrides.
         """
-        first_changed, lengths = np.full(len(to), _NONE), np.ones(len(to), np.int64)
-        if not len(to):
-            return first_changed, lengths
-        cell = self._with_colour.first(self._overrides)
-        group = self._with_colour.pack(self._place.first(cell), colour)
-        groups = len(self._walks.dests) * len(self._walks.colours)
-        upstream = Upstream(Subtrees(np.maximum(self._walks.moves.base, NO_HOP)), groups, group, cell)
-        mark, hops = upstream.next_marks(np.ones(upstream.cell.size, np.int64))
-        entry = upstream.find(group, to)
-        meets = np.flatnonzero((to != _NONE) & (entry >= 0))
-        first_changed[meets], lengths[meets] = mark[entry[meets]], hops[entry[meets]] + 1
-        return first_changed, lengths
+        next_overrides = np.full(len(targets), NO_ENTRY)
+        hops = np.ones(len(targets), np.int64)
+        if not len(targets):
+            return next_overrides, hops
+        # Only overrides with the same destination and colour can follow each other. They form a group.
+        cells, colours = self.keys.split(self.override_keys)
+        groups = Packing(len(self.script.colours)).pack(self.cells.first(cells), colours)
+        group_count = len(self.script.dests) * len(self.script.colours)
+
+        # For each group, `upstream` lists the cells whose normal path meets one of its overrides.
+        normal_paths = Subtrees(np.maximum(self.script.moves.base, NO_HOP))
+        upstream = Upstream(normal_paths, group_count, groups, cells)
+        first_override, distance = upstream.next_marks(length=np.ones(upstream.cell.size, np.int64))
+
+        positions = upstream.find(groups, targets)
+        meets_override = (targets != NO_ENTRY) & (positions >= 0)
+        next_overrides[meets_override] = first_override[positions[meets_override]]
+        hops[meets_override] += distance[positions[meets_override]]
+        return next_overrides, hops
+
+    # What the template prints
+
+    @cached_property
+    def deciding(self) -> NDArray[np.int64]:
+        """Return the entries of the sources, and all overrides on their normal paths, ascending.
+
+        That includes an override which an earlier one bypasses. If the solver sets it, no delivery fails for that.
+        """
+        sources = np.flatnonzero(self.is_source)
+        is_on_normal_path = _reachable(sources, self.normal_successors)
+        override_cells = self.keys.first(self.override_keys)
+        overrides = self.override_entries[is_on_normal_path[override_cells]]
+        return distinct(np.concatenate((sources, overrides)))
+
+    @cached_property
+    def _is_needed(self) -> NDArray[np.bool_]:
+        """Return for each entry whether a deciding entry leads to it. The script omits the others."""
+        return _reachable(self.deciding, self.successors)
 
     @property
     def entries(self) -> list[int]:
-        """Return the routing entries that messages can reach, in ascending order."""
-        return np.flatnonzero(self.met).tolist()
+        """Return the entries that get a Boolean, ascending."""
+        return np.flatnonzero(self._is_needed).tolist()
 
     @property
     def hops(self) -> list[tuple[int, int]]:
-        """Return each routing entry with the entry that a message uses next."""
-        tail = np.flatnonzero(self.met & (self.onward != _NONE))
-        return list(zip(tail.tolist(), self.onward[tail].tolist(), strict=True))
+        """Return the implications, each as an entry and its successor."""
+        entries = np.flatnonzero(self._is_needed & (self.successors != NO_ENTRY))
+        return list(zip(entries.tolist(), self.successors[entries].tolist(), strict=True))
 
     @property
     def arrived(self) -> list[int]:
-        """Return the reachable routing entries at which a message has arrived."""
-        cells = [self._place.pack(row, dest) for row, dest in enumerate(self._walks.dests)]
-        return [cell for cell in cells if self.met[cell]]
-
-    def failing(self, trapped: NDArray[np.int64]) -> NDArray[np.int64]:
-        """Return the deliveries that depend on a routing entry from which messages never arrive.
-
-        Each delivery is encoded as ``(colour * n + dest) * n + source``.
-        """
-        return self._deliveries(
-            trapped[trapped < len(self._next)], self._upstream(self._overrides[among(self._entry, trapped)])
-        )
-
-    def exceeding(self, counts: NDArray[np.int64], bound: int) -> NDArray[np.int64]:
-        """Return the deliveries that take more than `bound` hops, like `failing`, given the hops of each entry."""
-        spare = bound - counts[self._entry]
-        # A path that arrives has fewer than n hops, so under a larger bound only the entries that never arrive matter.
-        tight = spare < 0 if bound >= self._n - 1 else slice(None)
-        common = np.flatnonzero(counts[: len(self._next)] > bound)
-        return self._deliveries(common, self._upstream(self._overrides[tight], spare[tight]))
-
-    def _deliveries(self, common: NDArray[np.int64], coloured: NDArray[np.int64]) -> NDArray[np.int64]:
-        """Return the failed deliveries, given the failing base entries and packed (cell, colour) pairs."""
-        walks, place = self._walks, self._place
-        common = common[self._wanted[common]]
-        cell, colour = self._with_colour.split(coloured)
-        rows = place.first(common)
-        if len(common):
-            # A trapped base path fails in every colour that has no override on it.
-            in_same_rows = among(place.first(self._with_colour.first(self._overrides)), distinct(rows))
-            elsewhere = np.sort(self._upstream(self._overrides[in_same_rows]))
-            index, differing = np.nonzero(walks.differs[rows])
-            same = ~among(self._with_colour.pack(common[index], differing), elsewhere)
-            cell = np.concatenate((cell, common[index[same]]))
-            colour = np.concatenate((colour, differing[same]))
-        colour = np.array(walks.colours, np.int64)[colour]
-        times = np.array([len(walks.plain[row]) for row in rows.tolist()], np.int64)
-        plain = [plain_colour for row in rows.tolist() for plain_colour in walks.plain[row]]
-        cell = np.concatenate((cell, np.repeat(common, times)))
-        colour = np.concatenate((colour, np.array(plain, np.int64)))
-
-        source = place.second(cell)
-        asked = self._wanted[cell] & ~among(place.pack(colour, source), self._absent)
-        dest = np.array(walks.dests, np.int64)[place.first(cell[asked])]
-        return Keys(self._n).pack(colour[asked], dest, source[asked])
-
-    @cached_property
-    def _absent(self) -> NDArray[np.int64]:
-        """Return the source brokers that are down in each colour and so are not checked.
-
-        The result holds sorted, packed (colour, broker) integers.
-        """
-        packed = [self._place.pack(colour, broker) for colour, broker in self._walks.absent]
-        return np.array(sorted(packed), np.int64)
-
-    @cached_property
-    def _before(self) -> tuple[NDArray[np.intp], NDArray[np.int64]]:
-        """Return the normal routing entries and the entries that they forward to, sorted by the latter."""
-        cells = np.flatnonzero(self._next != _NONE)
-        cells = cells[np.argsort(self._next[cells], kind="stable")]
-        return cells, self._next[cells]
-
-    def _upstream(self, entries: NDArray[np.int64], spare: NDArray[np.int64] | None = None) -> NDArray[np.int64]:
-        """Return the given colour-specific routing entries and all entries that lead to them by normal routes.
-
-        Each is returned once, as a packed (cell, colour). `spare` omits those within so many hops of each given entry.
-        """
-        spare = np.full(len(entries), -1) if spare is None else spare
-        levels = [entries[spare < 0]]
-        while len(entries):
-            cells, to = self._before
-            cell, colour = self._with_colour.split(entries)
-            begin = np.searchsorted(to, cell)
-            times = np.searchsorted(to, cell, side="right") - begin
-            before = cells[np.repeat(begin, times) + ramp(times)]
-            entries = self._with_colour.pack(before, np.repeat(colour, times))
-            plain = ~among(entries, self._overrides)
-            entries, spare = entries[plain], np.repeat(spare, times)[plain] - 1
-            levels.append(entries[spare < 0])
-        return np.concatenate(levels)
+        """Return the entries of the destinations, which must be false."""
+        return [cell for cell in self._destination_cells.tolist() if self._is_needed[cell]]
 
 
-def _numbered(values: NDArray[np.int64]) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-    """Return the sorted distinct values and each input value's index among them."""
-    alike = distinct(values)
-    return alike, np.searchsorted(alike, values)
-
-
-def _onward(start: NDArray[np.int64], to: NDArray[np.int64]) -> NDArray[np.bool_]:
-    """Return a mask of the nodes reachable from `start` through the successor array `to`."""
-    passed = np.zeros(len(to), np.bool_)
-    at = start
-    while len(at):
-        passed[at] = True
-        at = to[at]
-        at = distinct(at[at != _NONE])
-        at = at[~passed[at]]
-    return passed
+def _reachable(starts: NDArray[np.int64], successors: NDArray[np.int64]) -> NDArray[np.bool_]:
+    """Return for each entry whether it is one of `starts`, or follows one. This is a breadth-first search."""
+    is_reached = np.zeros(len(successors), np.bool_)
+    frontier = starts
+    while len(frontier):
+        is_reached[frontier] = True
+        following = successors[frontier]
+        following = distinct(following[following != NO_ENTRY])
+        frontier = following[~is_reached[following]]
+    return is_reached

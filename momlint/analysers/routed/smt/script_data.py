@@ -101,7 +101,7 @@ class PathScript:
         place = Packing(self.moves.base.shape[1])  # packs (destination index, broker)
         keys = np.flatnonzero(self.moves.base >= 0)
         heads = self.moves.base.ravel()[keys]
-        texts = colour_lists(self.moves.but, self.colours, self.moves.base.size)
+        texts = colour_lists(self.moves.disabled, self.colours, self.moves.base.size)
         if not self.many:
             return [
                 ScriptHop(from_broker, to_broker, "", texts[from_broker])
@@ -183,12 +183,12 @@ class ScriptMoves:
     Colours index `PathScript.colours`, and destinations index `PathScript.dests`.
 
     - `base`: [destinations, n], the next hop over an existing arc, or -1.
-    - `but`: ascending keys ``(j * n + u) * K + colour`` for which the base hop from u to destination j does not apply.
+    - `disabled`: ascending keys ``(j * n + u) * K + colour`` that disable the base hop from u to destination j.
     - `delta_*`: the colour-specific hops over live arcs, sorted by destination.
     """
 
     base: NDArray[np.int64]
-    but: NDArray[np.int64]
+    disabled: NDArray[np.int64]
     delta_dest: NDArray[np.int64]
     delta_colour: NDArray[np.int64]
     delta_loc: NDArray[np.int64]

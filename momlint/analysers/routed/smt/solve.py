@@ -16,6 +16,7 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.keys import Keys, Packing
 from momlint.analysers.routed.smt.entries import EntryGraph
+from momlint.analysers.routed.smt.entry_deliveries import EntryDeliveries
 from momlint.analysers.routed.smt.script_data import CutScript
 from momlint.analysers.solving.session import Every, No, Some
 from momlint.base.errors import InternalError
@@ -98,17 +99,18 @@ def never_arriving(entries: EntryGraph, session: SolverSession) -> Iterator[NDAr
 
     Each delivery is encoded as ``(colour * n + dest) * n + source``.
 
-    Each model must trap a new entry. An array can be empty, because `EntryGraph.asked` is an over-approximation. May
+    Each model must trap a new entry. An array can be empty, because `EntryGraph.deciding` has spare entries. May
     raise `GaveUp`.
     """
-    untrapped = entries.asked
+    deliveries = EntryDeliveries(entries)
+    untrapped = entries.deciding
     names = [f"e{entry}" for entry in untrapped.tolist()]
     while (model := session.find()) is not None:
         is_trapped = np.zeros(len(untrapped), np.bool_)
         is_trapped[model.true(names)] = True
         if not is_trapped.any():
             raise InternalError(_REPEATED)
-        yield entries.failing(untrapped[is_trapped])
+        yield deliveries.failing(untrapped[is_trapped])
         untrapped = untrapped[~is_trapped]
         if not len(untrapped):
             return
@@ -220,8 +222,8 @@ def _closed_in(walks: PathScript, dest: int, held: NDArray[np.bool_]) -> NDArray
     if colours:
         place, with_colour = Packing(n), Packing(colours)
         bounds = with_colour.pack(place.pack(np.array((dest, dest + 1)), 0), 0)
-        begin, end = np.searchsorted(moves.but, bounds)
-        owner, colour = with_colour.split(moves.but[begin:end])
+        begin, end = np.searchsorted(moves.disabled, bounds)
+        owner, colour = with_colour.split(moves.disabled[begin:end])
         owner = place.second(owner)
         count[:-1] -= np.bincount(colour[out[owner]], minlength=colours)
         begin, end = np.searchsorted(moves.delta_dest, (dest, dest + 1))

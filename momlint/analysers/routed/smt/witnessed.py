@@ -30,6 +30,7 @@ from momlint.analysers.routed.questions.witness import NEVER
 from momlint.analysers.routed.smt.encode import template_of, walks
 from momlint.analysers.routed.smt.engine import SmtEngine, rlimit_of
 from momlint.analysers.routed.smt.entries import EntryGraph
+from momlint.analysers.routed.smt.entry_deliveries import EntryDeliveries
 from momlint.analysers.routed.smt.expected import expected_run_seconds
 from momlint.analysers.routed.smt.fragments import Fragments
 from momlint.analysers.routed.smt.leaves import LeafAttachments
@@ -146,10 +147,12 @@ class WitnessedEngine(SmtEngine):
         bound = question.bound if question.kind == "arrive-within" else None
         for section in _sections(overlay, replace(question, kind="arrive")):
             entries = EntryGraph(section)
-            counts = self._witnesses.hop_counts(entries.onward, entries.lengths)
+            counts = self._witnesses.hop_counts(entries.successors, entries.lengths)
             ends = np.where(entries.lengths == 0, 0, NEVER)
-            rows.update(_rows(counts, entries.lengths, np.where(entries.onward < 0, ends, counts[entries.onward])))
-            yield entries.exceeding(counts, overlay.n if bound is None else min(bound, overlay.n))
+            rows.update(
+                _rows(counts, entries.lengths, np.where(entries.successors < 0, ends, counts[entries.successors]))
+            )
+            yield EntryDeliveries(entries).exceeding(counts, overlay.n if bound is None else min(bound, overlay.n))
         self._check("hop_counts", limits, rows=sorted(rows), never=NEVER)
 
     def _disconnected(self, overlay: Overlay, question: RoutingQuery) -> Iterator[NDArray[np.int64]]:
