@@ -8,17 +8,25 @@ from momlint.model.topology.tolerated import ToleratedCase
 
 
 def outage_of(topology: Topology, case: ToleratedCase) -> Outage:
-    """Return the failures of members that a case of ``tolerate`` covers.
-
-    It joins sites with groups. Resolution rejects ``sites`` if it selects a cluster of several members, and ``among``
-    if it selects only some of the members that share stores.
-    """
+    """Return the failures of members that a case of ``tolerate`` covers."""
     groups = tuple(
-        RiskGroup(group.name, frozenset(group.members) | processes_of(topology, group.brokers))
+        RiskGroup(group.name, frozenset(group.members) | processes_of(topology, group.brokers), group.noun)
         for number, group in enumerate(topology.groups)
         if case.covers_groups([number])
     )
-    return Outage(case.members, case.groups.most + case.sites.most, groups)
+    among = None
+    if case.brokers.among is not None:
+        among = processes_of(topology, tuple(case.brokers.among))
+        nodes = {topology.brokers[broker].id for broker in case.brokers.among}
+        for cluster in topology.clusters:
+            members = (
+                member for member in cluster.members if member.broker in among or nodes.issuperset(cluster.nodes)
+            )
+            among |= {member.name for member in members}
+    most_groups = case.groups.most + case.sites.most
+    # A declared cluster of one member may vote in a supercluster.
+    most = case.brokers.most if any(cluster.is_designed for cluster in topology.clusters) else case.members
+    return Outage(most, most_groups, groups, among=among, most_sites=case.sites.most)
 
 
 def declared_outages(topology: Topology) -> list[Outage]:

@@ -6,7 +6,7 @@ turn (see `dealing`). A failure of every member does not count, because the clus
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, combinations
 from typing import NamedTuple
 
@@ -19,6 +19,7 @@ class RiskGroup(NamedTuple):
 
     name: str
     names: frozenset[str]
+    noun: str = "group"
 
 
 class Outage(NamedTuple):
@@ -31,6 +32,19 @@ class Outage(NamedTuple):
     most_groups: int = 0
     groups: tuple[RiskGroup, ...] = ()
     given: frozenset[str] = frozenset()
+    #: The members and brokers that may fail one by one, or None for all.
+    among: frozenset[str] | None = None
+    #: The part of `most_groups` that only sites or zones can use. Declared groups have the rest.
+    most_sites: int = 0
+
+    def may_fail_alone(self, name: str) -> bool:
+        """Return whether `among` has a member or broker."""
+        return self.among is None or name in self.among
+
+    def covers(self, groups: Sequence[RiskGroup]) -> bool:
+        """Return whether some of its groups may fail at once."""
+        declared = sum(group.noun == "group" for group in groups)
+        return declared <= self.most_groups - self.most_sites and len(groups) - declared <= self.most_sites
 
 
 def exactly(failed: frozenset[str]) -> Outage:
@@ -51,6 +65,11 @@ class CopyPlacement(NamedTuple):
     partitions: tuple[tuple[str, ...], ...] = ()
 
     @property
+    def concerned(self) -> tuple[str, ...]:
+        """Return the members, and then the holders in other clusters, such as the voters of a supercluster."""
+        return tuple(dict.fromkeys(chain(self.members, *self.zones)))
+
+    @property
     def room(self) -> int:
         """Return the most copies that fit."""
         return sum(map(len, self.zones)) if self.are_racks else len(self.zones)
@@ -66,7 +85,10 @@ class CopyPlacement(NamedTuple):
 
 def placement_of(cluster: Cluster, store: Store) -> CopyPlacement:
     """Return where the copies of a store may lie."""
-    zones = store.zones or tuple((member.name,) for member in cluster.holders_of(store))
+    holders = tuple(member.name for member in cluster.holders_of(store))
+    if cluster.is_designed and store.holders:
+        holders = store.holders  # The voters of a supercluster belong to several clusters.
+    zones = store.zones or tuple((name,) for name in holders)
     members = tuple(member.name for member in cluster.members)
     return CopyPlacement(members, zones, are_racks=bool(store.racks and store.zones), partitions=store.partitions)
 
@@ -76,6 +98,8 @@ class MemberFailure(NamedTuple):
 
     members: tuple[str, ...] = ()
     groups: tuple[str, ...] = ()
+    #: The noun of each group.
+    nouns: tuple[str, ...] = ()
 
 
 def spare_copies(copies: int, needs: int, holders: int) -> int:
@@ -92,25 +116,37 @@ def stopping_failure(placement: CopyPlacement, copies: int, needs: int, outage: 
     for groups, failed, budget in _starts(placement, outage):
         for part in parts:
             missing = max(spare + 1 - part.lost(copies, failed), 0)
-            if spare < copies and missing <= budget and len(failed) + missing < len(placement.members):
-                stopping = _with_further(part, copies, failed, missing)
-                return MemberFailure(tuple(member for member in placement.members if member in stopping), groups)
+            if spare >= copies or missing > budget:
+                continue
+            stopping = _with_further(part, copies, failed, missing, outage)
+            if len(stopping) == len(failed) + missing:
+                return MemberFailure(
+                    members=tuple(member for member in placement.concerned if member in stopping),
+                    groups=tuple(group.name for group in groups),
+                    nouns=tuple(group.noun for group in groups),
+                )
     return None
 
 
-def _with_further(placement: CopyPlacement, copies: int, failed: frozenset[str], count: int) -> frozenset[str]:
-    """Fail `count` more holders, each of which takes another copy with it."""
+def _with_further(
+    placement: CopyPlacement, copies: int, failed: frozenset[str], count: int, outage: Outage
+) -> frozenset[str]:
+    """Fail up to `count` more holders, each of which takes another copy with it and leaves a working member."""
     size = len(failed) + count
     for name in chain.from_iterable(placement.zones):
-        if len(failed) < size and placement.lost(copies, failed | {name}) > placement.lost(copies, failed):
-            failed |= {name}
+        if len(failed) == size:
+            break
+        more = failed | {name}
+        may_fail = outage.may_fail_alone(name) and not more.issuperset(placement.members)
+        if may_fail and placement.lost(copies, more) > placement.lost(copies, failed):
+            failed = more
     return failed
 
 
 def most_copies_lost(placement: CopyPlacement, copies: int, outage: Outage) -> int:
     """Return the most copies that an outage can take while a member works."""
     losses = (
-        placement.lost(copies, failed) + min(budget, len(placement.members) - len(failed) - 1)
+        placement.lost(copies, failed) + min(budget, len(placement.concerned) - len(failed) - 1)
         for _, failed, budget in _starts(placement, outage)
     )
     return min(max(losses, default=0), copies)
@@ -121,25 +157,27 @@ def most_failed(placement: CopyPlacement, outage: Outage, *, can_grow: bool = Fa
     most = 0
     for _, failed, budget in _starts(placement, outage):
         lost = sum(not failed.isdisjoint(zone) for zone in placement.zones)
-        others = len(placement.members) - len(failed) - 1
+        others = len(placement.concerned) - len(failed) - 1
         further = budget if can_grow else min(budget, len(placement.zones) - lost, others)
         most = max(most, lost + further)
     return most
 
 
-def _starts(placement: CopyPlacement, outage: Outage) -> Iterator[tuple[tuple[str, ...], frozenset[str], int]]:
+def _starts(placement: CopyPlacement, outage: Outage) -> Iterator[tuple[tuple[RiskGroup, ...], frozenset[str], int]]:
     """Yield each choice of groups that leaves a working member, its failed members, and how many more may fail."""
-    members = frozenset(placement.members)
+    members = frozenset(placement.concerned)
     concerned = members | outage.given
-    distinct: dict[frozenset[str], str] = {}
+    may_lose_more = any(map(outage.may_fail_alone, members))
+    distinct: dict[tuple[frozenset[str], str], RiskGroup] = {}
     if outage.most_groups:
         for group in outage.groups:
             if names := group.names & concerned:
-                distinct.setdefault(names, group.name)
+                distinct.setdefault((names, group.noun), group._replace(names=names))
     for size in range(min(outage.most_groups, len(distinct)) + 1):
-        for chosen in combinations(distinct, size):
-            in_groups = frozenset[str]().union(*chosen)
-            budget = outage.brokers - len(outage.given - in_groups)
+        for chosen in filter(outage.covers, combinations(distinct.values(), size)):
+            in_groups = frozenset[str]().union(*(group.names for group in chosen))
+            alone = outage.given - in_groups
+            budget = outage.brokers - len(alone)
             failed = (in_groups | outage.given) & members
-            if budget >= 0 and failed != members:
-                yield tuple(distinct[names] for names in chosen), failed, budget
+            if budget >= 0 and all(map(outage.may_fail_alone, alone)) and not failed.issuperset(placement.members):
+                yield chosen, failed, budget if may_lose_more else 0

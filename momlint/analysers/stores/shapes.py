@@ -12,7 +12,7 @@ from momlint.base.rendering import template
 
 
 class FailingMember(NamedTuple):
-    """A member of the cluster, or a broker outside it that has already failed."""
+    """A member of the cluster, or a broker outside it that holds a copy or has already failed."""
 
     is_member: bool
     #: The number of its zone. It is 0 for a holder that is alone in its zone, and -1 if it cannot hold a copy.
@@ -23,6 +23,7 @@ class FailingMember(NamedTuple):
     groups: tuple[int, ...]
     #: The numbers of the partitions that are assigned to it.
     partitions: tuple[int, ...] = ()
+    may_fail_alone: bool = True
 
 
 class StoreQuery(NamedTuple):
@@ -41,6 +42,9 @@ class StoreQuery(NamedTuple):
     are_racks: bool = False
     #: The number of partitions whose holders are assigned.
     partitions: int = 0
+    #: The last `sites` of the groups are sites or zones. They count against `most_sites`, and not `most_groups`.
+    sites: int = 0
+    most_sites: int = 0
 
     def script(self) -> str:
         """Return a script that has a model if some placement and failure stop the store."""
@@ -49,20 +53,23 @@ class StoreQuery(NamedTuple):
 
 def shape_of(placement: CopyPlacement, copies: int, needs: int, outage: Outage) -> StoreQuery:
     """Return the query about a store with some `copies`, of which a write `needs` some."""
-    members = set(placement.members)
+    members = set(placement.concerned)
     zones = {name: number if zone[1:] else 0 for number, zone in enumerate(placement.zones, 1) for name in zone}
     # A failure outside the cluster matters only if it competes with the members for the budget.
-    is_fixed = not outage.most_groups and outage.brokers == len(outage.given)
+    is_fixed = not outage.most_groups and outage.among is None and outage.brokers == len(outage.given)
     given = outage.given & members if is_fixed else outage.given
     names = members | given
-    groups = [group.names for group in outage.groups if outage.most_groups and not names.isdisjoint(group.names)]
+    concerned = [group for group in outage.groups if outage.most_groups and not names.isdisjoint(group.names)]
+    sites = [group.names for group in concerned if group.noun != "group"]
+    groups = [group.names for group in concerned if group.noun == "group"] + sites
     units = [
         FailingMember(
-            name in members,
+            name in placement.members,
             zones.get(name, -1),
             name in given,
             tuple(number for number, group in enumerate(groups) if name in group),
             tuple(number for number, partition in enumerate(placement.partitions) if name in partition),
+            outage.may_fail_alone(name),
         )
         for name in names
     ]
@@ -73,7 +80,9 @@ def shape_of(placement: CopyPlacement, copies: int, needs: int, outage: Outage) 
         needs=needs,
         brokers=brokers,
         groups=len(groups),
-        most_groups=min(outage.most_groups, len(groups)),
+        most_groups=min(outage.most_groups - outage.most_sites, len(groups)),
+        sites=len(sites),
+        most_sites=min(outage.most_sites, len(sites)),
         are_racks=placement.are_racks,
         partitions=len(placement.partitions),
     )

@@ -87,6 +87,12 @@ class ClusterMember(NamedTuple):
     workload: str = ""
     #: The id of the broker of the network that runs it. The members of one broker have the order of its pods.
     runner: str = ""
+    #: The remaining fields are set only in a cluster that a topology file declares.
+    votes: bool = False
+    site: str | None = None
+    zone: str | None = None
+    rack: str | None = None
+    tags: tuple[str, ...] = ()
 
 
 class Racks(NamedTuple):
@@ -289,6 +295,13 @@ class Cluster(NamedTuple):
     volatile_coordinator: Coordinator | None = None
     #: None unless Kubernetes runs its members.
     placement: Placement | None = None
+    #: Its ``routing.product``, if a topology file declares it (see `momlint.model.facts.designed_stores`).
+    product: str = ""
+
+    @property
+    def is_designed(self) -> bool:
+        """Return whether a topology file declares it. Its `stores` then have the keys of the entries of ``topics``."""
+        return bool(self.product)
 
     def holders_of(self, store: Store) -> tuple[ClusterMember, ...]:
         """Return the members that may hold a copy of a store."""

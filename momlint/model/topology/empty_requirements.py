@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place
+from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topic, Topology
 from momlint.model.topology.service_levels import service_levels
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
@@ -32,6 +33,8 @@ def find_empty_requirements(topology: Topology, origins: Origins, *, has_configu
         entries.setdefault(origins.written(topic.place) if is_repeated else topic.place, []).append(topic)
     has_other_claims = bool(topology.specs or topology.subscriptions)
     has_other_claims = has_other_claims or not all(_stays_at_home(topology, topic) for topic in topology.topics)
+    clusters = declared_members(topology)
+    has_other_claims = has_other_claims or any(clusters.keys() & topic.publishers for topic in topology.topics)
     for place, matches in entries.items():
         if any(topic.incomplete or topic.clients for topic in matches):
             continue
@@ -105,7 +108,8 @@ def _empty_delivery(
     takeovers = [topology.takeover.get(topic.publishers[0]) for topic in matches]
     if any(targets.is_split for targets in takeovers if targets):
         return None
-    if len(matches) > 1 and not (first.forbids or first.arrives_as):
+    has_members = not declared_members(topology).keys().isdisjoint(topic.publishers[0] for topic in matches)
+    if len(matches) > 1 and not (first.forbids or first.arrives_as or has_members):
         help_ = "write `*` in place of the variable at one end, or name the other broker"
         return empty_requirement(place.key, name, phrase("paired-with-itself"), help_)
     if first.has_latency_budget and topology.brokers[first.publishers[0]].processing_ms:
@@ -125,7 +129,11 @@ def _empty_tolerance(topology: Topology, *, has_configuration: bool) -> Iterator
     groups = [group for group in topology.groups if group.noun == "group"]
     # A group of a deployment may list brokers that another part of the check has.
     is_declared = has_configuration and "groups" in topology.section_places
-    if "groups" in places and not is_declared and not any(group.links or group.brokers for group in groups):
+    if (
+        "groups" in places
+        and not is_declared
+        and not any(group.links or group.brokers or group.members for group in groups)
+    ):
         help_ = "list the links and brokers that fail together under `groups`, or remove this key"
         yield empty_requirement(places["groups"], "groups", phrase("no-group-to-fail"), help_)
     # MOM503 reports a `tolerate` whose cases all leave no route.
@@ -141,8 +149,9 @@ def _exempts_every_route(topology: Topology, case: ToleratedCase) -> bool:
     topics = [topic for topic in topology.topics if topic.subscribers or topic.queues or topic.forbids]
     if case.brokers.among is None or case.size != case.brokers.most or topology.subscriptions or not topics:
         return False
+    clusters = declared_members(topology)
     for broker in case.brokers.among:
-        if broker in topology.takeover:
+        if broker in topology.takeover or broker in clusters:
             return False
         if any(topic.forbids or (broker,) not in (topic.publishers, topic.subscribers) for topic in topics):
             return False

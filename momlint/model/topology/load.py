@@ -302,6 +302,10 @@ class Loader:
             for number, checked in enumerate(self.checked):
                 check_kinds(checked, self.loaded.documents[number][1].root, number, kinds())
         self._expand_rows()
+        if any(entry.cluster is not None for entry in self._broker_entries()):
+            from momlint.model.topology.short_forms.members import fold_members
+
+            fold_members(self.checked, self.loaded.origins)
         # The selectors of a deployment wait for its brokers.
         if not (self.checked[0].model and self.checked[0].model.deployment):
             self.checked[:] = self.without_selectors(self.checked)
@@ -419,7 +423,7 @@ class Loader:
         if link_design is not None:
             resolver.lower_kinds_with(link_design, loaded.locate)
         if (files := loaded.configuration) is None:
-            loaded.topology = resolver.run()
+            loaded.topology = resolver.run(locate=loaded.locate)
         else:
             loaded.topology = resolver.run(
                 has_routers=files.routed,

@@ -15,10 +15,18 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.model.facts.stores import Cluster, ClusterMember
-from momlint.model.topology.resolved import Broker
+from momlint.model.topology.resolved import Broker, Topology
 
 #: Marks the name of a single member, which may also be the name of its cluster.
 MEMBER_PREFIX = "member:"
+
+
+def declared_members(topology: Topology) -> dict[int, tuple[ClusterMember, ...]]:
+    """Return the members of each broker that the topology file declares as a cluster."""
+    members = {cluster.name: cluster.members for cluster in topology.clusters if cluster.is_designed}
+    if not members:
+        return {}
+    return {number: members[broker.id] for number, broker in enumerate(topology.brokers) if broker.id in members}
 
 
 class MemberSet(NamedTuple):

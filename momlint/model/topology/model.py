@@ -32,7 +32,7 @@ from momlint.model.topology.sections.failures_model import (
     TolerateEntry,
 )
 from momlint.model.topology.sections.forms import budget_form, deployment_form, end_form, message_form, subscriber_form
-from momlint.model.topology.sections.kinds import Count, Flag, Id, Model, OrListOfIds, Path, Takes, Text
+from momlint.model.topology.sections.kinds import Copies, Count, Flag, Id, Model, OrListOfIds, Path, Takes, Text
 from momlint.model.topology.sections.link_model import (
     BrokerEntry,
     BrokerIds,
@@ -162,6 +162,14 @@ class TopicEntry(Model):
     )
     durable: Flag | None = Field(
         None, description="Bridged topologies: if true, a message that is published while a link is down arrives later."
+    )
+    replicas: Copies | None = Field(
+        None,
+        description="The copies of the topic, quorum queue or stream in each cluster. Defaults to 1, or in NATS to no "
+        "stream.",
+    )
+    min_insync_replicas: Copies | None = Field(
+        None, description="Kafka clusters: the copies that a write needs, or all if there are fewer. Defaults to 1."
     )
     duplicates: Annotated[Literal["allow"], Takes("allow")] | None = Field(
         None, description="Bridged topologies: with allow, the subscribers accept several copies of a message."

@@ -29,6 +29,7 @@ from momlint.model.topology.tolerated import ElementKind, FailureLimit, Tolerate
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
+    from momlint.model.facts.designed_stores import EntryStore
     from momlint.model.facts.distribution import LocatedDistribution
     from momlint.model.topology.resolved_clients import ClientEnd
     from momlint.model.topology.resolved_messages import RequiredMessage
@@ -84,6 +85,14 @@ class Broker:
     part_of: int | None = None
     #: The name of the broker process that runs this virtual host, account or internal step.
     host: str | None = None
+    zone: str | None = None
+    #: The sites of its members, if it is a declared cluster. It has a `site` only if they share one.
+    member_sites: tuple[str, ...] = ()
+
+    @property
+    def sites(self) -> tuple[str, ...]:
+        """Return the sites at which it runs."""
+        return (self.site,) if self.site else self.member_sites
 
     def setting_place(self, location: tuple[str, Span]) -> Place:
         """Return the place of a setting in the broker's configuration, given its file and span."""
@@ -155,8 +164,8 @@ class Group:
     brokers: tuple[int, ...] = ()
     #: The sorted names of its members of clusters, whether the group lists them, their broker or their cluster.
     members: tuple[str, ...] = ()
-    #: A ``site`` holds the brokers of one site. It exists only if ``tolerate`` has ``sites``.
-    noun: Literal["group", "site"] = "group"
+    #: A ``site`` or ``zone`` holds what has that label. It exists only if ``tolerate`` counts it.
+    noun: Literal["group", "site", "zone"] = "group"
 
 
 @dataclass(frozen=True, slots=True)
@@ -218,6 +227,8 @@ class Topic:
     normal_latency_ms: float | None = None
     #: The entry's own ``tolerate``, if it has one (see `momlint.model.topology.service_levels`).
     tolerate: Tolerate | None = None
+    replicas: int | None = None
+    min_insync_replicas: int | None = None
 
     @property
     def has_latency_budget(self) -> bool:
@@ -493,8 +504,10 @@ class Topology:
     sharing: Mapping[str, Sharing] = field(default_factory=dict, compare=False)
     #: The keys of the entries whose publishers serve only the subscriptions that are wider than their filter.
     unwanted_publishers: frozenset[str] = frozenset()
-    #: The clusters and stores that broker configuration declares.
+    #: The clusters and stores that broker configuration or the topology file declares.
     clusters: Sequence[Cluster] = ()
+    #: The stores that the routes of each entry need at a declared cluster, by the entry's key.
+    entry_stores: Mapping[str, Sequence[EntryStore]] = field(default_factory=dict, compare=False)
     #: The connections of the applications that use the brokers.
     client_hops: Sequence[ClientHop] = ()
     #: The nouns and deployed names that broker configuration states.

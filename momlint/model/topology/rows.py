@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 USED_BY_ENTRY = "this entry uses the row"
 ERROR_VALUE_HELP = "repair the formula in the spreadsheet, and export it again"
 #: An empty cell omits one of these keys, or its item of ``tags``.
-LABEL_KEYS = frozenset({"site", "address", "tags", "id"})
+LABEL_KEYS = frozenset({"site", "zone", "rack", "cluster", "roles", "address", "tags", "id"})
 #: A mistake in more cells of one column becomes one finding.
 MAX_ALIKE = 3
 

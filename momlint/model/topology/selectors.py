@@ -30,7 +30,7 @@ class Attributes(Protocol):
     """The attributes of a broker that a selector can use."""
 
     @property
-    def site(self) -> str | None: ...
+    def sites(self) -> Sequence[str]: ...
     @property
     def tags(self) -> Sequence[str] | None: ...
 
@@ -221,8 +221,8 @@ class BrokerIndex:
         for name, attributes in self.brokers.items():
             if attributes is None:
                 continue
-            if attributes.site:
-                sites.setdefault(attributes.site, []).append(name)
+            for site in attributes.sites:
+                sites.setdefault(site, []).append(name)
             for tag in attributes.tags or ():
                 tags.setdefault(tag, []).append(name)
         return {"site": (sites, NameIndex(sites)), "tag": (tags, NameIndex(tags))}

@@ -15,6 +15,7 @@ from momlint.analysers.bridged.matching.patterns import Constraint, TopicSets, w
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.topic_stores import TopicStores, has_topic_stores
+from momlint.model.facts.designed_stores import store_at
 from momlint.model.facts.stores import Cluster, Store, StoreSetting
 from momlint.model.topology.resolved import QueueSubscriber, Topic
 from momlint.model.topology.resolved_clients import ClientEnd
@@ -44,6 +45,8 @@ class RequiredStores:
     def __init__(self, relay: Relay) -> None:
         self._relay = relay
         self._clusters = relay.topology.clusters
+        #: Whether the topology file declares the clusters.
+        self.are_designed = any(cluster.is_designed for cluster in self._clusters)
         self._sets = TopicSets(relay.language)
         self._topics: dict[int, TopicStores] = {}
         self._queues: dict[int, dict[str, list[Store]]] = {}
@@ -72,6 +75,11 @@ class RequiredStores:
     def written(self, requirement: Requirement) -> Iterator[ClusterStore]:
         """Yield the queues and topics that a requirement's messages are written to."""
         relay, topic = self._relay, requirement.topic
+        if self.are_designed:
+            ends = (*requirement.publishers, *(subscriber.broker for subscriber in requirement.subscribers))
+            for broker in dict.fromkeys(ends):
+                yield from self.of_entry(requirement, broker)
+            return
         if self.with_topics:
             for broker in requirement.publishers:
                 if broker in self.with_topics:
@@ -83,6 +91,23 @@ class RequiredStores:
             elif broker in self.with_topics:
                 pattern = requirement.arriving(relay, broker) or requirement.published(relay, broker)
                 yield from self.matching(broker, whole(pattern), topic.arrives_as or topic.filter)
+
+    def of_entry(self, requirement: Requirement, broker: int) -> Iterator[ClusterStore]:
+        """Yield a requirement's stores at a declared cluster. They follow its entry, even if a link renames it."""
+        number = self._cluster_at.get(broker)
+        if number is not None:
+            for entry in self._relay.topology.entry_stores.get(requirement.entry or "", ()):
+                known = self._listed.get((number, entry.name))
+                yield ClusterStore(number, known or store_at(self._clusters[number], entry))
+
+    @cached_property
+    def _listed(self) -> dict[tuple[int, str], Store]:
+        """Return the stores of the declared clusters, by cluster and entry."""
+        stores = {}
+        for number, cluster in enumerate(self._clusters):
+            for store in cluster.stores:
+                stores[number, store.name] = store
+        return stores
 
     def _address(self, client: ClientEnd) -> ClusterStore | None:
         """Return the members that a client depends on, as a store that needs one of them.

@@ -20,7 +20,7 @@ from momlint.model.facts.stores import Cluster, Store
 
 def has_topic_stores(cluster: Cluster) -> bool:
     """Return whether a cluster writes each message to the store of its topic."""
-    return cluster.default_topic is not None or any(store.is_topic for store in cluster.stores)
+    return cluster.is_designed or cluster.default_topic is not None or any(store.is_topic for store in cluster.stores)
 
 
 class TopicStores:

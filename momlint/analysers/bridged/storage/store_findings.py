@@ -160,7 +160,7 @@ def _message(stop: StoppedStore, name: str) -> str:
     effect = phrase("store-stops-link", link=stop.link) if stop.link else ""
     if not _is_failure(stop):
         return phrase("store-never-writable", store=name, effect=effect, why=why)
-    members, groups = stop.failure
+    members, groups, _ = stop.failure
     parts = []
     if members:
         with_groups = f" (with {_named('group', groups)})" if groups else ""

@@ -88,8 +88,7 @@ def _tolerated_takeovers(relay: Relay, outage: Outage, brokers: FailureLimit) ->
             already_failed = processes_of(topology, standalone).union(members)
             are_tolerated = len(already_failed) <= brokers.most and all(map(brokers.allows, failed))
             if (outage.groups or are_tolerated) and (moves := _moves(relay, failed)):
-                most = max(outage.brokers, len(already_failed)) if are_tolerated else outage.brokers
-                yield Situation(outage._replace(brokers=most, given=already_failed), None, moves)
+                yield Situation(outage._replace(brokers=brokers.most, given=already_failed), None, moves)
 
 
 class StoreAvailability(CrossCheck):

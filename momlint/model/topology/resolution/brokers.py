@@ -20,6 +20,7 @@ from momlint.model.topology.resolved import Broker
 from momlint.model.topology.sections.selector_text import has_selector_syntax
 from momlint.model.topology.selectors import BrokerIndex
 from momlint.model.topology.validation.validate import SECTIONS, Path
+from momlint.model.topology.written_members import sites_of
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
@@ -68,6 +69,8 @@ class BrokerResolver:
                         place,
                         address=entry.address,
                         site=entry.site,
+                        zone=entry.zone or None,
+                        member_sites=sites_of(self._context.origins.members.get(name, ())),
                         tags=tuple(entry.tags or ()),
                         processing_ms=entry.processing_ms or 0.0,
                         availability=entry.availability,

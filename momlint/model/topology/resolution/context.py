@@ -52,6 +52,12 @@ class ResolutionContext:
                 if section not in self.section_places and (section in SECTIONS or section in WITHOUT_BROKERS):
                     self.section_places[section] = Place(number, tuple(written.split(".")), "key")
 
+    @property
+    def product(self) -> str | None:
+        """Return the first ``routing.product``."""
+        products = (model.routing.product for _, model in self.models if model.routing)
+        return next(filter(None, products), None)
+
     def report_duplicate(self, what: str, place: Place, first: Place) -> None:
         """Report a declaration that occurs in two files. The YAML reader reports duplicates within a file."""
         self.drafts.append(

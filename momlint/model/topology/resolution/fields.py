@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 #: The bridged-only fields that also need the brokers' configuration, so that another protocol alone does not help.
 _NEED_FILES = {
     "machines of tolerate": "count `brokers` or `groups`",
-    "zones of tolerate": "count `sites`",
+    "zones of tolerate": "count `sites`; or give the brokers a `zone`",
     "drains of tolerate": "count `brokers`",
     "client of publishers": "name the client's broker",
     "client of subscribers": "name the client's broker",
@@ -79,7 +79,8 @@ def _bridged_fields(context: ResolutionContext, *, has_routers: bool) -> dict[st
             if f"routing.{key}" in context.documents[number].order:
                 uses.setdefault(f"routing.{key}", []).append(Place(number, ("routing", key), "key"))
         for key, place in _bridged_keys_of_tolerate(number, model):
-            uses.setdefault(f"{key} of tolerate", []).append(place)
+            if key != "zones" or not _has_zones(context):
+                uses.setdefault(f"{key} of tolerate", []).append(place)
         for section in BRIDGED_KEYS[""]:
             if getattr(model, section) is not None:
                 uses.setdefault(section, []).append(Place(number, (section,), "key"))
@@ -102,6 +103,12 @@ def _bridged_fields(context: ResolutionContext, *, has_routers: bool) -> dict[st
         # The other fields were generated from the config files, so the user cannot remove them.
         uses = {"config of brokers": uses["config of brokers"]}
     return uses
+
+
+def _has_zones(context: ResolutionContext) -> bool:
+    """Return whether ``tolerate.zones`` counts the ``zone`` of brokers, and not the zones of Kubernetes."""
+    entries = (entry for _, model in context.models for entry in (model.brokers or {}).values())
+    return bool(context.origins.members) or any(entry and entry.zone for entry in entries)
 
 
 def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bool) -> str:

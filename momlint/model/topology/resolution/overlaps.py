@@ -32,6 +32,8 @@ class _Source:
     subscribers: set[int]
     #: The distinct values of their ``tolerate``.
     tolerances: set[Tolerate | None] = field(default_factory=set)
+    #: The distinct pairs of their ``replicas`` and ``min_insync_replicas``.
+    copies: set[tuple[int | None, int | None]] = field(default_factory=set)
     publishers: dict[int, None] = field(default_factory=dict)
     prohibitions: list[ForbiddenBrokers] = field(default_factory=list)
     #: The subscribers of the entries that have got its publishers.
@@ -100,6 +102,7 @@ class _Overlaps:
                 source = by_entry.setdefault(written, _Source(topic.name, set(topic.subscribers)))
                 source.subscribers.intersection_update(topic.subscribers)
                 source.tolerances.add(topic.tolerate)
+                source.copies.add((topic.replicas, topic.min_insync_replicas))
                 source.publishers.update(dict.fromkeys(topic.publishers))
                 if topic.forbids:
                     source.prohibitions.append(topic.never)
@@ -152,6 +155,7 @@ def _routes_from(source: _Source, topic: Topic, moving: Container[int]) -> Topic
     publishers = tuple(broker for broker in source.publishers if broker not in own)
     requires_more = not own or topic.durable or topic.has_latency_budget or topic.max_hops is not None
     requires_more = requires_more or source.tolerances != {topic.tolerate}
+    requires_more = requires_more or source.copies != {(topic.replicas, topic.min_insync_replicas)}
     positions = {}
     for broker, position in zip(topic.subscribers, topic.subscriber_index, strict=True):
         if (broker,) == publishers:

@@ -23,6 +23,7 @@ from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolution.bridged import resolve_bridged
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.clients import ClientResolver
+from momlint.model.topology.resolution.cluster_keys import reject_cluster_keys
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.failover import complete_failover
 from momlint.model.topology.resolution.fields import reject_bridged_fields, reject_routed_fields
@@ -42,7 +43,7 @@ from momlint.model.topology.resolution.scenarios import Scenarios
 from momlint.model.topology.resolution.tolerate import reject_unchecked_forms, resolve_tolerate
 from momlint.model.topology.resolution.topics import TopicResolver
 from momlint.model.topology.resolution.unknown import UnknownNames
-from momlint.model.topology.resolved import Topology
+from momlint.model.topology.resolved import Topic, Topology
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.syntaxes import has_wildcards
 from momlint.model.topology.validation.validate import WITHOUT_BROKERS, ValidatedDocument
@@ -100,14 +101,16 @@ class Resolver:
         client_hops: Sequence[ClientHop] = (),
         names: NodeNames = NO_NAMES,
         workloads: Collection[str] = (),
+        locate: Locate | None = None,
     ) -> Topology | None:
         """Return the topology, or None if it has neither brokers nor a section that can be checked without them.
 
         `has_routers` means that the configuration files of a manifest describe routers. `workloads` names the
         containers that are no brokers, and `products` the products of the files. The other arguments are as in
-        `momlint.model.topology.configuration.LoweredConfiguration`.
+        `momlint.model.topology.configuration.LoweredConfiguration`. With `locate`, the documents declare the clusters.
         """
         context = self._context
+        clusters = self._declared_clusters(locate) or clusters
         brokers = self._resolve_brokers(names, clusters)
         brokers.mark_parts(parts or {})
         brokers.mark_hosts(hosts or {})
@@ -168,11 +171,6 @@ class Resolver:
             is_expanded=context.origins.has_matches,
             partial_topics=any(model.deployment is not None for _, model in context.models),
         )
-        if clusters and (topology.groups or colours or (topology.tolerate and topology.tolerate.domain_counts)):
-            from momlint.model.topology.resolution.racks import with_racks
-
-            groups = [group.members for group in topology.groups]
-            topology.clusters = [with_racks(cluster, groups) for cluster in clusters]
         resolve_product(context, topology, products, self._completing)
         reject_unchecked_forms(context, topology)
         topics.check_simulation(declared_topics, relays=protocol == "relay")
@@ -189,6 +187,7 @@ class Resolver:
 
                 add_overlaps(context, topology)
             topics.complete_bridged(topology)
+            self._complete_clusters(topology, declared_topics, locate)
             report_unchecked_requirements(context, topology)
             reject_idle_takeover(context, topology)
             report_idle_restarts(context, topology)
@@ -207,6 +206,30 @@ class Resolver:
         unknown.report(rows_without_colours=recovery.rows_without_colours)
         topology.incomplete = frozenset(context.incomplete)
         return topology
+
+    def _declared_clusters(self, locate: Locate | None) -> Sequence[Cluster]:
+        """Check the keys of clusters. Return the declared ones, unless configuration files decide them."""
+        context = self._context
+        has_deployment = any(model.deployment is not None for _, model in context.models)
+        reject_cluster_keys(context, has_files=has_deployment or self._completing < len(context.documents))
+        if locate is None or not context.origins.members:
+            return ()
+        from momlint.model.topology.resolution.clusters import declared_clusters
+
+        return declared_clusters(context, locate)
+
+    def _complete_clusters(self, topology: Topology, written: Sequence[Topic], locate: Locate | None) -> None:
+        """Give the declared clusters the stores of the `written` entries, and all clusters their racks."""
+        if locate is not None and any(cluster.is_designed for cluster in topology.clusters):
+            from momlint.model.topology.resolution.clusters import add_stores
+
+            add_stores(self._context, topology, written, locate)
+        has_domains = topology.tolerate and topology.tolerate.domain_counts
+        if topology.clusters and (topology.groups or topology.colours or has_domains):
+            from momlint.model.topology.resolution.racks import with_racks
+
+            groups = [group.members for group in topology.groups]
+            topology.clusters = [with_racks(cluster, groups) for cluster in topology.clusters]
 
     def _resolve_brokers(self, names: NodeNames, clusters: Sequence[Cluster]) -> BrokerResolver:
         context = self._context

@@ -143,6 +143,9 @@ class Scenarios:
             noun, first = "a broker", self._brokers.declared[self._brokers.index[name]].place._replace(part="key")
         elif name in self._links.names.by_id:
             noun, first = "a link", self._links.name_place(self._links.names.by_id[name])
+        elif cluster := self._context.origins.cluster_of(name):
+            members = self._context.origins.members[cluster]
+            noun, first = "a member", next(member.place.key for member in members if member.name == name)
         else:
             return
         self._context.drafts.append(

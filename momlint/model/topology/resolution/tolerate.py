@@ -11,7 +11,8 @@ from momlint.findings import Draft, Place
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
-from momlint.model.topology.resolved import Broker, Group, Tolerate, Topic, Topology
+from momlint.model.topology.resolution.labelled_groups import labelled_groups
+from momlint.model.topology.resolved import Group, Tolerate, Topic, Topology
 from momlint.model.topology.sections.failures_model import TolerateEntry, tolerated_cases
 from momlint.model.topology.service_levels import service_levels, union_of, with_tolerate
 from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
@@ -23,7 +24,7 @@ _Cases: TypeAlias = Sequence[tuple[tuple[str | int, ...], TolerateEntry]]
 
 
 class Tolerances(NamedTuple):
-    """The requirements of a topology, as `Topology` and `Topic` hold them, and the sites that they may fail."""
+    """The requirements of a topology, as `Topology` and `Topic` hold them, and the sites and zones that may fail."""
 
     combined: Tolerate | None
     of_file: Tolerate | None
@@ -31,14 +32,27 @@ class Tolerances(NamedTuple):
     sites: list[Group]
 
 
+class _GroupNumbers(NamedTuple):
+    """The indices of each kind of group in `Topology.groups`."""
+
+    declared: range
+    sites: range
+    zones: range
+
+
 def resolve_tolerate(
     context: ResolutionContext, brokers: BrokerResolver, topics: list[Topic], groups: int, clusters: Sequence[Cluster]
 ) -> Tolerances:
     """Resolve the ``tolerate`` of the file and of each of the `topics`. The sites follow the declared `groups`."""
     written = _written(context, topics)
-    has_sites = any(entry.sites for cases in written.values() for _, entry in cases)
-    sites = _sites_of(brokers.declared) if has_sites else []
-    numbers = range(groups, groups + len(sites))
+    entries = [entry for cases in written.values() for _, entry in cases]
+    sites: list[Group] = []
+    if any(entry.sites for entry in entries):
+        sites += labelled_groups(context, brokers.declared, clusters, "site")
+    first_zone = groups + len(sites)
+    if any(entry.zones for entry in entries):
+        sites += labelled_groups(context, brokers.declared, clusters, "zone")
+    numbers = _GroupNumbers(range(groups), range(groups, first_zone), range(first_zone, groups + len(sites)))
     resolved = {
         place: _requirement(context, brokers, cases, place, numbers, clusters) for place, cases in written.items()
     }
@@ -100,28 +114,16 @@ def _with_shared_keys(tolerate: Tolerate, combined: Tolerate) -> Tolerate:
     return tolerate
 
 
-def _sites_of(brokers: Sequence[Broker]) -> list[Group]:
-    """Return a group for each value of ``site``. It is located at its first broker."""
-    site_of = {broker.id: broker.site for broker in brokers}
-    members: dict[str, list[int]] = {}
-    for number, broker in enumerate(brokers):
-        site = site_of.get(broker.host or broker.id) or broker.site  # A virtual host fails with its process.
-        if site is not None:
-            members.setdefault(site, []).append(number)
-    return [
-        Group(site, brokers[numbers[0]].place, brokers=tuple(numbers), noun="site") for site, numbers in members.items()
-    ]
-
-
 def _requirement(
     context: ResolutionContext,
     brokers: BrokerResolver,
     written: _Cases,
     place: Place,
-    sites: range,
+    numbers: _GroupNumbers,
     clusters: Sequence[Cluster],
 ) -> Tolerate:
-    """Resolve the ``tolerate`` at `place`. `sites` holds the indices of the sites among the groups."""
+    """Resolve the ``tolerate`` at `place`. If no broker has a ``zone``, ``zones`` counts those of Kubernetes."""
+    declared, sites, zones = numbers
     entries = []
     cases: dict[ToleratedCase, Place] = {}
     key_places: dict[str, Place] = {}
@@ -133,9 +135,16 @@ def _requirement(
         case = ToleratedCase(
             FailureLimit("link", entry.links),
             _broker_limit(context, brokers, entry, Place(place.document, (*path, "among"), "key"), clusters),
-            FailureLimit("group", entry.groups, frozenset(range(sites.start)) if sites else None),
+            FailureLimit("group", entry.groups, frozenset(declared) if sites or zones else None),
             FailureLimit("site", entry.sites, frozenset(sites)),
         )
+        if zones and entry.zones:
+            case = case._replace(sites=FailureLimit("zone", entry.zones, frozenset(zones)))
+            if entry.sites:
+                help_ = f"write an item for each, as in `[{{zones: {entry.zones}}}, {{sites: {entry.sites}}}]`"
+                key_place = Place(place.document, (*path, "zones"), "key")
+                context.drafts.append(Draft("MOM102", key_place, phrase("zones-beside-sites"), help_))
+                context.incomplete.add(_SECTION)
         if case.size:
             cases.setdefault(case, Place(place.document, path))
     if "sites" in key_places and not sites and "brokers" not in context.incomplete:
@@ -143,15 +152,16 @@ def _requirement(
         context.drafts.append(Draft("MOM102", key_places["sites"], phrase("tolerate-no-sites"), help_))
         context.incomplete.add(_SECTION)
     has_alternatives = len(cases) > 1 or "among" in key_places or "sites" in key_places
-    has_alternatives = has_alternatives or bool(sites and "groups" in key_places)  # Another `tolerate` has `sites`.
+    most_groups = max((case.groups.most + case.sites.most for case in cases), default=0)
+    has_alternatives = has_alternatives or bool(most_groups and (sites or zones))
     return Tolerate(
         links=max(entry.links for entry in entries),
         brokers=max(entry.brokers for entry in entries),
-        groups=max(entry.groups + entry.sites for entry in entries),
+        groups=most_groups,
         place=place,
         restarts=max(entry.restarts for entry in entries),
         machines=max(entry.machines for entry in entries),
-        zones=max(entry.zones for entry in entries),
+        zones=0 if zones else max(entry.zones for entry in entries),
         drains=max(entry.drains for entry in entries),
         alternatives=tuple(cases) if has_alternatives else (),
         key_places=key_places,
@@ -210,19 +220,19 @@ def _sharing_stores(clusters: Sequence[Cluster]) -> Iterator[Cluster]:
 
 
 def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> None:
-    """Report MOM102 for ``among`` and ``sites`` in a topology whose checks cannot apply them."""
+    """Report MOM102 for ``among``, ``sites`` and ``zones`` in a topology whose checks cannot apply them."""
     if topology.tolerate is None:
         return
-    for key in ("among", "sites"):
+    for key in ("among", "sites", "zones"):
         assert topology.tolerate is not None
-        if key not in topology.tolerate.key_places:
+        if key not in topology.tolerate.key_places or key in topology.tolerate.domain_counts:
             continue
         place = topology.tolerate.key_places[key]
         help_ = "list the brokers that fail together under `groups`, and tolerate `groups: 1`"
         if "sites" in context.section_places:
             message = phrase("tolerate-key-unsupported", key=key, what="a topology with a `sites` section")
             help_ = "remove the key"
-        elif key == "sites" and (cluster := _cluster_in_a_site(topology)) is not None:
+        elif key != "among" and (cluster := _deployed_cluster_in(topology, key.removesuffix("s"))) is not None:
             message = phrase("tolerate-key-selects-cluster", key=key, cluster=cluster)
         elif key == "among" and (left_out := _cluster_left_out(topology)) is not None:
             cluster, place = left_out
@@ -236,9 +246,9 @@ def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> No
         topology.tolerate, topology.file_tolerate, topology.topics = without.tolerate, None, without.topics
 
 
-def _cluster_in_a_site(topology: Topology) -> str | None:
-    """Return the name of a cluster that has several members and runs a broker of a site, or None."""
-    sites = (group for group in topology.groups if group.noun == "site")
+def _deployed_cluster_in(topology: Topology, noun: str) -> str | None:
+    """Return the name of a deployed cluster that has several members and runs a broker of a site or zone, or None."""
+    sites = (group for group in topology.groups if group.noun == noun and not group.members)
     names = {topology.brokers[broker].id for site in sites for broker in site.brokers}
     clusters = (cluster for cluster in topology.clusters if len(cluster.members) > 1)
     return next((cluster.name for cluster in clusters if not names.isdisjoint(cluster.nodes)), None)

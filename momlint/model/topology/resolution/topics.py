@@ -147,6 +147,8 @@ class TopicResolver:
             clients=clients,
             message=self._context.documents[place.document].messages.get(name),
             stated_filter=entry.topic,
+            replicas=entry.replicas,
+            min_insync_replicas=entry.min_insync_replicas,
             undeclared_queues=tuple(queue for queue in queues if queue.inlet.unknown),
         )
 

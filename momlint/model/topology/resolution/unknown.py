@@ -109,7 +109,14 @@ class UnknownNames:
 
     def _report_broker(self, name: str, places: list[Place], *, with_hint: bool) -> None:
         is_pattern = has_selector_syntax(name) and _accepts_selector(places[0])
-        if is_pattern:
+        origins = self._context.origins
+        if advice := origins.advice_for_members(name):
+            cluster = origins.cluster_of(name)
+            message = phrase("unmatched-broker-pattern", pattern=name)
+            if cluster is not None:
+                message = phrase("member-as-broker", name=name, cluster=cluster)
+            help_ = advice
+        elif is_pattern:
             message = phrase("unmatched-broker-pattern", pattern=name)
             help_ = self._brokers.selectable.advice_for(name, {})
         else:

@@ -45,6 +45,7 @@ Path = Annotated[str, Field(min_length=1), Takes("a path"), WithJsonSchema({"typ
 
 Flag = Annotated[bool, BeforeValidator(read_flag), Takes("true or false")]
 Count = Annotated[int, Field(ge=0, le=LARGEST_COUNT), BeforeValidator(read_count), Takes("a whole number, 0 or more")]
+Copies = Annotated[int, Field(ge=1, le=LARGEST_COUNT), BeforeValidator(read_count), Takes("a whole number, 1 or more")]
 
 
 class Model(BaseModel):

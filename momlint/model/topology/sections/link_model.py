@@ -29,6 +29,9 @@ from momlint.model.topology.syntaxes import Syntax
 
 BrokerIds = Annotated[list[Id], Takes("a list of broker ids")]
 Texts = Annotated[list[Text], Takes("a list of strings")]
+# A row may fill an item, so `short_forms.members` checks the words.
+_ROLE_SCHEMA = {"anyOf": [{"enum": ["broker", "controller"]}, {"type": "string", "pattern": "[{,]"}]}
+Roles = Annotated[list[Annotated[Text, WithJsonSchema(_ROLE_SCHEMA)]], Takes("a list with broker, controller or both")]
 TopicNames = Annotated[list[Id], Takes("a list of topic names")]
 
 Cost = Annotated[
@@ -149,6 +152,20 @@ class BrokerEntry(Model):
     subscribes: TopicNames | None = Field(None, description="All topics that have a subscriber at this broker.")
     address: Text | None = Field(None, description="Network address, shown in messages; not resolved.")
     site: Text | None = Field(None, description="The site where the broker runs, for selectors and `tolerate.sites`.")
+    zone: Text | None = Field(
+        None, description="The zone where the broker runs. Equal names fail together under `tolerate.zones`."
+    )
+    cluster: Id | None = Field(
+        None,
+        description="Kafka, RabbitMQ and NATS: the cluster of which this is a member. Links and topics name the "
+        "cluster.",
+    )
+    rack: Text | None = Field(
+        None,
+        description="A member's broker.rack in Kafka, or its value of JetStream's unique_tag. Without it, copies lie "
+        "on any members.",
+    )
+    roles: Roles | None = Field(None, description="A Kafka member's process.roles. Defaults to [broker, controller].")
     tags: Texts | None = Field(None, description="Labels to group brokers by.")
     processing_ms: Milliseconds | None = Field(
         None, description="Time the broker spends on a message, in milliseconds; 0 by default."
@@ -184,6 +201,11 @@ class BrokerEntry(Model):
     assumed: Flag = Field(
         False, description="If true, `transit` and `guard` apply although the broker's config files contradict them."
     )
+
+    @property
+    def sites(self) -> tuple[str, ...]:
+        """Return the sites by which a selector finds the broker."""
+        return (self.site,) if self.site else ()
 
 
 def _one_way_or_both(schema: dict[str, Any]) -> None:

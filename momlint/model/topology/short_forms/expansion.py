@@ -103,6 +103,8 @@ class Expansion:
         self.number = number
         self.origins = origins
         self.brokers = brokers
+        #: The brokers that a link can join. They stay the same while `selecting_from` replaces `brokers`.
+        self.link_ends = brokers
         self.knows_all_names = knows_all_names
         self.may_lack_brokers = may_lack_brokers
         self._size = 0
@@ -120,6 +122,16 @@ class Expansion:
             yield
         finally:
             self._row = None
+
+    @contextmanager
+    def selecting_from(self, brokers: BrokerIndex) -> Iterator[None]:
+        """Let the selectors of a block match other brokers."""
+        usual = self.brokers
+        self.brokers = brokers
+        try:
+            yield
+        finally:
+            self.brokers = usual
 
     def place(self, *path: str | int) -> Place:
         """Return the place of an entry in the document."""
@@ -181,7 +193,8 @@ class Expansion:
         else:
             message = phrase("unmatched-broker-pattern", pattern=selector)
         earlier = len(self.checked.drafts)
-        self.report("MOM104", place, message, self.brokers.advice_for(selector, bindings))
+        help_ = self.origins.advice_for_members(text) or self.brokers.advice_for(selector, bindings)
+        self.report("MOM104", place, message, help_)
         self.unmatched += [(selector, bindings, draft) for draft in self.checked.drafts[earlier:]]
 
     def withdraw_explained(self) -> None:

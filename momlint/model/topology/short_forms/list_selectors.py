@@ -11,6 +11,7 @@ from itertools import chain
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import phrase
 from momlint.model.topology.sections.selector_text import CompoundSelector, LinksBetween, SelectorList, selectors_in
+from momlint.model.topology.selectors import BrokerIndex
 from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, variables_in
 from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.spellings import SCENARIO_KEYS
@@ -46,15 +47,19 @@ def shared_bindings(
     return rows
 
 
-def expand_failure_lists(expansion: Expansion, other_names: Collection[str]) -> None:
-    """Expand the groups and colours. `other_names` are those of links and groups, which are never patterns."""
+def expand_failure_lists(expansion: Expansion, other_names: Collection[str], failing: BrokerIndex) -> None:
+    """Expand the groups and colours, which select from the brokers and members in `failing`.
+
+    `other_names` are those of links and groups, which are never patterns.
+    """
     model = expansion.model
-    if model.groups:
-        model.groups = _expand_section(expansion, model.groups, ("groups",), other_names)
-    for key in SCENARIO_KEYS:
-        section = getattr(model.failures, key, None)
-        if section:
-            setattr(model.failures, key, _expand_section(expansion, section, ("failures", key), other_names))
+    with expansion.selecting_from(failing):
+        if model.groups:
+            model.groups = _expand_section(expansion, model.groups, ("groups",), other_names)
+        for key in SCENARIO_KEYS:
+            section = getattr(model.failures, key, None)
+            if section:
+                setattr(model.failures, key, _expand_section(expansion, section, ("failures", key), other_names))
 
 
 def _expand_section(
@@ -69,8 +74,10 @@ def _expand_section(
             continue
         written = (*path, key)
         indexed = expansion.indexed(written, items)
+        has_only_links = all(isinstance(item, LinksBetween) for item in selectors)
         selectors = [selector for item in selectors for selector in selectors_in(item)]
-        rows = shared_bindings(expansion, [{}], selectors, list(variables_in([key, items])), written)
+        with expansion.selecting_from(expansion.link_ends if has_only_links else expansion.brokers):
+            rows = shared_bindings(expansion, [{}], selectors, list(variables_in([key, items])), written)
         # Rows with one name make one entry, so a key without a variable gets all their brokers.
         members: dict[str, dict[str, int]] = {}
         is_whole = rows is not None
@@ -106,7 +113,8 @@ def _failing(
     if isinstance(item, LinksBetween):
         ends = []
         for side, end in enumerate(item.ends):
-            brokers = expansion.select(end, bindings, expansion.place(*path, "between", side))
+            with expansion.selecting_from(expansion.link_ends):
+                brokers = expansion.select(end, bindings, expansion.place(*path, "between", side))
             if brokers is None or not expansion.fits(len(brokers), entry):
                 return None
             ends.append(SelectorList(brokers))
@@ -116,7 +124,10 @@ def _failing(
     if text in other_names:
         return [text]
     if selected := expansion.brokers.select(item, bindings):
-        return selected if expansion.fits(len(selected), entry) else None
+        # A pattern for some members may also match the name of their cluster, which would fail all the others.
+        members = expansion.origins.members
+        names = [name for name in selected if not any(member.name in selected for member in members.get(name, ()))]
+        return names if expansion.fits(len(names), entry) else None
     # The text may match brokers that have other values.
     if isinstance(item, CompoundSelector) or expansion.brokers.select(text, {}):
         expansion.report_unmatched(item, bindings, expansion.place(*path))

@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple, TypeAlias
 
+from momlint.base.name_patterns import NamePattern
+from momlint.base.phrasing import listed
 from momlint.findings import Place, Span
 from momlint.model.topology.rows import ColumnRepair, Row
+from momlint.model.topology.written_members import WrittenMember
 
 _Key: TypeAlias = tuple[int, tuple[str | int, ...]]
 
@@ -36,6 +39,8 @@ class Origins:
         self._written: dict[_Key, Place] = {}
         self._matches: dict[_Key, Match] = {}
         self.broker_rows = BrokerRows({}, {})
+        #: The members of each cluster, which the long form has as one broker.
+        self.members: dict[str, list[WrittenMember]] = {}
         #: The names and selectors that match no broker because of a column that has a finding.
         self.explained: set[str] = set()
         #: The sites and tags that some selector matches, each after its kind (``site`` or ``tag``).
@@ -66,6 +71,24 @@ class Origins:
     def has_matches(self) -> bool:
         """Return whether a selector or a ``for_each`` has made an entry."""
         return bool(self._matches)
+
+    def cluster_of(self, member: str) -> str | None:
+        """Return the cluster that has a member of this name, or None."""
+        for cluster, members in self.members.items():
+            if any(written.name == member for written in members):
+                return cluster
+        return None
+
+    def advice_for_members(self, pattern: str) -> str | None:
+        """Return the help for a name or pattern that matches members where only their clusters count, or None."""
+        parsed = NamePattern.parse(pattern, {})
+        clusters = []
+        for cluster, members in self.members.items():
+            if any(parsed.match(member.name) is not None for member in members):
+                clusters.append(cluster)
+        if not clusters:
+            return None
+        return f"write {listed(clusters)}: a cluster is one broker, and only scenarios and groups name its members"
 
     def match_at(self, place: Place) -> Match | None:
         """Return the match if a selector or a ``for_each`` has made the entry at exactly this place."""

@@ -52,7 +52,7 @@ class Labels:
         if attributes is None:
             return []
         if self.kind == "site":
-            return [attributes.site] if attributes.site else []
+            return attributes.sites
         return attributes.tags or []
 
     def missed_by(self, pattern: NamePattern) -> list[str]:

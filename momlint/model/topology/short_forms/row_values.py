@@ -252,6 +252,8 @@ def _without_labels(model: Any, keys: Collection[str], values: Mapping[str, str]
     for key in model.model_fields_set.intersection(keys):
         if key == "tags":
             model.tags = [tag for tag in model.tags if not has_empty_value(tag, values)]
+        elif key == "roles":
+            model.roles = [role for role in model.roles if not has_empty_value(role, values)] or None
         else:
             setattr(model, key, type(model).model_fields[key].default)
             model.model_fields_set.discard(key)

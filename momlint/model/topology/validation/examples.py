@@ -32,6 +32,7 @@ EXAMPLES: Final[dict[str, dict[str, str]]] = {
         "publishes": "[sales]",
         "subscribes": "[prices]",
         "site": "oslo",
+        "zone": "oslo-a",
         "tags": "[core]",
         "processing_ms": "2",
         "availability": "0.999",

@@ -1,0 +1,112 @@
+"""States how each product replicates a topic, for the clusters that a topology file declares."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+
+from momlint.model.facts.stores import Cluster, ClusterMember, Location, Racks, Store, StoreSetting, majority
+
+
+class Clustering(NamedTuple):
+    """The rules of one product's clusters. The nouns name a store, the vote that it needs, and a voter."""
+
+    store_noun: str
+    quorum_noun: str
+    voter_noun: str
+    #: The keys of members and of topics that only some products have.
+    keys: tuple[str, ...] = ()
+    #: The copies of an entry without ``replicas``. With None, it has no store.
+    default_copies: int | None = 1
+    max_copies: int | None = None
+    #: Whether it refuses to create a store with more copies than holders. Otherwise it makes fewer.
+    refuses_excess: bool = True
+    #: Whether a rack may hold several copies, which the racks get in turn.
+    deals_to_racks: bool = False
+    #: Whether all readers of a topic share one store.
+    shares_topics: bool = False
+    assumes: tuple[str, ...] = ()
+
+
+CLUSTERING: Final[Mapping[str, Clustering]] = {
+    "kafka": Clustering(
+        "topic",
+        "controller quorum",
+        "controller",
+        keys=("rack", "roles", "min_insync_replicas"),
+        deals_to_racks=True,
+        shares_topics=True,
+        assumes=("acks-all",),
+    ),
+    "nats": Clustering("stream", "JetStream meta group", "server", keys=("rack",), default_copies=None, max_copies=5),
+    "rabbitmq": Clustering("quorum queue", "metadata store", "node", refuses_excess=False, assumes=("nodes-joined",)),
+}
+
+
+class EntryStore(NamedTuple):
+    """What the entry of ``topics`` with the key `name` states about its stores."""
+
+    name: str
+    location: Location
+    replicas: int
+    min_insync_replicas: int
+    replicas_location: Location
+    min_insync_location: Location
+    #: The names of the brokers of its own publishers.
+    publishers: frozenset[str] = frozenset()
+
+
+def store_at(cluster: Cluster, entry: EntryStore) -> Store:
+    """Return the store of an entry at a declared cluster."""
+    rules = CLUSTERING[cluster.product]
+    holders = [member for member in cluster.members if not member.holds_nothing]
+    copies = entry.replicas
+    if not (rules.refuses_excess and cluster.name in entry.publishers):
+        copies = min(copies, len(holders))
+    needs = majority(copies)
+    needs_setting = None
+    if "min_insync_replicas" in rules.keys:
+        needs = min(entry.min_insync_replicas, copies)
+        needs_setting = StoreSetting(entry.min_insync_location, "set `min_insync_replicas: {count}`")
+    if rules.max_copies is not None and copies > rules.max_copies:
+        copies = 0
+    return Store(
+        name=entry.name,
+        noun=rules.store_noun,
+        location=entry.location,
+        node=cluster.name,
+        copies=copies,
+        needs=needs,
+        copies_setting=StoreSetting(entry.replicas_location, "set `replicas: {count}`"),
+        needs_setting=needs_setting,
+        is_majority=needs_setting is None,
+        requested_copies=entry.replicas if entry.replicas != copies else None,
+        requested_needs=entry.min_insync_replicas if entry.min_insync_replicas > needs else None,
+        medium="disk",
+        is_topic=True,
+        max_copies=rules.max_copies,
+        zones=_racks_of(holders),
+        racks=Racks(StoreSetting(holders[0].location, "set `rack`")) if rules.deals_to_racks else None,
+    )
+
+
+def _racks_of(holders: Sequence[ClusterMember]) -> tuple[tuple[str, ...], ...]:
+    racks: dict[str, list[str]] = {}
+    for member in holders:
+        if member.rack is not None:
+            racks.setdefault(member.rack, []).append(member.name)
+    return tuple(map(tuple, racks.values()))
+
+
+def quorum_of(product: str, voters: Sequence[ClusterMember]) -> Store:
+    """Return the vote that each store needs. In a supercluster, the `voters` belong to several clusters."""
+    return Store(
+        name="",
+        noun=CLUSTERING[product].quorum_noun,
+        location=voters[0].location,
+        copies=len(voters),
+        needs=majority(len(voters)),
+        holders=tuple(member.name for member in voters),
+        is_majority=True,
+        medium="disk",
+    )

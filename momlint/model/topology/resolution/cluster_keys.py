@@ -1,0 +1,102 @@
+"""Reports MOM102 for the keys of clusters where they cannot apply, and for the links that a cluster cannot have."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from momlint.base.phrasing import joined, phrase
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.facts.designed_stores import CLUSTERING
+from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
+
+
+class _Mistake(NamedTuple):
+    """The wording of a finding. All places with the same one share a finding."""
+
+    message: str
+    help: str
+
+
+def reject_cluster_keys(context: ResolutionContext, *, has_files: bool) -> None:
+    """Report the mistakes, and mark ``brokers`` as incomplete if there is one."""
+    if "brokers" in context.incomplete or (context.is_routing_unread() and not has_files):
+        return
+    uses: dict[_Mistake, list[Place]] = defaultdict(list)
+    for place, mistake in (*_of_brokers(context, has_files=has_files), *_of_topics(context, has_files=has_files)):
+        uses[mistake].append(place)
+    if context.origins.members:
+        for place, mistake in _of_links(context):
+            uses[mistake].append(place)
+    for mistake, places in uses.items():
+        first, *others = context.distinct(places)
+        related = [RelatedDraft(place, "also used here") for place in others[:MAX_RELATED]]
+        context.drafts.append(Draft("MOM102", first, mistake.message, mistake.help, related=related))
+        context.incomplete.add("brokers")
+
+
+def _inapplicable(entry: Place, key: str, why: str, help_: str) -> tuple[Place, _Mistake]:
+    return entry.below(key).key, _Mistake(phrase("key-cannot-apply", key=key, why=why), help_)
+
+
+def _of_other_product(entry: Place, key: str, product: str | None) -> Iterator[tuple[Place, _Mistake]]:
+    if product in CLUSTERING and key not in CLUSTERING[product].keys:
+        owners = joined([f"`{name}`" for name, rules in CLUSTERING.items() if key in rules.keys])
+        yield _inapplicable(entry, key, phrase("key-of-products", products=owners), f"remove `{key}`")
+
+
+def _of_brokers(context: ResolutionContext, *, has_files: bool) -> Iterator[tuple[Place, _Mistake]]:
+    product = context.product
+    products = [f"`{name}`" for name in CLUSTERING]
+    for members in context.origins.members.values():
+        for member in members:
+            if product not in CLUSTERING and (product or not has_files):
+                help_ = f"set `routing.product` to {joined(products, 'or')}"
+                if product is not None:
+                    help_ = "remove `cluster`, and link the brokers; `zone` works for any broker"
+                yield _inapplicable(
+                    member.place, "cluster", phrase("key-of-products", products=joined(products)), help_
+                )
+            for key in ("rack", "roles"):
+                if getattr(member.entry, key) is not None:
+                    yield from _of_other_product(member.place, key, product)
+    for number, model in context.models:
+        for name, entry in (model.brokers or {}).items():
+            for key in ("rack", "roles"):
+                if entry is not None and getattr(entry, key) is not None:
+                    help_ = f"add `cluster`, or remove `{key}`"
+                    yield _inapplicable(Place(number, ("brokers", name)), key, phrase("key-of-members"), help_)
+
+
+def _of_topics(context: ResolutionContext, *, has_files: bool) -> Iterator[tuple[Place, _Mistake]]:
+    for number, model in context.models:
+        for name, entry in (model.topics or {}).items():
+            if entry is None or not (entry.replicas or entry.min_insync_replicas):
+                continue
+            place = Place(number, ("topics", name))
+            key = "replicas" if entry.replicas else "min_insync_replicas"
+            if has_files and not context.is_design:
+                help_ = f"add `design: true` to compare it with the files, or remove `{key}`"
+                yield _inapplicable(place, key, phrase("files-decide-copies"), help_)
+            elif not (has_files or context.origins.members):
+                help_ = f"list each member under `brokers`, as in `east-1: {{cluster: east}}`, or remove `{key}`"
+                yield _inapplicable(place, key, phrase("no-declared-cluster"), help_)
+            elif entry.min_insync_replicas:
+                yield from _of_other_product(place, "min_insync_replicas", context.product)
+
+
+def _of_links(context: ResolutionContext) -> Iterator[tuple[Place, _Mistake]]:
+    clusters = context.origins.members
+    plain = {name for _, model in context.models for name in model.brokers or ()} - clusters.keys()
+    for number, model in context.models:
+        for index, link in context.indexed(number, ("links",), model.links or ()):
+            if clusters.keys().isdisjoint(link.between):
+                continue
+            place = Place(number, ("links", index, "kind"))
+            if link.kind == "route":
+                help_ = "remove the link, and give its servers one `cluster`; or write `kind: gateway` or `kind: leaf`"
+                yield place, _Mistake(phrase("route-at-cluster"), help_)
+            elif link.kind == "gateway" and not plain.isdisjoint(link.between):
+                help_ = "declare the other end as a cluster too, even if it has one member, or write `kind: leaf`"
+                yield place, _Mistake(phrase("gateway-to-plain-broker"), help_)

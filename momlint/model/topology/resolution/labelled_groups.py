@@ -1,0 +1,56 @@
+"""Makes a group of the brokers and members that share a ``site`` or a ``zone``."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+from typing import Literal
+
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
+from momlint.model.facts.stores import Cluster
+from momlint.model.topology.membership import ClusterMembership
+from momlint.model.topology.resolution.context import ResolutionContext
+from momlint.model.topology.resolved import Broker, Group
+
+
+def labelled_groups(
+    context: ResolutionContext, brokers: Sequence[Broker], clusters: Sequence[Cluster], key: Literal["site", "zone"]
+) -> list[Group]:
+    """Return a group for each value of a key, located at its first broker. Report a declared cluster without it."""
+    # The members of a deployed cluster have no labels.
+    declared = [
+        cluster
+        for cluster in clusters
+        if cluster.is_designed or any(member.zone or member.site for member in cluster.members)
+    ]
+    members_of = {cluster.name: context.origins.members[cluster.name] for cluster in declared}
+    label_of = {broker.id: getattr(broker, key) for broker in brokers}
+    places: dict[str, Place] = {}
+    plain: dict[str, list[int]] = defaultdict(list)
+    members: dict[str, list[str]] = defaultdict(list)
+    unlabelled: dict[Place, str] = {}
+    for number, broker in enumerate(brokers):
+        # A virtual host fails with its process.
+        label = label_of.get(broker.host or broker.id) or label_of[broker.id]
+        if label is not None:
+            places.setdefault(label, broker.place)
+            plain[label].append(number)
+        for member in members_of.get(broker.id, ()):
+            label = getattr(member.entry, key)
+            if label:
+                places.setdefault(label, member.place)
+                members[label].append(member.name)
+            else:
+                unlabelled[broker.place] = broker.id
+    if "brokers" not in context.incomplete:
+        for place in context.distinct(unlabelled):
+            message = phrase("member-lacks-counted-label", cluster=unlabelled[place], key=key)
+            context.drafts.append(Draft("MOM102", place.key, message, f"add `{key}` to each member"))
+            context.incomplete.add("brokers")
+    membership = ClusterMembership(brokers, declared)
+    groups = []
+    for label, place in places.items():
+        stopped, failed = membership.failing(plain[label], members[label])
+        groups.append(Group(label, place, brokers=stopped, members=failed, noun=key))
+    return groups
