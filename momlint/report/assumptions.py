@@ -99,6 +99,7 @@ _OTHER_CONDITIONS: Final = {
     "groups-are-racks": "the Kafka brokers of each group share a rack, which no other broker has",
     "same-client-id": "a restarted bridge keeps its host name, and with it its client id",
     "shared-store": "a primary and its backup mount the same lasting store",
+    "jetstream-source": "a JetStream source carries the topics of each `durable` NATS link",
     "standby-backlog": "a standby broker accepts the queued messages that a bridge sends to it after a failover",
     "standby-subscriptions": "a `takeover` target already has the queue, stream or session of each durable subscriber",
     "takeover-backlog": "subscribers already read at their `takeover` target when queued messages arrive there",

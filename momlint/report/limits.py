@@ -16,6 +16,7 @@ LIMITS: Final = {
     "messages-during-failover": "messages sent before the network has reacted to a failure (see `durable`)",
     "lost-broker": "messages that a lost broker had not yet forwarded, and consumers' positions",
     "empty-standby": "earlier messages at a failover target that gets no copy under the subscribed name ({subjects})",
+    "replayed-backlogs": "duplicates from a backlog that a hub replays after a failover",
     "specifications-in-failures": "specifications in tolerated failures",
 }
 

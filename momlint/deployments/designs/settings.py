@@ -11,6 +11,7 @@ from momlint.base.phrasing import listed, phrase
 from momlint.deployments.designs.context import DIFFERS, UNCONFIRMED, Sides
 from momlint.findings import Place
 from momlint.model.facts.durability import UNSTATED
+from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS
 from momlint.model.topology.resolved import Link
 
 #: The keys that are compared if the design gives them another value than their default.
@@ -147,7 +148,7 @@ class LinkSettings:
             if clause := self._standby_clause(designed, own_end, deployed, end):
                 return Mismatch("alternatives", clause, self._sides.address_place(deployed, -1))
             for choice in deployed.address_choices:
-                if choice.at_head != (end == deployed.head):
+                if choice.at_head != (end == deployed.head) or self._is_unordered(designed):
                     continue
                 standbys = (self._sides.topology.brokers[unit].id for unit in self._design.standbys_of(deployed, end))
                 if not {*choice.brokers}.isdisjoint(standbys):
@@ -155,6 +156,11 @@ class LinkSettings:
                     place = deployed.place.at_setting(choice.cause.location)
                     return Mismatch("alternatives", clause, place, choice.cause.advice)
         return None
+
+    def _is_unordered(self, designed: Link) -> bool:
+        """Return whether the design itself lets a link pick among its addresses."""
+        product = self._sides.topology.product if designed.kind is None else LINK_KINDS[designed.kind].product
+        return product is not None and FORWARDING[product].picks_addresses
 
     def _standby_clause(self, designed: Link, own_end: int, deployed: Link, end: int) -> str:
         """Describe how the standbys of one end differ, or return an empty string."""
@@ -171,7 +177,7 @@ class LinkSettings:
             return phrase("design-lacks-standby", standby=name(lacking[0]))
         if extra and not lacking:
             return phrase("design-extra-standby", standby=name(extra[0]))
-        if wanted == found:
+        if wanted == found or (self._is_unordered(designed) and set(wanted) == set(found)):
             return ""
         found_names, wanted_names = [*map(name, found)], [*map(name, wanted or lacking)]
         return phrase("design-other-standbys", found=listed(found_names), wanted=listed(wanted_names))

@@ -1,8 +1,11 @@
-"""Describes what happens to a link's messages while it is down. The product readers create these records."""
+"""Describes what happens to a link's messages while it is down. Those that wait for it are its *backlog*.
+
+The product readers create these records, and `momlint.analysers.bridged.storage.backlogs` does so for written links.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
 from typing import Final, Literal, NamedTuple
 
 from momlint.findings import Span
@@ -11,11 +14,13 @@ from momlint.findings import Span
 class BacklogFailover(NamedTuple):
     """What happens to the backlog of a link that moves to the standby address at `location`.
 
-    If `moves_backlog` is set, the link sends it to the standby. Otherwise it waits until the link returns.
+    If `moves_backlog` is set, the link sends it to the standby. Otherwise the backlog stays at the broker that the link
+    has left, and keeps growing there. `returns` says whether the link goes back to its first address.
     """
 
     moves_backlog: bool
-    location: tuple[str, Span]
+    location: tuple[str, Span] | None = None
+    returns: bool = True
 
 
 class Durability(NamedTuple):
@@ -36,6 +41,17 @@ class Durability(NamedTuple):
     value: str = ""
     #: None if the link has no standby address, or if the effect of a failover is unknown for its product.
     failover: BacklogFailover | None = None
+    #: Whether no message waits for the link, even in a short outage.
+    is_absent: bool = False
+    #: What an orderly stop of the receiving broker does to the backlog, unless it keeps it.
+    after_stop: Durability | None = None
+    #: The name of the assumption under which the state is ``kept``.
+    assumes: str = ""
+
+    @property
+    def may_replay(self) -> bool:
+        """Return whether a broker keeps queueing messages for the link while that is at another address."""
+        return self.failover is not None and not self.failover.moves_backlog and not self.is_absent
 
 
 KEPT: Final = Durability("kept")
@@ -47,11 +63,20 @@ _RANKS: Final = {"lost": 0, "unknown": 1, "kept": 2}
 def worst(*parts: Durability) -> Durability:
     """Return the durability of a link that needs all these parts. The first of the worst parts gives the reason."""
     first = min(parts, key=lambda part: _RANKS[part.state], default=KEPT)
-    lowers, needs = any(part.lowers_qos for part in parts), any(part.needs_qos for part in parts)
-    failover = next((part.failover for part in parts if part.failover), None)
-    if lowers or needs or failover:
-        return first._replace(lowers_qos=lowers, needs_qos=needs, failover=failover)
-    return first
+    if all(part is first or part is KEPT for part in parts):
+        return first
+    return first._replace(
+        lowers_qos=any(part.lowers_qos for part in parts),
+        needs_qos=any(part.needs_qos for part in parts),
+        failover=next((part.failover for part in parts if part.failover), None),
+        is_absent=any(part.is_absent for part in parts),
+        after_stop=next((part.after_stop for part in parts if part.after_stop), None),
+    )
+
+
+def of_filter(filters: Sequence[Durability], position: int) -> Durability:
+    """Return the durability of one filter of a link. Any further filters at a standby address are like the last."""
+    return filters[min(position, len(filters) - 1)] if filters else UNSTATED
 
 
 class LinkDurability(NamedTuple):

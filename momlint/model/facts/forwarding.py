@@ -25,6 +25,13 @@ class Forwarding(NamedTuple):
     #: Whether a link goes back from a standby address once its first address works again, by default. No product has
     #: a setting that changes False.
     returns: bool | None = None
+    #: Whether a link picks among its addresses at random, even if all of them work.
+    picks_addresses: bool = False
+    #: Where messages wait for a link, at its sender. Only a ``durable`` link has a ``session``. A link with loop
+    #: prevention always has a ``queue``. If the backlog is ``absent``, ``durable`` stands for a JetStream source.
+    backlog: Literal["absent", "session", "queue"] | None = None
+    #: Whether the first matching filter that has a prefix renames a topic, even if an earlier one without matches.
+    prefers_renaming: bool = False
     #: Whether the keys of ``topics`` are Zenoh's key expressions, which extend the wildcards of `syntax`.
     has_key_expressions: bool = False
     #: Whether a client can subscribe with a wildcard.
@@ -45,9 +52,17 @@ MOSQUITTO_COPIES_SINCE: Final = (2, 1)
 FORWARDING: Final[Mapping[str, Forwarding]] = {
     "kafka": Forwarding("relay", "kafka", {}),  # The loop prevention depends on the flows, so linking sets it.
     "mosquitto": Forwarding(
-        "relay", "mqtt", {"split_horizon": "connection"}, returns=True, copies_per_filter_since=MOSQUITTO_COPIES_SINCE
+        "relay",
+        "mqtt",
+        {"split_horizon": "connection"},
+        returns=True,
+        backlog="session",
+        prefers_renaming=True,
+        copies_per_filter_since=MOSQUITTO_COPIES_SINCE,
     ),
-    "nats": Forwarding("relay", "nats", {"split_horizon": "connection"}, has_leaf_nodes=True, returns=False),
+    "nats": Forwarding(
+        "relay", "nats", {"split_horizon": "connection"}, has_leaf_nodes=True, returns=False, backlog="absent"
+    ),
     "qpid": Forwarding(
         "shortest-path",
         "amqp",
@@ -57,7 +72,15 @@ FORWARDING: Final[Mapping[str, Forwarding]] = {
         multicasts=False,
         max_transit_brokers=128,
     ),
-    "rabbitmq": Forwarding("relay", "amqp", {"visited": "broker"}, default_hops=FEDERATION_HOPS, returns=False),
+    "rabbitmq": Forwarding(
+        "relay",
+        "amqp",
+        {"visited": "broker"},
+        default_hops=FEDERATION_HOPS,
+        returns=False,
+        picks_addresses=True,
+        backlog="queue",
+    ),
     "zenoh": Forwarding("shortest-path", "mqtt", {}, uplinks="one", has_key_expressions=True, has_peers=True),
 }
 
@@ -84,23 +107,32 @@ class LinkKind(NamedTuple):
     keeps_filters: bool = False
     #: Whether parallel links read one queue, so that a message crosses only one of them.
     shares_queue: bool = False
+    #: The end that opens the connection, and so has no ``alternatives``. None means that either may.
+    dialler: Literal["tail", "head"] | None = None
 
 
 LINK_KINDS: Final[Mapping[str, LinkKind]] = {
-    "route": LinkKind("nats", "a NATS route"),
-    "gateway": LinkKind("nats", "a NATS gateway"),
-    "leaf": LinkKind("nats", "a NATS leaf connection", ("topics", "alternatives", "returns")),
+    "route": LinkKind("nats", "a NATS route", ("durable",)),
+    "gateway": LinkKind("nats", "a NATS gateway", ("durable",)),
+    "leaf": LinkKind(
+        "nats", "a NATS leaf connection", ("topics", "alternatives", "returns", "durable"), dialler="tail"
+    ),
     "identity": LinkKind("kafka", "a MirrorMaker flow", ("topics", "durable"), is_two_way=False),
     "shovel": LinkKind(
-        "rabbitmq", "a shovel", ("topics", "durable", "deduplicated", "choice"), is_two_way=False, keeps_filters=True
+        "rabbitmq",
+        "a shovel",
+        ("topics", "durable", "deduplicated", "choice", "alternatives"),
+        is_two_way=False,
+        keeps_filters=True,
     ),
     "federation": LinkKind(
         "rabbitmq",
         "a federation link",
-        ("topics", "max_hops", "durable", "deduplicated"),
+        ("topics", "max_hops", "durable", "deduplicated", "alternatives"),
         is_two_way=False,
         keeps_filters=True,
         shares_queue=True,
+        dialler="head",
     ),
 }
 #: What a link without ``kind`` is, for the products that decide the behaviour of such a link too.

@@ -163,7 +163,7 @@ momlint: 1
 routing: {product: mosquitto}
 brokers: [shop, hub-a, hub-b]
 links:
-  - {between: [shop, hub-a], alternatives: {hub-a: [hub-b]}, durable: true}
+  - {between: [shop, hub-a], alternatives: {hub-a: [hub-b]}}
   - {between: [hub-a, hub-b], durable: true}
 topics:
   sales: {publishers: [shop], subscribers: [hub-a], durable: true}

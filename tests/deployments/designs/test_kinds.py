@@ -79,7 +79,7 @@ MISTAKES = {
     "leaf of RabbitMQ": (rabbitmq(A_TO_B, LEAF % "b, c"), 6, "`rabbitmq` has `shovel` and `federation`"),
     "limited shovel": (rabbitmq(A_TO_B, SHOVEL % ("b", "c", ", max_hops: 2")), 6, "no loop prevention"),
     "unguarded shovel": (rabbitmq(A_TO_B, SHOVEL % ("b", "c", ", unguarded: true")), 6, "implies it"),
-    "standby upstream": (rabbitmq(A_TO_B, FEDERATION % ("b", "c", ", alternatives: {b: [a]}")), 6, "at random"),
+    "standby downstream": (rabbitmq(A_TO_B, FEDERATION % ("b", "c", ", alternatives: {c: [a]}")), 6, "downstream"),
     "shovels both ways": (rabbitmq(A_TO_B, "{between: [b, c], kind: shovel}"), 6, "loop forever"),
     "second federation hop": (rabbitmq(FEDERATION % ("a", "b", ""), FEDERATION % ("b", "c", "")), 6, "limit is 1"),
     "reversed upstream": (rabbitmq(A_TO_B, FEDERATION % ("c", "b", "")), 6, "swap `from` and `to`"),

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.loops.diagnosis import duplicates
 from momlint.findings import Draft
+from momlint.findings.verdict import Limit
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
@@ -16,4 +17,17 @@ def find(context: BridgedContext) -> Iterator[Draft]:
     if any(loaded.source_of(link.place).file not in loaded.kinds for link in deduplicated):
         context.assumed.add("deduplication")
     drafts, context.duplicating = duplicates(context.outcomes, context.adviser, context.looping)
-    return context.selected(drafts)
+    return context.selected([*drafts, *_replays(context)])
+
+
+def _replays(context: BridgedContext) -> list[Draft]:
+    """Return the notes about replayed backlogs. Unless the search excludes those, they limit the verdict."""
+    if context.request.is_trial or context.looping or not any(link.alternatives for link in context.topology.links):
+        return []
+    from momlint.analysers.bridged.storage.replays import ReplaySearch
+
+    search = ReplaySearch(context.outcomes.relay, context.loaded.link_durability())
+    notes = context.questions.hints(search.notes)
+    if notes or not search.is_finished:
+        context.not_covered.add(Limit("replayed-backlogs"))
+    return notes

@@ -29,10 +29,11 @@ def check_outages(context: BridgedContext) -> list[Draft]:
 
     configured = context.loaded.link_durability()
     relay, durable = context.outcomes.relay, context.outcomes.listed.durable
-    context.durable_routes, drafts = check_durability(
+    context.durable_routes, drafts, assumed = check_durability(
         relay, durable, configured, context.outcomes.cross_check, context.ledger
     )
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
+    context.assumed |= assumed
     stranded, assumed = check_moved_backlogs(relay, durable, configured, context.outcomes.cross_check, context.ledger)
     context.assumed |= assumed
     return [*drafts, *stranded]

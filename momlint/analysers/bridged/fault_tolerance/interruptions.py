@@ -66,6 +66,8 @@ def _interruption(
     if code == "MOM502":
         key = "tolerate" if has_service_levels(relay.topology) else "failures.tolerate"
         help_ = with_uplink_advice(f"add a redundant path, or lower `{key}`", [relay.names[end] for end in isolated])
+        if isolated and any(unit.connections for unit in failed):
+            help_ += ", and use `durable` to require that the messages arrive after the repair"
     else:
         help_ = "add a redundant path if this delivery must survive the failure"
     return Draft(

@@ -5,7 +5,8 @@ Only the connections on one delivering path can lose it, so the search tries onl
 result for the outage of every connection.
 
 If a broker chooses between links at run time, each alternative needs such a path. It may still choose a link that is
-down, because the link may have taken the message just before.
+down, because the link may have taken the message just before. A link that picks among several addresses is
+checked at each of them.
 
 A step's durability is ``kept``, ``lost`` or ``unknown``. A link that lowers a message to QoS 0 also makes later links
 lose it, if they keep only messages with a higher QoS.
@@ -14,17 +15,19 @@ lose it, if they keep only messages with a higher QoS.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import chain, starmap
+from itertools import chain
 from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.choices.certainty import Certainty, graph_of, meets_fork
 from momlint.analysers.bridged.choices.guarantees import Guarantees
+from momlint.analysers.bridged.choices.ways import TrafficEnds, Ways
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.end_nodes import EndNode, EndNodes
-from momlint.analysers.bridged.model.form import Relay, ids_on_path
+from momlint.analysers.bridged.model.form import Arc, Relay, ids_on_path
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
+from momlint.analysers.bridged.model.scenarios import Scenario, rewired
 from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.classes import Passed, TopicClass
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
@@ -32,11 +35,11 @@ from momlint.analysers.bridged.search.graph import MAX_STATES, Copy, Guards, sen
 from momlint.analysers.bridged.search.orders import Orders
 from momlint.analysers.bridged.search.states import Path, Spot
 from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossCheck, OutageClaim
+from momlint.analysers.bridged.storage.backlogs import backlog_of, moving_failover, standbys_of, with_standby
 from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
-from momlint.model.facts.durability import KEPT, BacklogFailover, Durability, LinkDurability, worst
-from momlint.model.topology.resolved import Link
+from momlint.model.facts.durability import BacklogFailover, Durability, LinkDurability, of_filter
 
 #: The check reports at most this many settings that lose messages, and as many that may.
 MAX_FINDINGS = 200
@@ -49,10 +52,10 @@ class Risk(NamedTuple):
     """A route that may lose its messages while the link of `step` is down. `cause` is the step to change."""
 
     requirement: Requirement
-    source: int
     subscriber: Subscriber
     topic: str
-    path: Path
+    #: The brokers and end nodes on the path.
+    nodes: tuple[int, ...]
     step: Passed
     cause: Passed
     durability: Durability
@@ -75,6 +78,8 @@ class Risks(NamedTuple):
     links: dict[tuple[str, str], str]
     #: The events that lose no message only because another path avoids them.
     avoided: set[Hashable]
+    #: What the links that the messages cross assume.
+    assumed: set[str]
 
 
 def check_durability(
@@ -83,8 +88,8 @@ def check_durability(
     configured: Mapping[str, LinkDurability],
     cross_check: CrossCheck,
     ledger: Ledger,
-) -> tuple[int, list[Draft]]:
-    """Return the number of routes that must be durable, and the findings about them. Fill the `ledger`.
+) -> tuple[int, list[Draft], set[str]]:
+    """Return the number of routes that must be durable, their findings and their assumptions. Fill the `ledger`.
 
     `configured` holds the links that come from broker configuration. A route that never delivers is left to MOM803.
     Raises `TooLarge`, or `ReplayError` if the engines disagree.
@@ -96,28 +101,35 @@ def check_durability(
     outages = Hazard(
         [*outages.connections, *(arc.connection for arc in client_arcs)], [*outages.durability, *of_clients]
     )
-    risks = find_risks(ends.relay, [*map(ends.lowered, durable)], outages, cross_check)
+    risks = find_risks(ends.relay, [*map(ends.lowered, durable)], outages, cross_check, other_picks(relay, durable))
     for (key, state), link in risks.links.items():
         if state == "lost":
             ledger.violate("MOM820", [key])
         else:
             ledger.leave_unchecked(f"it is unknown whether the link `{link}` keeps messages in an outage", [key])
-    return sum(requirement.stated_routes for requirement in durable), [_draft(ends, risk) for risk in risks.examples]
+    routes = sum(requirement.stated_routes for requirement in durable)
+    return routes, [_draft(ends, risk) for risk in risks.examples], risks.assumed
+
+
+def other_picks(relay: Relay, requirements: Sequence[Requirement]) -> Iterator[Mapping[int, Arc | None]]:
+    """Yield the arcs that differ under each other pick of addresses that matters. Raises `TooLarge`."""
+    if not relay.topology.has_address_choices:
+        return
+    traffic = []
+    for requirement in map(Requirement.with_picks, requirements):
+        targets = [subscriber.broker for subscriber in requirement.subscribers]
+        traffic.append(TrafficEnds(requirement.publishers, targets, merges_topics=requirement.accepts_other_names))
+    for way in Ways(relay).covering(traffic):
+        yield Scenario(relay, (), way=way).changed
 
 
 def moving_backlogs(relay: Relay, configured: Mapping[str, LinkDurability]) -> dict[int, BacklogFailover]:
     """Return the arcs that keep messages and may send them to a standby broker whose links are known."""
     moving = {}
     for number, arc in enumerate(relay.arcs):
-        link = relay.topology.links[arc.link]
-        standbys = dict(link.alternatives).get(arc.head)
-        if not standbys or link.address_choices or link.id not in configured:
-            continue
-        if any(relay.topology.brokers[standby].external for standby in standbys):
-            continue
-        for stated in configured[link.id].filters:
-            if stated.state == "kept" and stated.failover and stated.failover.moves_backlog:
-                moving[number] = stated.failover
+        failover = moving_failover(relay, arc, backlog_of(relay, arc, configured).filters)
+        if failover is not None:
+            moving[number] = failover
     return moving
 
 
@@ -126,30 +138,42 @@ def outages_of(relay: Relay, configured: Mapping[str, LinkDurability], followed:
     connections: list[Hashable] = []
     durability: list[Sequence[Durability]] = []
     for number, arc in enumerate(relay.arcs):
-        link = relay.topology.links[arc.link]
-        link_durability = configured.get(link.id)
-        filters = link_durability.filters if link_durability else (_declared(link),) * len(arc.entries)
-        # The brokers of a pair have the same messages.
-        standbys = ((end, standby) for end, brokers in link.alternatives for standby in brokers)
-        if number not in followed and not all(starmap(relay.membership.are_paired, standbys)):
-            filters = tuple(_with_standby(link, stated) for stated in filters)
-        connections.append(link_durability.connection if link_durability else arc.connection)
+        connection, filters = backlog_of(relay, arc, configured)
+        if number not in followed and (standbys_of(relay, arc, arc.tail) or standbys_of(relay, arc, arc.head)):
+            filters = tuple(with_standby(relay.topology.links[arc.link], stated) for stated in filters)
+        connections.append(connection)
         durability.append(filters)
     return Hazard(connections, durability)
 
 
-def _with_standby(link: Link, stated: Durability) -> Durability:
-    """Return the durability of a filter whose link may move. Only a backlog that waits for its return is safe."""
-    failover = stated.failover
-    if failover and not failover.moves_backlog and not link.address_choices:
-        return stated
-    advice = "check that the subscribers also get the messages that the link sends to its other addresses"
-    location = failover.location if failover else None
-    return worst(stated, Durability("unknown", phrase("standby-takes-messages"), advice, location))
+def find_risks(
+    relay: Relay,
+    requirements: Sequence[Requirement],
+    hazard: Hazard,
+    cross_check: CrossCheck,
+    picks: Iterable[Mapping[int, Arc | None]] = (),
+) -> Risks:
+    """Find the routes of some requirements that one event of a hazard loses. Raises `TooLarge` or `ReplayError`.
+
+    The requirements without a risk are also checked under the `picks`, which come from `other_picks`.
+    """
+    risks = Risks(examples=[], links={}, avoided=set(), assumed=set())
+    examples: dict[Hashable, Risk] = {}
+    for picked in chain([relay], (rewired(relay, changed) for changed in picks)):
+        check = _checked(picked, requirements, hazard, cross_check)
+        for setting, risk in check.risks.items():
+            examples.setdefault(setting, risk)
+        risks.links.update(check.at_risk)
+        risks.avoided.update(check.avoided)
+        risks.assumed.update(check.assumed)
+        failed = {key for key, _ in check.at_risk}
+        requirements = [requirement for requirement in requirements if requirement.topic.name not in failed]
+        if not requirements:
+            break
+    return risks._replace(examples=[*examples.values()])
 
 
-def find_risks(relay: Relay, requirements: Sequence[Requirement], hazard: Hazard, cross_check: CrossCheck) -> Risks:
-    """Find the routes of some requirements that one event of a hazard loses. Raises `TooLarge` or `ReplayError`."""
+def _checked(relay: Relay, requirements: Sequence[Requirement], hazard: Hazard, cross_check: CrossCheck) -> _Check:
     follower = Follower(with_demand(relay, requirements_of(relay)), requirements)
     check = _Check(follower.relay, hazard)
     for requirement in requirements:
@@ -157,7 +181,7 @@ def find_risks(relay: Relay, requirements: Sequence[Requirement], hazard: Hazard
             claims = check.add(requirement, followed)
             if first := next(claims, None):
                 cross_check.outages(follower.relay, followed.found, chain([first], claims), check.link_of)
-    return Risks([*check.risks.values()], check.at_risk, check.avoided)
+    return check
 
 
 class _Check:
@@ -167,12 +191,13 @@ class _Check:
         self.risks: dict[Hashable, Risk] = {}
         self.at_risk: dict[tuple[str, str], str] = {}
         self.avoided: set[Hashable] = set()
+        self.assumed: set[str] = set()
         self._counts: Counter[str] = Counter()
         self._relay = relay
         self._connections, self._durability = hazard
 
     def _of(self, step: Passed) -> Durability:
-        return self._durability[step.arc][step.entry]
+        return of_filter(self._durability[step.arc], step.entry)
 
     def add(self, requirement: Requirement, followed: Followed) -> Iterator[OutageClaim]:
         """Record the risks of one class of a requirement's topics. Return claims for them and for the safe routes."""
@@ -183,7 +208,9 @@ class _Check:
         relay, arrivals = self._relay, followed.arrivals
         guarantees = Guarantees(relay, arrivals, followed.accepted) if meets_fork(relay, topic_class) else None
         origins = possible_origins(followed) if guarantees is None else guarantees.origins()
-        if all(self._of(step).state == "kept" for steps in topic_class.steps.values() for step in steps):
+        crossed = [self._of(step) for steps in topic_class.steps.values() for step in steps]
+        self.assumed.update(stated.assumes for stated in crossed if stated.assumes)
+        if all(stated.state == "kept" for stated in crossed):
             return safe_routes(followed, origins, exposed)
         for source in arrivals.senders:
             nearest = arrivals.paths_from(source)
@@ -209,7 +236,8 @@ class _Check:
                     if self._counts["lost"] >= MAX_FINDINGS or self._is_settled(cause, durability):
                         continue
                     topic, subscriber = self._relay.language.text(topic_class.example), requirement.subscribers[number]
-                    risk = Risk(requirement, source, subscriber, topic, path, step, cause, durability)
+                    nodes = (source, *(relay.arcs[passed.arc].head for passed in path))
+                    risk = Risk(requirement, subscriber, topic, nodes, step, cause, durability)
                     self.risks[_setting(cause, durability)] = risk
                     self._counts[durability.state] += 1
                     lost, connection = ArrivalClaim((source,), (spots,), arrives=False), self.connection(step)
@@ -352,15 +380,6 @@ def _setting(cause: Passed, durability: Durability) -> Hashable:
     return durability.state, durability.location or cause.arc
 
 
-def _declared(link: Link) -> Durability:
-    """Return the durability of a link in a topology file."""
-    if link.durable is None:
-        advice = "set `durable` on the link to say whether it keeps messages while it is down"
-        return Durability("unknown", phrase("durability-not-stated"), advice)
-    advice = "make the real link keep its messages, or add a second path"
-    return KEPT if link.durable else Durability("lost", phrase("declared-not-durable"), advice)
-
-
 def _client_draft(end: EndNode, risk: Risk) -> Draft:
     durability, topic, client = risk.durability, risk.requirement.topic, end.client
     return Draft(
@@ -388,8 +407,7 @@ def _draft(ends: EndNodes, risk: Risk) -> Draft:
         why = durability.reason or phrase("durability-not-modelled")
         message = phrase("durability-unknown", topic=topic.name, link=link, why=why)
         return Draft("MOM816", place, message, durability.advice or _ADVICE, related=related)
-    nodes = (risk.source, *(relay.arcs[step.arc].head for step in risk.path))
-    walk = ids_on_path(relay, [node for node in nodes if ends.at(node) is None])
+    walk = ids_on_path(relay, [node for node in risk.nodes if ends.at(node) is None])
     source, subscriber = walk[0], relay.names[relay.owners[risk.subscriber.broker]]
     return Draft(
         "MOM820",

@@ -3,25 +3,31 @@
 Such a link moves as soon as its connection is down, even if the first broker is up. A message that is published during
 the outage must therefore reach each subscriber from every standby. It may instead reach the subscriber's ``takeover``
 target, and the result then lists that as an assumption.
+
+A standby that the link may pick in normal operation needs no move, because the check of delivery covers every pick.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
+from itertools import chain
 from typing import NamedTuple
 
 from momlint.analysers.bridged.choices.certainty import meets_fork
 from momlint.analysers.bridged.choices.guarantees import Guarantees
-from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.form import Arc, Relay
+from momlint.analysers.bridged.model.picks import picked_ends
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
 from momlint.analysers.bridged.model.scenarios import failover_targets_of, rewired
 from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
+from momlint.analysers.bridged.storage.backlogs import standbys_of
 from momlint.analysers.bridged.storage.durability import (
     MAX_FINDINGS,
     moving_backlogs,
+    other_picks,
     outages_of,
     possible_origins,
     safe_routes,
@@ -33,10 +39,12 @@ from momlint.model.facts.durability import KEPT, BacklogFailover, LinkDurability
 
 
 class _Move(NamedTuple):
-    """Arcs that lead to `standby` instead of their first broker. No message crosses more than one of them."""
+    """Arcs that use `standby` instead of their first broker. No message crosses more than one of them."""
 
     standby: int
     arcs: Sequence[int]
+    #: Whether the standby replaces their receiver. Otherwise it replaces their sender.
+    at_head: bool
 
 
 class _Missed(NamedTuple):
@@ -78,52 +86,77 @@ def check_moved_backlogs(
     moving = moving_backlogs(relay, configured)
     if not moving:
         return [], set()
-    normal = _follow(relay, durable, cross_check)
-    movable_arcs = sorted(normal.crossed_arcs.intersection(moving))
+    connections = outages_of(relay, configured).connections
     drafts: dict[int, Draft] = {}
-    assumed = set()
-    for move in _moves(relay, movable_arcs, outages_of(relay, configured).connections):
-        assumed.add("standby-backlog")
-        moved = rewired(relay, {index: relay.arcs[index]._replace(head=move.standby) for index in move.arcs})
-        arc_index_by_tail = {relay.arcs[index].tail: index for index in move.arcs}
-        after_move = _follow(moved, durable, cross_check)
-        for (requirement_index, subscriber_index), missed in after_move.missed.items():
-            requirement = durable[requirement_index]
-            never_delivered = normal.missed[requirement_index, subscriber_index].at_home
-            saved_by_takeover = missed.at_home & ~missed.everywhere & ~never_delivered
-            if saved_by_takeover:
-                assumed.add("takeover-backlog")
-            stranded = missed.everywhere & ~never_delivered
-            for publisher in members_of(stranded):
-                ledger.violate("MOM820", [requirement.topic.name])
-                # Report the publisher's own link. If it has none in this move, report the move's first link.
-                arc_index = arc_index_by_tail.get(publisher, move.arcs[0])
+    assumed: set[str] = set()
+    for picked in chain([relay], (rewired(relay, changed) for changed in other_picks(relay, durable))):
+        normal = _follow(picked, durable, cross_check)
+        movable_arcs = sorted(normal.crossed_arcs.intersection(moving))
+        for move in _moves(relay, movable_arcs, connections):
+            assumed.add("standby-backlog")
+            arc_index_by_end = {_fixed_end(relay.arcs[index], at_head=move.at_head): index for index in move.arcs}
+            after_move = _follow(_moved(picked, move), durable, cross_check)
+            for route in _stranded(durable, normal, after_move, assumed):
+                ledger.violate("MOM820", [route.topic.name])
+                # Report the client's own link. If it has none in this move, report the move's first link.
+                client = route.publishers[0] if move.at_head else route.subscribers[0].broker
+                arc_index = arc_index_by_end.get(client, move.arcs[0])
                 if arc_index not in drafts and len(drafts) < MAX_FINDINGS:
-                    subscriber = requirement.subscribers[subscriber_index]
-                    route = requirement._replace(publishers=(publisher,), subscribers=(subscriber,))
-                    drafts[arc_index] = _draft(relay, route, arc_index, move.standby, moving[arc_index])
+                    drafts[arc_index] = _draft(relay, route, arc_index, move, moving[arc_index])
     return [*drafts.values()], assumed
 
 
-def _moves(relay: Relay, movable_arcs: Sequence[int], connections: Sequence[Hashable]) -> list[_Move]:
-    """Return the moves to check. `connections` holds the connection of each arc of the relay.
+def _stranded(
+    durable: Sequence[Requirement], normal: _Deliveries, after_move: _Deliveries, assumed: set[str]
+) -> Iterator[Requirement]:
+    """Yield each route that a move loses. Extend `assumed` if a route ends at a failover target instead."""
+    for (requirement_index, subscriber_index), missed in after_move.missed.items():
+        requirement = durable[requirement_index]
+        never_delivered = normal.missed[requirement_index, subscriber_index].at_home
+        if missed.at_home & ~missed.everywhere & ~never_delivered:
+            assumed.add("takeover-backlog")
+        subscriber = requirement.subscribers[subscriber_index]
+        for publisher in members_of(missed.everywhere & ~never_delivered):
+            yield requirement._replace(publishers=(publisher,), subscribers=(subscriber,))
 
-    A *leaf* is a broker that has one movable arc, and receives messages over no other connection. Its arc carries only
-    its own publications, so all leaves with the same standby share one move. Every other arc moves alone.
-    """
-    incoming_connections: dict[int, set[Hashable]] = defaultdict(set)
-    for arc, connection in zip(relay.arcs, connections, strict=True):
-        incoming_connections[arc.head].add(connection)
-    movable_count = Counter(relay.arcs[index].tail for index in movable_arcs)
-    groups: dict[tuple[int, int | None], list[int]] = defaultdict(list)
-    for index in movable_arcs:
+
+def _fixed_end(arc: Arc, *, at_head: bool) -> int:
+    return arc.tail if at_head else arc.head
+
+
+def _moved(relay: Relay, move: _Move) -> Relay:
+    changed = {}
+    for index in move.arcs:
         arc = relay.arcs[index]
-        is_leaf = movable_count[arc.tail] == 1 and incoming_connections[arc.tail] <= {connections[index]}
-        group = None if is_leaf else index  # The leaves share the group None.
-        standbys = dict(relay.topology.links[arc.link].alternatives)[arc.head]
-        for standby in standbys:
-            groups[standby, group].append(index)
-    return [_Move(standby, indices) for (standby, _), indices in groups.items()]
+        tail, head = (arc.tail, move.standby) if move.at_head else (move.standby, arc.head)
+        changed[index] = None if tail == head else relay.moved(arc, tail, head)
+    return rewired(relay, changed)
+
+
+def _moves(relay: Relay, movable_arcs: Sequence[int], connections: Sequence[Hashable]) -> Iterator[_Move]:
+    """Yield the moves to check. `connections` holds the connection of each arc of the relay.
+
+    A *leaf* is a broker that has one movable arc, and passes no messages between it and another connection. Its arc
+    carries only its own messages, so all leaves with the same standby share one move. Every other arc moves alone.
+    """
+    for at_head in (True, False):
+        # The connections that may bring a broker the messages for such an arc, or take on those from it.
+        adjoining: dict[int, set[Hashable]] = defaultdict(set)
+        for arc, connection in zip(relay.arcs, connections, strict=True):
+            adjoining[arc.head if at_head else arc.tail].add(connection)
+        movable_count = Counter(_fixed_end(relay.arcs[index], at_head=at_head) for index in movable_arcs)
+        groups: dict[tuple[int, int | None], list[int]] = defaultdict(list)
+        for index in movable_arcs:
+            arc = relay.arcs[index]
+            fixed_end, moving_end = (arc.tail, arc.head) if at_head else (arc.head, arc.tail)
+            is_leaf = movable_count[fixed_end] == 1 and adjoining[fixed_end] <= {connections[index]}
+            group = None if is_leaf else index  # The leaves share the group None.
+            picks = picked_ends(relay, relay.topology.links[arc.link], moving_end)
+            for standby in standbys_of(relay, arc, moving_end):
+                if standby not in picks:
+                    groups[standby, group].append(index)
+        for (standby, _), indices in groups.items():
+            yield _Move(standby, indices, at_head)
 
 
 def _follow(relay: Relay, requirements: Sequence[Requirement], cross_check: CrossCheck) -> _Deliveries:
@@ -182,20 +215,27 @@ def _confirmed_origins(relay: Relay, followed: Followed, cross_check: CrossCheck
     return origins
 
 
-def _draft(relay: Relay, route: Requirement, arc_index: int, standby: int, failover: BacklogFailover) -> Draft:
+def _draft(relay: Relay, route: Requirement, arc_index: int, move: _Move, failover: BacklogFailover) -> Draft:
     """Report the only publisher and subscriber of `route`."""
     arc = relay.arcs[arc_index]
     topic, link = route.topic, relay.topology.links[arc.link].id
     source, subscriber = relay.names[route.publishers[0]], relay.names[relay.owners[route.subscribers[0].broker]]
-    target = relay.names[standby]
-    why = phrase("backlog-goes-to-standby", standby=target)
+    target = relay.names[move.standby]
+    if move.at_head:
+        why = phrase("backlog-goes-to-standby", standby=target)
+        advice = (
+            f"forward the topic from `{target}` to `{subscriber}`; "
+            f"or, if the subscribers also read at `{target}`, name it under `failures.takeover`"
+        )
+    else:
+        why = phrase("backlog-misses-standby", standby=target)
+        advice = f"forward the topic from `{source}` to `{target}`"
     return Draft(
         "MOM820",
         arc.place.at_setting(failover.location),
         phrase("lost-in-outage", topic=topic.name, source=source, subscriber=subscriber, link=link, why=why),
-        f"forward the topic from `{target}` to `{subscriber}`; "
-        f"or, if the subscribers also read at `{target}`, name it under `failures.takeover`",
+        advice,
         related=(RelatedDraft(topic.durable_place, "`durable` is required here"),),
-        label="the queued messages may go here",
+        label="the queued messages may go here" if move.at_head else "the link may move here",
         data={"topic": topic.name, "link": link, "standby": target},
     )

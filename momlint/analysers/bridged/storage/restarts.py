@@ -18,7 +18,16 @@ from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.model.required_stores import RequiredStores
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
-from momlint.analysers.bridged.storage.durability import MAX_FINDINGS, Hazard, Risk, find_risks, outages_of
+from momlint.analysers.bridged.storage.backlogs import backlog_of
+from momlint.analysers.bridged.storage.durability import (
+    MAX_FINDINGS,
+    Hazard,
+    Risk,
+    Risks,
+    find_risks,
+    other_picks,
+    outages_of,
+)
 from momlint.analysers.ledger import Ledger
 from momlint.analysers.stores.restarts import CAVEATS, after_restart, restart_assumptions
 from momlint.base.phrasing import phrase
@@ -157,7 +166,7 @@ class _Search:
     def on_links(self, requirements: Sequence[Requirement]) -> Iterator[RestartExposure]:
         """Yield the weaknesses of backlogs that no other path avoids, also while one link of that path is down."""
         for weaknesses in self._rounds(after_restart):
-            risks = find_risks(self._relay, requirements, self._hazard(weaknesses), self._cross_check)
+            risks = self._risks(self._relay, requirements, self._hazard(weaknesses))
             for key, state in risks.links:
                 self.record(key, state)
             yield from (self._exposure(risk, weaknesses[risk.step.arc]) for risk in risks.examples)
@@ -170,7 +179,7 @@ class _Search:
         exposures = [*self.at_subscribers(requirements, judge)]
         for weaknesses in self._rounds(judge):
             if known := {arc: weakness for arc, weakness in weaknesses.items() if weakness.store is not None}:
-                risks = find_risks(self._relay, requirements, self._hazard(known), self._cross_check)
+                risks = self._risks(self._relay, requirements, self._hazard(known))
                 exposures += (self._exposure(risk, known[risk.step.arc]) for risk in risks.examples)
         return [exposure for exposure in exposures if exposure.weakness.durability.state == "lost"]
 
@@ -183,7 +192,7 @@ class _Search:
         if all(stated.state == "kept" for filters in outages.durability for stated in filters):
             return
         number, weakness = min(lost.items(), key=lambda item: item[1].durability.state != "lost")
-        for risk in find_risks(remaining, requirements, outages, self._cross_check).examples:
+        for risk in self._risks(remaining, requirements, outages).examples:
             if risk.durability.state == "unknown":
                 durability = weakness.durability._replace(state="unknown", reason=phrase("other-path-unknown"))
             else:
@@ -191,6 +200,9 @@ class _Search:
             link = remaining.topology.links[remaining.arcs[risk.step.arc].link].id
             place = self._relay.arcs[number].place
             yield RestartExposure(risk.requirement, weakness._replace(durability=durability), place, link)
+
+    def _risks(self, relay: Relay, requirements: Sequence[Requirement], hazard: Hazard) -> Risks:
+        return find_risks(relay, requirements, hazard, self._cross_check, other_picks(relay, requirements))
 
     def _exposure(self, risk: Risk, weakness: Weakness) -> RestartExposure:
         place = self._relay.arcs[risk.step.arc].place
@@ -218,8 +230,18 @@ class _Search:
         for cluster, store in backlogs:
             if (durability := judge(cluster, store)).state != "kept":
                 yield Weakness(cluster.name, store, durability)
+        if backlogs and judge is after_restart:
+            yield from self._deleted_by_receiver(arc, store=backlogs[0][1])
         if not backlogs and not self._is_inside_a_broker(arc):
             yield Weakness(self._relay.names[self._relay.owners[arc.tail]], None, _UNDESCRIBED)
+
+    def _deleted_by_receiver(self, arc: Arc, store: Store) -> Iterator[Weakness]:
+        """Yield the weakness of a backlog that an orderly stop of the arc's receiver deletes at the sender."""
+        after_stop = worst(*backlog_of(self._relay, arc, self._configured).filters).after_stop
+        if after_stop is not None:
+            receiver = self._relay.names[self._relay.owners[arc.head]]
+            cluster = self._cluster_of.get(receiver)
+            yield Weakness(receiver if cluster is None else cluster.name, store, after_stop)
 
     def _is_inside_a_broker(self, arc: Arc) -> bool:
         """Return whether an arc is a step that a broker or a cluster completes before it acknowledges a message."""

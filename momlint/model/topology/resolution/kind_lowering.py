@@ -7,7 +7,7 @@ link keeps the place, the latency and the availability of the written one.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final, TypeAlias
 
@@ -202,6 +202,7 @@ class KindLowering:
         name_of, index = lowered.network.peers.name_of, self._brokers.index
         routes = {f"{name_of(link.owner)}.{link.route.id}": link.route for link in lowered.network.all_links()}
         resolver = Links(self._context, self._brokers, LinkFacts.of(lowered))
+        durable_wires = self._durable_wires(routes.values())
         for entry in self._entries_of(lowered):
             route = routes[entry.id]
             written = self._written[link_number(route.at.span)]
@@ -209,10 +210,20 @@ class KindLowering:
             if route.durability.state == "kept":  # For any other state, the network gives the reason too.
                 entry.durable = True
             overrides = {key: getattr(own_entry, key) for key in own_entry.model_fields_set & _OVERRIDES}
+            if is_implied(route.at) and route.wiring.wire is not None:  # It only has the place of the written link.
+                overrides["durable"] = durable_wires.get(route.wiring.wire)
             stated = changed(entry, kind=route.kind, **overrides)
             # At the written place, the lists of the entry would get the positions of the written lists.
             link = resolver.link_of(stated, NOWHERE, index[entry.source], index[entry.target])
             yield route, replace(link, place=written.place)
+
+    def _durable_wires(self, routes: Iterable[Route]) -> dict[str, bool | None]:
+        """Return the ``durable`` of the wires that written links stand for. A gateway joins all servers of its ends."""
+        stated = {}
+        for route in routes:
+            if route.wiring.wire is not None and not is_implied(route.at):
+                stated[route.wiring.wire] = self._written[link_number(route.at.span)].durable
+        return stated
 
     def _entries_of(self, lowered: Lowered) -> Iterator[LinkEntry]:
         """Yield the links of a network's documents, and keep its loop prevention."""
@@ -255,7 +266,13 @@ class KindLowering:
         guard = self._brokers.declared[link.tail].guard
         if written.max_hops is None and link.max_hops is not None and guard is not None and guard.hops is not None:
             link = replace(link, max_hops=guard.hops)
-        return replace(link, filters=written.filters, choice=written.choice, deduplicated=written.deduplicated)
+        return replace(
+            link,
+            filters=written.filters,
+            choice=written.choice,
+            deduplicated=written.deduplicated,
+            alternatives=written.alternatives,
+        )
 
     def _cause(self, cause: ChoiceCause) -> ChoiceCause:
         """Return the cause of a choice at its written link. The links of one connection share the result."""

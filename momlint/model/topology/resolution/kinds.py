@@ -19,14 +19,11 @@ if TYPE_CHECKING:
 
 #: What a link of any kind can use in place of a key that its kind does not take.
 _INSTEAD: Final = {"connection": "remove `connection`, and name the link with `id`"}
-_RANDOM_URIS: Final = "remove `alternatives`, and write a cluster as one broker: the link picks a URI at random"
 #: The same for single kinds.
 _INSTEAD_FOR_KIND: Final = {
     ("shovel", "max_hops"): "remove `max_hops`, or write `kind: federation`: a shovel has no loop prevention",
     ("shovel", "unguarded"): "remove `unguarded`, because `kind: shovel` implies it",
-    ("shovel", "alternatives"): _RANDOM_URIS,
     ("federation", "unguarded"): "remove `unguarded`, or write `kind: shovel`",
-    ("federation", "alternatives"): _RANDOM_URIS,
 }
 
 
@@ -98,9 +95,13 @@ class KindCheck:
                 yield link.place.below(key).key, _Mistake("MOM102", message, help_)
         if "topics" in kind.keys and not kind.keeps_filters:
             yield from _filter_mistakes(link, kind)
-        if "alternatives" in kind.keys and link.tail in dict(link.alternatives):
+        if kind.dialler == "tail" and link.tail in dict(link.alternatives):
             help_ = "give standbys to the second end, or swap the ends, because the first end dials"
             yield link.place.below("alternatives").key, _Mistake("MOM102", phrase("kind-dialler-has-standby"), help_)
+        receivers = {link.head} if link.one_way else {link.tail, link.head}
+        if kind.dialler == "head" and not receivers.isdisjoint(dict(link.alternatives)):
+            help_ = "write a link with `from` and `to` for each downstream, or send with `kind: shovel`"
+            yield link.place.below("alternatives").key, _Mistake("MOM102", phrase("downstream-has-standby"), help_)
 
     def _other_product(self, kind: LinkKind) -> _Mistake | None:
         """Return the mistake if the topology does not have the product of a kind. A deployment need not name it."""

@@ -2,7 +2,7 @@
 
 For example, a NATS leaf node lists ``north`` and then ``south``. It moves to ``south`` while ``north`` is down, and is
 still there when ``north`` is back. Its end therefore becomes an address choice between the two, and every requirement
-must hold for each.
+must hold for each. A RabbitMQ link has that choice from the start, because it picks among its addresses at random.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from momlint.base.phrasing import joined, phrase
+from momlint.base.phrasing import joined, listed, phrase
 from momlint.model.facts.choices import AddressChoice, ChoiceCause
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.facts.wiring import Dialling
@@ -30,11 +30,17 @@ def with_staying_links(
     choices = _Choices(topology)
     product = None if topology.product is None else FORWARDING[topology.product]
     result = []
-    for link in links:
+    for stated in links:
+        link = stated
         returns, can_return = link.returns, link.wiring.can_return
         if product is not None and link.place.document < written:
             returns = product.returns if returns is None else returns
             can_return = product.returns is not False
+            if product.picks_addresses and link.alternatives:
+                if returns:
+                    topology.assumed_returns |= {"links-are-returned"}
+                else:
+                    link = replace(link, address_choices=tuple(choices.at_random(link)))
         added = []
         for addresses in moves.addresses_after(link):
             if returns is None:
@@ -131,6 +137,25 @@ class _Choices:
             name = f"{link.id} stays {len(self._known)}"
             self._known[key] = AddressChoice(name, at_head=False, brokers=names, cause=cause, follows_failure=True)
         return self._known[key]._replace(at_head=addresses[0] == link.head)
+
+    def at_random(self, link: Link) -> Iterator[AddressChoice]:
+        """Yield the choice among all addresses, for each end of a link that has several."""
+        for end, standbys in link.alternatives:
+            others = (standby for standby in standbys if standby not in (link.tail, link.head))
+            addresses = [*dict.fromkeys((end, *others))]
+            if len(addresses) < 2:
+                continue
+            key = self._key(link, end, addresses)
+            if key not in self._known:
+                names = tuple(self._brokers[number].id for number in addresses)
+                cause = ChoiceCause(
+                    reason=phrase("shuffled-uris", brokers=listed(names)),
+                    advice="let the topic arrive through each of these brokers, or remove `alternatives`",
+                    place=link.place.below("alternatives"),
+                )
+                name = f"{link.id} picks {len(self._known)}"
+                self._known[key] = AddressChoice(name, at_head=False, brokers=names, cause=cause)
+            yield self._known[key]._replace(at_head=end == link.head)
 
     def among_learnt(self, link: Link, addresses: Sequence[int]) -> Iterator[AddressChoice]:
         """Yield the choices of a link that returns. It still tries the learnt servers of a cluster in any order."""

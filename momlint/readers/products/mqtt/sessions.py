@@ -36,7 +36,7 @@ def qos_durability(broker: BrokerView, level: Token) -> Durability:
     """Return the durability that follows from the QoS level of a subscription or publication."""
     advice = "use QoS 1; a message may then arrive twice after an outage"
     durability = lost_by(broker, level, level.text == "0", phrase("qos-0"), advice)
-    return durability._replace(lowers_qos=level.text == "0", needs_qos=True)
+    return durability._replace(lowers_qos=level.text == "0", needs_qos=True, is_absent=level.text == "0")
 
 
 def with_levels(broker: BrokerView, filters: Sequence[Filter], levels: Sequence[str]) -> tuple[Filter, ...]:
@@ -97,7 +97,8 @@ def bridge_durability(
             parts.append(unknown(broker, version.at, phrase("session-expiry-unknown")))
         elif version.text != "mqttv50" or expiry is None:
             advice = "use `mqttv311` with `try_private true`; an MQTT 5 session needs `bridge_session_expiry_interval`"
-            parts.append(lost_by(broker, version, version.text == "mqttv50", phrase("session-ends"), advice))
+            ends = version.text == "mqttv50"
+            parts.append(lost_by(broker, version, ends, phrase("session-ends"), advice)._replace(is_absent=ends))
         else:
             reason = phrase("session-expires", key="bridge_session_expiry_interval")
             parts.append(
@@ -130,7 +131,8 @@ def clean_session(broker: BrokerView, key: str, value: Token | None, off: str = 
     """Return the durability that follows from a client's switch for clean sessions."""
     is_on = value is not None and value.text.lower() in _ON
     advice = f"set `{key}` to `{off}`, and give the connection a unique client id that does not change"
-    return lost_by(broker, value, is_on, phrase("clean-session", key=key), advice)
+    durability = lost_by(broker, value, is_on, phrase("clean-session", key=key), advice)
+    return durability._replace(is_absent=True) if is_on else durability
 
 
 def per_listener_queue(broker: BrokerView, switch: Token, version: Version) -> Durability:
@@ -207,7 +209,8 @@ def _on_failover(broker: BrokerView, route: Route) -> Durability:
 def _queued_at_qos_0(entry: Filter) -> Filter:
     if reason_of(entry.durability.reason) != "qos-0":
         return entry
-    return entry._replace(durability=entry.durability._replace(state="unknown", reason=phrase("queued-qos-0")))
+    queued = entry.durability._replace(state="unknown", reason=phrase("queued-qos-0"), is_absent=False)
+    return entry._replace(durability=queued)
 
 
 def _max_qos(broker: BrokerView) -> Durability:

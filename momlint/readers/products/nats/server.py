@@ -244,4 +244,4 @@ def require_jwt(server: NatsServer, account: str, broker: BrokerBuilder, at: At)
 def core_durability() -> Durability:
     """Return the durability of a route, gateway or leaf node connection."""
     advice = "copy the subjects with a JetStream source or mirror, and require them in that stream"
-    return Durability("lost", phrase("core-nats"), advice)
+    return Durability("lost", phrase("core-nats"), advice, is_absent=True)

@@ -37,6 +37,7 @@ from momlint.readers.products.rabbitmq.model import (
 from momlint.readers.products.rabbitmq.objects.bindings import check_direct_key
 from momlint.readers.products.rabbitmq.objects.declarations import RabbitDefinitions, Vhost
 from momlint.readers.products.rabbitmq.objects.settings import report_idle
+from momlint.readers.products.rabbitmq.reading.durability import with_failover
 from momlint.readers.products.rabbitmq.reading.static_shovels import declare_at
 from momlint.readers.products.refused_links import report_missing
 
@@ -266,7 +267,8 @@ class Wiring:
         outward = source.broker is not None
         ends = (source, shovel.source.addresses), (target, shovel.target.addresses)
         local, remote = ends if outward else reversed(ends)
-        return shovel.route._replace(outward=outward, local=self.end(*local), remote=self.remote_end(broker, *remote))
+        route = shovel.route._replace(outward=outward, local=self.end(*local), remote=self.remote_end(broker, *remote))
+        return with_failover(broker, route)
 
     def pull(self, broker: BrokerBuilder, federation: Federation) -> None:
         """Resolve a federation link and add it to `pulls`, or report why it carries nothing."""
@@ -294,6 +296,7 @@ class Wiring:
         if upstream_name is not None and federation.what == "exchange":
             self.check_exchange(broker, upstream_name, source)
         route = federation.route._replace(remote=self.remote_end(broker, source, federation.route.remote.addresses))
+        route = with_failover(broker, route)
         self.pulls.append(ResolvedFederation(broker, federation, source, target, route, pairs=[*federation.pairs]))
 
     def _report_misspelt_vhost(self, broker: BrokerBuilder, federation: Federation) -> bool:

@@ -194,6 +194,8 @@ class Upstream(NamedTuple):
     has_zero_expiry: bool = False
     #: The type of the upstream queue of a federated exchange.
     queue_type: Token | None = None
+    #: ``resource-cleanup-mode``, which decides whether an orderly stop of the link deletes that queue.
+    cleanup_mode: Token | None = None
 
 
 class UpstreamSetMember(NamedTuple):

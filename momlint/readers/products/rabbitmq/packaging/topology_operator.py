@@ -34,7 +34,8 @@ KINDS: Final = {
     "Permission": Kind("permissions {vhost} {user}", ""),
     "TopicPermission": Kind("topic-permissions {vhost} {user}", ""),
     "Federation": Kind(
-        "parameters federation-upstream {vhost} {name}", "maxHops exchange queue ackMode expires messageTTL queueType"
+        "parameters federation-upstream {vhost} {name}",
+        "maxHops exchange queue ackMode expires messageTTL queueType resourceCleanupMode",
     ),
     "Shovel": Kind(
         "parameters shovel {vhost} {name}",

@@ -340,6 +340,7 @@ class _Definitions:
             has_negative_expiry=re.fullmatch("-[0-9]+", value.string("expires")) is not None,
             has_zero_expiry=value.string("expires") == "0",
             queue_type=value.unchecked("queue-type"),
+            cleanup_mode=value.unchecked("resource-cleanup-mode"),
         )
 
 

@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrase
-from momlint.model.facts.durability import KEPT, Durability, worst
+from momlint.model.facts.durability import KEPT, BacklogFailover, Durability, worst
 from momlint.model.network.broker import BrokerView
 from momlint.model.network.durability import lost, lost_by, unknown
 from momlint.model.network.locations import Token
-from momlint.readers.products.rabbitmq.objects.declarations import RabbitQueue, Vhost
+from momlint.model.network.model import Route
+from momlint.readers.products.rabbitmq.objects.declarations import RabbitQueue, Upstream, Vhost
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
 
 if TYPE_CHECKING:
@@ -21,6 +22,30 @@ def ack_durability(broker: BrokerView, mode: Token | None, *, publishes_locally:
     is_unsafe = mode is not None and (mode.text == "no-ack" or (mode.text == "on-publish" and not publishes_locally))
     advice = "use `on-confirm`, the default; a message may then arrive twice after an outage"
     return lost_by(broker, mode, is_unsafe, phrase("early-acknowledgement"), advice)
+
+
+def cleanup_durability(broker: BrokerView, upstream: Upstream) -> Durability:
+    """Return whether the link of a federated exchange leaves its queue at the upstream when its own node stops."""
+    mode = upstream.cleanup_mode
+    if mode is not None and mode.text == "never":
+        return KEPT
+    reason = phrase("federation-queue-deleted")
+    advice = (
+        "set `resource-cleanup-mode` to `never` on the upstream; the change restarts the link, so pause the publishers "
+        "and let it drain first. Delete the queue yourself if you ever remove the link"
+    )
+    if mode is None:
+        return KEPT._replace(after_stop=lost(broker, upstream.uris[0].at, reason, advice))
+    return KEPT._replace(after_stop=lost_by(broker, mode, loses=True, reason=reason, advice=advice))
+
+
+def with_failover(broker: BrokerView, route: Route) -> Route:
+    """Record what a link with the URIs of several brokers does with its backlog, which is a queue at its source."""
+    if not route.remote.any_of:
+        return route
+    at = route.remote.addresses[0].at
+    failover = BacklogFailover(moves_backlog=route.outward, location=(broker.file_of(at), at.span), returns=False)
+    return route._replace(durability=route.durability._replace(failover=failover))
 
 
 def expiry_durability(settings: JsonObject | None, prefix: str = "") -> Durability:
@@ -70,4 +95,4 @@ def source_durability(broker: BrokerView, source: RabbitTerminus) -> Durability:
     if source.protocol == "amqp10" or (source.what == "queue" and not source.name.text.startswith("amq.gen-")):
         return KEPT
     advice = "bind a durable queue to the exchange, and make it the shovel's source"
-    return lost(broker, source.name.at, phrase("temporary-queue"), advice)
+    return lost(broker, source.name.at, phrase("temporary-queue"), advice)._replace(is_absent=True)

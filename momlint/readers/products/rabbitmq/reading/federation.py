@@ -15,7 +15,7 @@ from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.model import Federation, What, rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import RabbitPolicy, Upstream, Vhost
 from momlint.readers.products.rabbitmq.reading.definitions import limit_of
-from momlint.readers.products.rabbitmq.reading.durability import ack_durability, expiry_durability
+from momlint.readers.products.rabbitmq.reading.durability import ack_durability, cleanup_durability, expiry_durability
 from momlint.readers.products.rabbitmq.reading.guarantees import link_guarantees, policy_guarantees
 from momlint.readers.products.rabbitmq.reading.uris import check_vhost_path, first_address, user_of
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
@@ -114,7 +114,9 @@ def _link(
 def upstream_route(broker: BrokerBuilder, vhost: Vhost, what: What, upstream: Upstream, address: Address) -> Route:
     """Return the route of a federation link from the upstream at `address`. Linking adds its filters."""
     server = rabbit(broker)
-    acknowledgement = ack_durability(broker, upstream.ack_mode, publishes_locally=True)
+    durability = ack_durability(broker, upstream.ack_mode, publishes_locally=True)
+    if what == "exchange":
+        durability = worst(durability, upstream.expiry, cleanup_durability(broker, upstream))
     return Route(
         server.unique_id(vhost.name, f"{upstream.name}.queues" if what == "queue" else upstream.name),
         upstream.at,
@@ -123,7 +125,7 @@ def upstream_route(broker: BrokerBuilder, vhost: Vhost, what: What, upstream: Up
         remote=End(addresses=(address,) if address.host else ()),
         local=End(key=server.keys[vhost.name]),
         max_hops=upstream.hops if what == "exchange" else None,
-        durability=worst(acknowledgement, upstream.expiry) if what == "exchange" else acknowledgement,
+        durability=durability,
         kind="federation",
     )
 
@@ -158,5 +160,6 @@ def _overridden(broker: BrokerBuilder, upstream: Upstream, value: JsonObject) ->
         ack_mode=value.unchecked("ack-mode") or upstream.ack_mode,
         expiry=worst(expiry_durability(value), upstream.expiry),
         queue_type=value.unchecked("queue-type") or upstream.queue_type,
+        cleanup_mode=value.unchecked("resource-cleanup-mode") or upstream.cleanup_mode,
         at=at,
     )

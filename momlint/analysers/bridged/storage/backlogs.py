@@ -1,0 +1,89 @@
+"""States what each direction of a link does with its backlog, for designs and for brokers' files alike.
+
+A reader gives the `Durability` of a configured link. A written link gets the same record from its keys and its product.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from momlint.analysers.bridged.model.form import Arc, Relay
+from momlint.base.phrasing import phrase
+from momlint.model.facts.durability import KEPT, BacklogFailover, Durability, LinkDurability, worst
+from momlint.model.facts.forwarding import FORWARDING, Forwarding
+from momlint.model.topology.resolved import Link
+
+
+def backlog_of(relay: Relay, arc: Arc, configured: Mapping[str, LinkDurability]) -> LinkDurability:
+    """Return the durability of each filter of an arc, while its link stays at one address."""
+    link = relay.topology.links[arc.link]
+    known = configured.get(link.id)
+    forwarding = FORWARDING.get(relay.topology.product or "")
+    if known is not None and link.durable is None and link.kind is None:
+        return known
+    written = _written(link, arc, forwarding)
+    return LinkDurability(arc.connection if known is None else known.connection, (written,) * len(arc.entries))
+
+
+def standbys_of(relay: Relay, arc: Arc, end: int) -> Sequence[int]:
+    """Return the standbys of one end of an arc that have other messages than it. The brokers of a pair do not."""
+    standbys = dict(relay.topology.links[arc.link].alternatives).get(end, ())
+    return [standby for standby in standbys if not relay.membership.are_paired(end, standby)]
+
+
+def moving_failover(relay: Relay, arc: Arc, filters: Sequence[Durability]) -> BacklogFailover | None:
+    """Return the failover of an arc that keeps messages, and takes them along to standbys whose links are known."""
+    at_tail = standbys_of(relay, arc, arc.tail)
+    at_head = standbys_of(relay, arc, arc.head)
+    if bool(at_tail) == bool(at_head):
+        return None
+    if any(relay.topology.brokers[standby].external for standby in at_tail or at_head):
+        return None
+    for stated in filters:
+        if stated.state == "kept" and stated.failover and stated.failover.moves_backlog:
+            return stated.failover
+    return None
+
+
+def with_standby(link: Link, stated: Durability) -> Durability:
+    """Return the durability of a filter whose link may leave its backlog behind. It must come back for it."""
+    failover = stated.failover
+    reason = phrase("standby-takes-messages")
+    advice = "check that the subscribers also get the messages that the link sends to its other addresses"
+    if failover and not failover.moves_backlog:
+        if failover.returns and not link.address_choices:
+            return stated
+        advice = "the link may never return for its backlog; give it one address, or let the sender push the topic"
+    return worst(stated, Durability("unknown", reason, advice, failover.location if failover else None))
+
+
+def _written(link: Link, arc: Arc, forwarding: Forwarding | None) -> Durability:
+    """Return the durability of one direction of a link in a topology file."""
+    if forwarding is not None and forwarding.backlog == "absent":
+        return _without_backlog(link)
+    stated = _declared(link)
+    if forwarding is None or forwarding.backlog is None or len(link.alternatives) != 1:
+        return stated
+    ((moving_end, _),) = link.alternatives
+    returns = bool(forwarding.returns) if link.returns is None else link.returns
+    has_queue = link.durable or (forwarding.backlog == "queue" and not link.unguarded)
+    failover = BacklogFailover(moves_backlog=moving_end == arc.head, returns=returns)
+    return stated._replace(failover=failover, is_absent=not has_queue)
+
+
+def _declared(link: Link) -> Durability:
+    if link.durable is None:
+        advice = "set `durable` on the link to say whether it keeps messages while it is down"
+        return Durability("unknown", phrase("durability-not-stated"), advice)
+    advice = "make the real link keep its messages, or add a second path"
+    return KEPT if link.durable else Durability("lost", phrase("declared-not-durable"), advice)
+
+
+def _without_backlog(link: Link) -> Durability:
+    """Return the durability of a NATS link. A JetStream source resumes over any path that the link then offers."""
+    if link.durable:
+        return KEPT._replace(assumes="jetstream-source", failover=BacklogFailover(moves_backlog=True))
+    if link.durable is False:
+        return _declared(link)
+    advice = "copy the subjects with a JetStream source, and state that with `durable: true` on the link"
+    return Durability("lost", phrase("core-nats"), advice, is_absent=True)
