@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import combinations
+from itertools import combinations, product
 from typing import Any, NamedTuple
 
 from momlint.analysers.bridged.certificate.checking import Unproved
@@ -20,6 +20,7 @@ from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.topology.resolved import Tolerate, Topology
 from momlint.model.topology.service_levels import service_levels
+from momlint.model.topology.tolerated import FailureLimit
 
 
 class _Name(NamedTuple):
@@ -160,11 +161,18 @@ def _failures(topology: Topology, members: set[str]) -> Iterator[tuple[set[str],
     for colour in topology.colours:
         if not members.isdisjoint(colour.failed_members) and not members.issubset(colour.failed_members):
             yield set(colour.failed_members), 0
-    groups = {frozenset(members.intersection(group.members)) for group in topology.groups} - {frozenset()}
     for case in (topology.tolerate or Tolerate()).cases:
-        for size in range(min(case.groups.most, len(groups)) + 1):
-            if size == 0 and not case.members:
-                continue
-            for chosen in combinations(groups, size):
-                if working := members.difference(*chosen):
-                    yield members - working, min(case.members, len(working) - 1)
+        for groups, sites in product(_choices(topology, case.groups, members), _choices(topology, case.sites, members)):
+            working = members.difference(*groups, *sites)
+            if working and (groups or sites or case.members):
+                yield members - working, min(case.members, len(working) - 1)
+
+
+def _choices(topology: Topology, limit: FailureLimit, members: set[str]) -> Iterator[tuple[frozenset[str], ...]]:
+    """Yield each choice of the groups, sites or zones that a limit lets fail, as their shares of some members."""
+    shares = set()
+    for number in limit.pool(len(topology.groups)):
+        shares.add(frozenset(members.intersection(topology.groups[number].members)))
+    shares.discard(frozenset())
+    for size in range(min(limit.most, len(shares)) + 1):
+        yield from combinations(shares, size)

@@ -1,4 +1,4 @@
-"""Advises on a ``routing.product`` or a link's ``kind`` that is a real name, but not one that momlint has."""
+"""Advises on a ``routing.product``, a link's ``kind`` or a ``tolerate`` that is a real word, but not one of momlint."""
 
 from __future__ import annotations
 
@@ -27,6 +27,12 @@ _KIND_ADVICE: Final = {
     "write `federation`, from the upstream to the downstream": "upstream downstream federated federate",
     "write `shovel`, from the source to the destination": "dynamicshovel staticshovel",
 }
+#: The advice for a word of ``tolerate``, without a leading ``single``, ``one`` or ``any`` and a final s.
+_TOLERATE_ADVICE: Final = {
+    "write `{zones: 1}`; in a design, also give the brokers a `zone`": "zone az availabilityzone rack",
+    "write `{sites: 1}`, and give the brokers a `site`": "site region datacenter datacentre dc cluster",
+    "write `single-broker`, which also counts a member of a cluster": "node member server",
+}
 
 
 def advice_for_word(path: tuple[str | int, ...], word: str, *, is_misspelt: bool) -> str | None:
@@ -41,4 +47,7 @@ def advice_for_word(path: tuple[str | int, ...], word: str, *, is_misspelt: bool
         return next((advice for advice, words in _KIND_ADVICE.items() if plain in words.split()), None)
     if path[0] == "topics" and path[2:] == ("duplicates",):
         return _DUPLICATES
+    if "tolerate" in path[-2:]:
+        noun = plain.removeprefix("single").removeprefix("one").removeprefix("any").removesuffix("s")
+        return next((advice for advice, nouns in _TOLERATE_ADVICE.items() if noun in nouns.split()), None)
     return None

@@ -16,11 +16,13 @@ class MeantKey(NamedTuple):
     """A valid key. It has `advice` if the user must do more than rename the unknown key.
 
     `if_routed` replaces that advice in a routed topology, if the key applies only to bridged ones.
+    `if_designed` replaces it in a topology without broker files, if the key needs those.
     """
 
     key: str
     advice: str = ""
     if_routed: str = ""
+    if_designed: str = ""
 
 
 class UnknownKey(NamedTuple):
@@ -65,13 +67,34 @@ _UNPROTECTED = MeantKey(
 )
 _DURABLE_WORDS = "guaranteed reliable persistent"
 _ROWS = MeantKey("for_each", "repeat the entry with `for_each: sites.csv`, and use a column as `{site}`")
+_MEMBERS = '`"eu-{z}": {for_each: {z: [a, b, c]}, cluster: eu, zone: "{z}"}`'
 _CLUSTERS = MeantKey(
-    "links",
-    "write a cluster as one broker, or tag its members and link them with `[{tag: core}, {tag: core}]`; the links of "
-    "a NATS cluster have `kind: route`",
+    "brokers",
+    f"give each member of a Kafka, RabbitMQ or NATS cluster the key `cluster` under `brokers`, as in {_MEMBERS}, and "
+    "name the cluster in links and topics; for another product, write a cluster as one broker",
 )
+_NODES = MeantKey(
+    "cluster",
+    f"declare each member of a Kafka, RabbitMQ or NATS cluster with the key `cluster`, as in {_MEMBERS}",
+    if_routed="remove the field, or name the product of the cluster, as in `routing: {product: kafka}`",
+)
+_ZONES = MeantKey("zone", f"give each broker or member of a cluster one `zone`, as in {_MEMBERS}")
+_LOCATIONS = MeantKey(
+    "brokers",
+    "give each broker a `zone`, and its region as `site`; then write `tolerate: [{zones: 1}, {sites: 1}]`",
+)
+_ROLE = MeantKey("tags", "write `roles: [controller]` for a member of a Kafka cluster, or keep a label in `tags`")
+_BY_ZONE = MeantKey("tag", "select a cluster by its name, and the brokers of a zone by their names or a `tag`")
+_COPIES = MeantKey("cluster", f"write `replicas` on each topic, and declare the members, as in {_MEMBERS}")
+_QUORUM_QUEUE = MeantKey(
+    "replicas",
+    "write `replicas: 3` for a quorum queue or a replicated stream, and give each member under `brokers` its `cluster`",
+    if_routed="name the product, as in `routing: {product: rabbitmq}`, and write `replicas: 3` for a quorum queue",
+)
+_MACHINES = MeantKey("machines", if_designed="write `brokers`, which counts plain brokers and the members of clusters")
+_WHOLE_CLUSTERS = MeantKey("sites", "give the members of each cluster one `site`, and write `sites: 1`")
 _LABEL = MeantKey("tags", "keep it in a comment, or as a label in `tags`")
-_LABEL_WORDS = "owner team label role description comment note"
+_LABEL_WORDS = "owner team label description comment note"
 _ROW_WORDS = "row csv inventory loop with_item"
 
 #: Section → valid key → other words for it, without a final s. The empty section is the top level.
@@ -80,6 +103,7 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _LINKS: "connection edge channel peer",
         _BRIDGES: "bridge federation shovel leafnode",
         _CLUSTERS: "cluster",
+        _LOCATIONS: "region zone availability_zone az datacenter datacentre",
         MeantKey("brokers"): "node server router",
         MeantKey("topics"): "subject flow requirement",
         MeantKey("include"): "import",
@@ -103,7 +127,16 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
     "brokers": {
         _LABEL: _LABEL_WORDS,
         _ROWS: _ROW_WORDS,
-        MeantKey("site"): "region zone location datacenter datacentre dc city country area",
+        _ROLE: "role",
+        _NODES: "node member server instance size cluster_size",
+        _COPIES: "replica replication_factor default_replication_factor",
+        _ZONES: "zone",
+        _BY_ZONE: "zone az cluster rack",
+        MeantKey("zone"): "az availability_zone availabilityzone",
+        MeantKey("cluster"): "cluster_name member_of",
+        MeantKey("rack"): "broker_rack rack_id unique_tag",
+        MeantKey("roles"): "process_role",
+        MeantKey("site"): "region location datacenter datacentre dc city country area",
         MeantKey("neighbours"): "peer",
         MeantKey("except"): "exclude",
     },
@@ -112,6 +145,10 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _ROWS: _ROW_WORDS,
         _DURABLE: _DURABLE_WORDS,
         _DUPLICATES: "allow_duplicate duplicates_allowed dedup deduplicate deduplicated idempotent copie",
+        _QUORUM_QUEUE: "quorum quorum_queue queue queue_type x_queue_type type kind stream jetstream replicated ha",
+        MeantKey("replicas"): "replication_factor replicationfactor replication rf num_replica initial_group_size "
+        "x_quorum_initial_group_size",
+        MeantKey("min_insync_replicas"): "min_insync_replica min_in_sync_replica min_isr minisr isr",
         MeantKey("publishers"): "producer sender from",
         MeantKey("subscribers"): "consumer receiver to",
         MeantKey("topic"): "filter subject",
@@ -120,7 +157,9 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
     "routing": {MeantKey("product"): "kind vendor"},
     "failures": {
         _UNPROTECTED: "except exclude excluding exempt ignore skip without unprotected",
-        MeantKey("machines"): "node host server worker vm",
+        _MACHINES: "node host server worker vm",
+        _WHOLE_CLUSTERS: "cluster",
+        MeantKey("sites"): "region datacenter datacentre dc location",
         MeantKey("zones"): "az availability_zone availabilityzone rack",
         MeantKey("drains"): "eviction disruption upgrade maintenance",
         MeantKey("brokers"): "pod member replica",
@@ -132,8 +171,10 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
 def meant_key(path: tuple[str | int, ...], known: Collection[str]) -> MeantKey | None:
     """Return the one of the `known` keys that the unknown key at `path` stands for, or None."""
     key = str(path[-1])
-    word = key.lower().replace("-", "_").removesuffix("s")
+    word = key.lower().replace("-", "_").replace(".", "_").removesuffix("s")
     section = str(path[0]) if len(path) > 1 else ""
+    if section == "topics" and path[2:3] == ("tolerate",):
+        section = "failures"
     # A selector in any section has the attributes of a broker.
     for meant, words in _OTHER_WORDS.get("brokers" if "site" in known else section, {}).items():
         if meant.key in known and word in words.split():

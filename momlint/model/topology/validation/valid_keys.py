@@ -25,7 +25,11 @@ def explain_unknown_keys(documents: Sequence[ValidatedDocument], *, has_files: b
     for checked in documents:
         for index, draft in enumerate(checked.drafts):
             unknown = checked.unknown_keys.get(draft.place)
-            if unknown is not None and not draft.help:
+            if unknown is None or draft.help:
+                continue
+            if unknown.meant is not None and unknown.meant.if_designed and not has_files:
+                checked.drafts[index] = _without_suggestion(draft, unknown.meant.if_designed)
+            else:
                 omitted = set() if is_open else _inapplicable(draft.place.path[:-1], protocol)
                 checked.drafts[index] = _explained(draft, unknown, omitted, is_bridged=protocol == "relay")
 
@@ -40,6 +44,10 @@ def _explained(draft: Draft, unknown: UnknownKey, omitted: Set[str], *, is_bridg
         return replace(draft, help=_listing(valid_keys, _section_of(draft.place.path[:-1])))
     kind = "routed" if is_bridged else "bridged"
     help_ = meant.if_routed or f"remove the field, because `{meant.key}` applies only to {kind} topologies"
+    return _without_suggestion(draft, help_)
+
+
+def _without_suggestion(draft: Draft, help_: str) -> Draft:
     is_suggested = reason_of(draft.message) == "with-suggestion"
     return replace(draft, message=fields_of(draft.message)["message"] if is_suggested else draft.message, help=help_)
 
