@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import os
 import textwrap
+from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.suggestions.current_flows import SuggestedFlow, current_flows, exact_flows
+from momlint.analysers.routed.competition import Routers
 from momlint.base.access import Access, reason
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
@@ -52,7 +54,7 @@ from momlint.source.placeholders import find_placeholders
 from momlint.tools.flow.topology import OpenedTopology, topologies_of, unread_input
 from momlint.units.opening import open_unit
 
-#: The key for a router network, which delivers every address in the same way.
+#: The key for a router network, which routes every address in the same way.
 _ANY_ADDRESS = "any-address"
 _WIDTH = 118
 _EXAMPLE_NAMES = ("topology.yaml", "requirements.mom.yaml")
@@ -356,10 +358,7 @@ def _flows(
 ) -> tuple[list[SuggestedFlow], list[SuggestedFlow]]:
     """Return the flows that work today, and separately those whose key is already in use."""
     if topology.protocol != "relay":
-        routers = tuple(sorted({end for link in topology.links for end in (link.tail, link.head)}))
-        key = f"{_ANY_ADDRESS}-{len(taken) + 1}" if _ANY_ADDRESS in taken else _ANY_ADDRESS
-        flows = [SuggestedFlow(key, routers, routers)] if routers else []
-        return flows, []
+        return _router_flows(topology, taken), []
     try:
         return (exact_flows(topology, static_links), []) if is_new else current_flows(topology, taken, static_links)
     except TooLarge as error:
@@ -367,6 +366,20 @@ def _flows(
         if topology.has_address_choices:
             advice += ", or let fewer addresses lead to several brokers"
         raise UsageError(f"{topology.name}: there are too many flows to list; {advice}") from error
+
+
+def _router_flows(topology: Topology, taken: Collection[str]) -> list[SuggestedFlow]:
+    """Return one flow that needs all linked routers to be connected, or none if there is no link."""
+    link_counts = Counter(end for link in topology.links for end in (link.tail, link.head))
+    if not link_counts:
+        return []
+    routers = tuple(sorted(link_counts))
+    key = f"{_ANY_ADDRESS}-{len(taken) + 1}" if _ANY_ADDRESS in taken else _ANY_ADDRESS
+    if Routers(topology).competition(key, routers, routers):
+        # The address is not multicast, so only a single subscriber gets every message.
+        hub = max(routers, key=lambda router: link_counts[router])
+        return [SuggestedFlow(key, routers, (hub,))]
+    return [SuggestedFlow(key, routers, routers)]
 
 
 def _entry(flow: SuggestedFlow, names: Sequence[str], *, may_label: bool) -> DraftedTopic:

@@ -18,8 +18,6 @@ OTHER_EXAMPLES = {
     *("clients", "fifty-brokers", "first", "own-rules", "real-networks", "relayed", "ring", "simulation", "sites"),
     *("six-brokers", "three-brokers", "triangle", "helm", "kustomize", "templates", "rabbitmq-operator", "estates"),
     *("designs", "service-levels"),
-    # Not every address of these routers is multicast, so the draft's `any-address` gets MOM309.
-    *("qpid", "retail"),
 }
 
 
@@ -147,7 +145,6 @@ def test_each_standby_address_gets_a_scenario(run: Run, before: str, after: str)
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", sorted({path.name for path in EXAMPLES.iterdir() if path.is_dir()} - OTHER_EXAMPLES))
-@pytest.mark.exhaustive(7)
 def test_the_requirements_of_an_example_hold(run: Run, name: str) -> None:
     shutil.copytree(EXAMPLES / name, "deploy", ignore=shutil.ignore_patterns("topology.yaml"))
     before = check("deploy")
