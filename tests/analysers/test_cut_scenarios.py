@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 import momlint
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 ROUTINGS = {"routed": {"protocol": "shortest-path"}, "bridged": {"protocol": "relay", "guard": {"visited": "broker"}}}
 pytestmark = [
@@ -80,8 +80,7 @@ def test_an_empty_scenario_gets_one_finding_that_names_the_cut(routing):
     assert fault.severity == "error"
 
 
-@pytest.mark.parametrize("seed", range(examples(100)))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(4))
 def test_the_cuts_agree_with_networkx(routing, seed):
     rng = Random(seed)
     brokers = [f"b{number}" for number in range(7)]

@@ -14,7 +14,7 @@ import pytest
 from momlint.api import check_text
 from momlint.findings import Finding, Report
 from momlint.findings.verdict import Status
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 #: A failure, as the names of its links, brokers, groups and sites.
 Failure = frozenset[str]
@@ -133,7 +133,7 @@ def errors(report: Report) -> list[Finding]:
 @pytest.mark.parametrize("engine", ["graph", "smt"])
 def test_the_walker_agrees(engine: str) -> None:
     outcomes = set()
-    for seed in range(examples(300)):
+    for seed in seeds(30):
         network = random_network(random.Random(seed))
         failures = network.failures()
         losing = set(filter(network.loses, failures))

@@ -13,7 +13,7 @@ import momlint
 from momlint.analysers.bridged.fault_tolerance import survival
 from momlint.analysers.bridged.propagation import outcomes
 from tests.analysers.bridged.certifying import certify
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import run, write
 
 TOPICS = ("a", "b")
@@ -130,16 +130,16 @@ def loses_after_a_failure(deployment):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(200 if ALL else 10))
-@pytest.mark.exhaustive(9)
-def test_the_verdict_covers_every_combination_of_picks(seed, tmp_path, monkeypatch):
+@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.parametrize(("is_reduced", "engine"), [(False, "auto"), (True, "graph")])
+def test_the_verdict_covers_every_combination_of_picks(seed, is_reduced, engine, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    if seed % 2:
+    if is_reduced:
         monkeypatch.setattr(outcomes, "REDUCE_FROM", 0)
         monkeypatch.setattr(survival, "PRUNE_FROM", 0)
     deployment = generate(seed)
     write(deployment.files)
-    report = momlint.check(".", engine="auto" if seed % 6 == 0 else "graph")
+    report = momlint.check(".", engine=engine)
     found = {finding.code for finding in report.findings if "failed" not in finding.data}
     faults = expected(deployment)
     assert found.isdisjoint({"MOM901", "MOM902"})

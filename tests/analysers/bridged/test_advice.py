@@ -13,7 +13,7 @@ import yaml
 from momlint.lint import Options, lint_bytes
 from tests.analysers.bridged.brute import published, random_overlay
 from tests.reference.bridged_topics import SEPARATORS
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.checking import lint_files
 from tests.support.paths import TESTS
 
@@ -156,7 +156,7 @@ def follow_help(text: str, help_: str) -> str:
 def test_help_is_safe_with_hop_limits_and_remapping() -> None:
     rng, options = random.Random(25), Options(engine="graph")
     followed = 0
-    while followed < (100 if ALL else 12):
+    while followed < 12 * SCALE:
         text = random_overlay(rng)
         if text.count("{id: l") > 5 or text.count("add:") + text.count("strip:") > 1:
             continue  # too slow for brute force

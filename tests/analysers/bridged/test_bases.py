@@ -10,7 +10,7 @@ from tests.reference.bridged import faults_of
 from tests.reference.bridged_comparison import UNDECIDED, check
 from tests.reference.bridged_generator import generate
 from tests.support import reductions
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 
 SHARE_FROM = "momlint.analysers.bridged.fault_tolerance.bases.SHARE_FROM"
 
@@ -65,6 +65,6 @@ def compare(seed, monkeypatch):
 
 @pytest.mark.slow
 def test_a_base_changes_no_result(monkeypatch):
-    count = 400 if ALL else 6
+    count = 6 * SCALE
     decided = [compare(seed, monkeypatch) for seed in range(count)]
     assert sum(map(bool, decided)) > count / 4

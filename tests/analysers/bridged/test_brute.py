@@ -14,21 +14,18 @@ from momlint.analysers.bridged.search.graph import compute_outcome
 from tests.analysers.bridged.brute import GENERATORS, published, random_filter, random_topic
 from tests.analysers.bridged.engines import by_graph, by_smt, holds, topology_of
 from tests.reference.bridged_topics import matches
-from tests.support.budget import ALL
+from tests.support.budget import SCALE, seeds
 
 A_BLOCK = 25
-#: The number of blocks of topologies in a full run and in a fast run.
-BLOCKS = (130, 6)
 
 
 # Blocks 4 and 5 contain topologies that are slow to brute-force.
 @pytest.mark.parametrize(
     "block",
-    list(range(BLOCKS[0] if ALL else BLOCKS[1])),
+    seeds(1),
 )
 @pytest.mark.slow
 @pytest.mark.parametrize("generate", GENERATORS)
-@pytest.mark.exhaustive(7)
 @pytest.mark.usefixtures("bounded_search")
 def test_engines_match_brute_force(block: int, generate: Callable[..., str]) -> None:
     rng = random.Random(f"relay {block}")
@@ -87,7 +84,7 @@ def test_filters_match_what_regular_expressions_match(syntax: str, glued: bool) 
     rng = random.Random(f"filters {syntax} {glued}")
     language = Language(syntax, glued=glued)  # type: ignore[arg-type]
     sets = TopicSets(language)
-    for _ in range(3000 if ALL else 600):
+    for _ in range(600 * SCALE):
         pattern, topic = random_filter(rng, syntax, dollars=True), random_topic(rng, syntax, dollars=True)
         assert sets.matches(whole(language.filter(pattern)), language.tokens(topic)) == matches(
             syntax, pattern, topic

@@ -15,7 +15,7 @@ from momlint.analysers.bridged.model.form import Need, relay_of
 from tests.analysers.bridged.engines import topology_of
 from tests.analysers.bridged.estates import random_estate
 from tests.lint.deployments import OPEN, topology
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.repositories import check, write
 
 SITES = 14
@@ -67,7 +67,7 @@ def test_the_number_of_searches_does_not_grow_with_the_leaves(tmp_path, monkeypa
 @pytest.mark.slow
 def test_one_search_for_many_messages_gives_the_changes_and_steps_of_each(monkeypatch):
     monkeypatch.setattr(repairs, "_MAX_ALIKE", 0)
-    runs, count, shared = counting_searches(monkeypatch), 2_000 if ALL else 60, 0
+    runs, count, shared = counting_searches(monkeypatch), 60 * SCALE, 0
     for seed in range(count):
         rng = Random(seed)
         estate = random_estate(rng)

@@ -17,7 +17,7 @@ from momlint.lint import Options, lint_bytes
 from momlint.units.opening import open_bytes
 from tests.analysers.bridged import brute
 from tests.analysers.bridged.certifying import certify, edit_record
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import mosquitto, run, write
 from tests.support.timing import scaled
 
@@ -96,12 +96,11 @@ def test_what_cannot_be_verified_is_not_certified(config, options, reason, capsy
 
 @pytest.mark.slow
 @pytest.mark.parametrize("generate", brute.GENERATORS)
-@pytest.mark.exhaustive(2)
 def test_random_topologies_are_certified_only_without_loops(generate, monkeypatch):
     monkeypatch.setattr(steps, "BASE_STEPS", 2_000)
     monkeypatch.setattr(steps, "MAX_PREFIX", 30)
     results = Counter()
-    for seed in range(1_500 if ALL else 50):
+    for seed in seeds(50):
         rng = random.Random(f"certificate {seed}")
         text = generate(rng, dollars=True)
         relay = relay_of(open_bytes(text.encode(), "t.yaml", Access(".")).topologies[0].topology)

@@ -25,7 +25,7 @@ from momlint.analysers.bridged.specifications import spec_choices
 from tests.analysers.bridged import rendered_models
 from tests.analysers.bridged.certifying import certify, edit_record
 from tests.analysers.bridged.factory import relay_from
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import run, write
 
 Json = dict[str, Any]
@@ -157,7 +157,7 @@ def all_paths(links: Sequence[Json], broker: str, path: list[int]) -> Iterator[l
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(40 if ALL else 2))
+@pytest.mark.parametrize("block", seeds(2))
 def test_outages_and_certificates_agree_with_the_oracle(block, monkeypatch):
     monkeypatch.setattr(survival, "PRUNE_FROM", 0 if block % 2 else survival.PRUNE_FROM)
     seen: Counter[str] = Counter()
@@ -168,7 +168,7 @@ def test_outages_and_certificates_agree_with_the_oracle(block, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(16 if ALL else 2))
+@pytest.mark.parametrize("block", seeds(2))
 def test_nusmv_and_z3_agree_on_the_oracle_s_topologies(block, monkeypatch):
     monkeypatch.setattr(spec_choices, "MAX_LISTED", 0 if block % 2 else 1_000)
     seen: Counter[str] = Counter()
@@ -181,7 +181,7 @@ def test_nusmv_and_z3_agree_on_the_oracle_s_topologies(block, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(2, 7 if ALL else 3))
+@pytest.mark.parametrize("block", seeds(1, first=2))
 def test_nusmv_and_z3_agree_with_rewrites_and_loop_prevention(block, monkeypatch):
     monkeypatch.setattr(spec_choices, "MAX_LISTED", 0 if block % 2 else 1_000)
     seen: Counter[str] = Counter()

@@ -17,7 +17,7 @@ from momlint.lint.corrections import Corrector
 from momlint.lint.near_misses import NearMiss
 from momlint.tools.fixing.fixer import Fixer, FixResult
 from tests.analysers.bridged.planted import PRODUCTS, faults_in, plant
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.checking import lint_files
 from tests.support.paths import CHECKOUT
 
@@ -200,13 +200,12 @@ def test_spelling() -> None:
 
 @pytest.mark.slow
 def test_planted_faults_are_located(tmp_path: Path) -> None:
-    trials = [plant(seed, tmp_path / str(seed)) for seed in range(5000, 5300 if ALL else 5020)]
+    trials = [plant(seed, tmp_path / str(seed)) for seed in seeds(20, first=5000)]
     assert sum(trial.is_located for trial in trials) >= 0.95 * len(trials)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(6000, 6000 + len(PRODUCTS) * (10 if ALL else 1)))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(len(PRODUCTS), first=6000))
 def test_a_fix_of_a_planted_fault_leaves_no_finding(seed: int, tmp_path: Path) -> None:
     plant(seed, tmp_path)
     before = faults_in(tmp_path)

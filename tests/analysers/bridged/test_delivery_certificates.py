@@ -17,7 +17,7 @@ from tests.analysers.bridged import brute
 from tests.analysers.bridged.certifying import certify, edit_record
 from tests.analysers.bridged.factory import FACTORY, relay_from, with_requirement
 from tests.analysers.bridged.federations import federated, rabbit
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import run, write
 
 TOPICS = """\
@@ -124,7 +124,7 @@ def all_paths(relay, longest):
 @pytest.mark.usefixtures("bounded_search")
 def test_random_requirements_are_certified_only_if_they_hold(generate):
     results = Counter()
-    for seed in range(4_000 if ALL else 25):
+    for seed in seeds(25):
         text, _, key, _ = with_requirement(random.Random(f"delivery {seed}"), generate)
         relay = relay_from(text)
         try:

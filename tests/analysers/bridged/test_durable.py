@@ -18,7 +18,7 @@ from momlint.analysers.ledger import Ledger
 from momlint.cli import main
 from momlint.model.facts.durability import Durability, LinkDurability
 from tests.analysers.bridged.engines import topology_of
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.verdicts import verdict_in
 
 #: The tail, head and `durable` of a link. Brokers are numbered, and links lead to higher numbers.
@@ -43,7 +43,7 @@ def connects(links: list[Link], last: int) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(200)))
+@pytest.mark.parametrize("seed", seeds(20))
 def test_exactly_the_links_without_a_detour_matter(seed: int) -> None:
     draw = random.Random(seed)
     last = draw.randint(1, 4)
@@ -126,7 +126,7 @@ def test_a_planted_disagreement_is_reported(
     assert codes & {"MOM820", "MOM902"} == {"MOM902"}
 
 
-@pytest.mark.parametrize("seed", range(examples(200)))
+@pytest.mark.parametrize("seed", seeds(20))
 def test_the_engines_agree_on_qos_shared_connections_and_loop_prevention(seed: int) -> None:
     draw = random.Random(seed)
     last = draw.randint(1, 4)

@@ -19,10 +19,7 @@ from tests.analysers.bridged.rendered_models import (
 )
 from tests.analysers.bridged.requirements.files import write
 from tests.analysers.bridged.requirements.generator import deployment_of
-from tests.support.budget import ALL
-
-#: The number of blocks of topologies in a full run and in a slow run.
-BLOCKS = (14, 1)
+from tests.support.budget import seeds
 
 
 def write_topology(seed: int, folder: Path) -> Path:
@@ -46,7 +43,7 @@ def write_deployment(seed: int, folder: Path) -> Path:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(BLOCKS[0] if ALL else BLOCKS[1]))
+@pytest.mark.parametrize("block", seeds(1))
 @pytest.mark.parametrize("generate", [write_topology, write_deployment])
 def test_nusmv_and_z3_agree_with_check(generate: Callable[[int, Path], Path], block: int, tmp_path: Path) -> None:
     seen: Counter[str] = Counter()

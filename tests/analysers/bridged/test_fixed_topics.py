@@ -16,7 +16,7 @@ from momlint.lint import Options, lint_bytes
 from momlint.tools.fixing.fixer import Fixer
 from tests.analysers.bridged.brute import parsed, published, random_routes, random_topic
 from tests.analysers.bridged.engines import topology_of
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.repositories import run
 from tests.support.timing import scaled
 from tests.tools.flow.traced import traced
@@ -115,7 +115,7 @@ def test_fix_removes_a_fixed_route_only_if_another_replaces_it(tmp_path: Path) -
 def test_fixes_of_random_topologies_lose_no_delivery(tmp_path: Path) -> None:
     file, rng = tmp_path / "t.yaml", random.Random("fixed topics")
     changed = 0
-    while changed < (100 if ALL else 6):
+    while changed < 6 * SCALE:
         file.write_text(before := random_routes(rng))
         (fixed,) = Fixer(Options(engine="graph", select=("MOM801", "MOM804"), timeout=scaled(2))).fix([str(file)])
         for after in map(bytes.decode, fixed.contents.values()):

@@ -22,7 +22,7 @@ from tests.analysers.bridged import brute
 from tests.analysers.bridged.duplicates import MAX_STATES, is_duplicated
 from tests.analysers.bridged.engines import in_normal_operation, single_points, topology_of
 from tests.analysers.bridged.many_filters import SHAPES
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.repositories import write
 
 pytestmark = pytest.mark.slow
@@ -86,7 +86,7 @@ def test_merged_classes_have_the_faults_of_all_combinations(
     generate: Callable[..., str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("momlint.analysers.bridged.deliveries.repairs.MAX_COPIES", 50)
-    rng, smaller, count = random.Random(36), 0, 1000 if ALL else 10
+    rng, smaller, count = random.Random(36), 0, 10 * SCALE
     for text in (random_topology(rng, generate) for _ in range(count)):
         monkeypatch.setattr(Relay, "floating_subscriptions", 0)
         split = Outcomes(relay := relay_of(topology_of(text)), "graph")

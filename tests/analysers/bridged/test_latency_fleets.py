@@ -9,7 +9,6 @@ import pytest
 
 import momlint
 from momlint.analysers.bridged.fault_tolerance.survival import PRUNE_FROM, SAMPLE_FROM
-from tests.support.budget import ALL
 
 Estate = dict[str, Any]
 pytestmark = pytest.mark.slow
@@ -59,12 +58,18 @@ def fleet(leaves: int, shape: str) -> Estate:
     }
 
 
-@pytest.mark.parametrize("shape", ["up", "down", "own"])
-@pytest.mark.parametrize("key", ["latency_ms", "processing_ms"])
-@pytest.mark.parametrize("extra_ms", [0.5, 10.5], ids=["after a failure", "normally"])
-@pytest.mark.exhaustive(3)
-def test_the_reductions_keep_the_one_slow_leaf(shape: str, key: str, extra_ms: float) -> None:
-    leaves = SAMPLE_FROM + 10 if ALL and shape == "up" and extra_ms > 10 else 120
+@pytest.mark.parametrize(
+    ("shape", "key", "extra_ms", "leaves"),
+    [
+        ("up", "latency_ms", 0.5, 120),
+        ("up", "processing_ms", 10.5, 120),
+        ("down", "processing_ms", 0.5, 120),
+        ("own", "latency_ms", 10.5, 120),
+        pytest.param("up", "latency_ms", 10.5, SAMPLE_FROM + 10, marks=pytest.mark.release),
+    ],
+)
+def test_the_reductions_keep_the_one_slow_leaf(shape: str, key: str, extra_ms: float, leaves: int) -> None:
+    """An extra 0.5 ms exceeds the budget only after a failure, and 10.5 ms also in normal operation."""
     assert leaves * leaves > PRUNE_FROM
     estate = fleet(leaves, shape)
     odd = estate["links"][77] if key == "latency_ms" else estate["brokers"]["leaf77"]

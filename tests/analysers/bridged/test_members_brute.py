@@ -17,7 +17,7 @@ from momlint.lint import Options, lint_bytes
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Cluster, ClusterMember, Store
 from momlint.model.topology.resolution.resolve import Resolver
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 HERE = "t.yaml", Span(Position(0, 0), Position(0, 1))
 STREAM = "n0/stream:S"
@@ -127,18 +127,19 @@ def world_of(random: Random) -> World:
     return World(runners, servers, random.random() < 0.4, links, groups, takeover, publishers, subscribers, tolerate)
 
 
-@pytest.mark.parametrize(
-    "seed", [*range(6), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(6, 1000 if ALL else 45))]
-)
-@pytest.mark.exhaustive(9)
-def test_counts_and_losses_agree_with_every_combination_of_members(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("seed", seeds(3))
+@pytest.mark.parametrize("is_pruned", [False, True])
+@pytest.mark.parametrize("as_subscriptions", [False, True])
+def test_counts_and_losses_agree_with_every_combination_of_members(
+    seed: int, is_pruned: bool, as_subscriptions: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
     world = world_of(Random(seed))
     inlets = {("n1", "S"): Inlet(STREAM, (("#", False),))}
     facts = {"clusters": [*world.clusters()], "parts": {STREAM: "n0"}, "hosts": {STREAM: "n0"}, "inlets": inlets}
     monkeypatch.setattr(Resolver, "run", partialmethod(Resolver.run, **facts))
-    if seed % 2:
+    if is_pruned:
         monkeypatch.setattr(survival, "PRUNE_FROM", 0)
-    text = world.text(as_subscriptions=seed % 3 == 0 and STREAM not in world.subscribers)
+    text = world.text(as_subscriptions=as_subscriptions and STREAM not in world.subscribers)
     report = lint_bytes(text.encode(), "t.yaml", Options(engine="graph"))
     outcomes = [world.outcome(failed) for failed in world.failures()]
     assert not [finding.message for finding in report.findings if finding.code in ("MOM102", "MOM104", "MOM902")]

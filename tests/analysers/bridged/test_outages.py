@@ -9,7 +9,7 @@ import pytest
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from tests.analysers.bridged.engines import single_points, topology_of
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 
 pytestmark = pytest.mark.slow
 
@@ -39,7 +39,7 @@ def random_topology(rng: random.Random) -> str:
 def test_shared_graphs_give_the_findings_of_separate_searches(few: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("momlint.analysers.bridged.propagation.outcomes.REDUCE_FROM", 0)
     monkeypatch.setattr("momlint.analysers.bridged.search.scope.FEW", few)
-    rng, count, shared = random.Random(few), 400 if ALL else 16, 0
+    rng, count, shared = random.Random(few), 16 * SCALE, 0
     for text in (random_topology(rng) for _ in range(count)):
         relay = relay_of(topology_of(text))
         full, reduced = Outcomes(relay, "graph"), Outcomes(relay, "graph")

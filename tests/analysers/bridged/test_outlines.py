@@ -35,7 +35,7 @@ from tests.analysers.bridged.engines import topology_of
 from tests.analysers.bridged.estates import HUBS, random_estate
 from tests.reference.bridged_topics import matches
 from tests.run.workers.reports import rendered
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.checking import lint_files
 
 pytestmark = pytest.mark.slow
@@ -70,7 +70,7 @@ def results(estate: dict[str, Any]) -> tuple[DeliveryVerdict, list[object], Coun
 
 
 def test_one_requirement_for_many_agrees_with_brute_force(monkeypatch: pytest.MonkeyPatch) -> None:
-    count, seen = 2_000 if ALL else 20, Counter[str]()
+    count, seen = 20 * SCALE, Counter[str]()
     for seed in range(count):
         estate = random_estate(random.Random(seed))
         monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 1 << 30)
@@ -99,7 +99,7 @@ def with_dead_ends(rng: random.Random) -> dict[str, Any]:
 
 
 def test_outlines_without_dead_ends_change_no_result(monkeypatch: pytest.MonkeyPatch) -> None:
-    count, shortened = 2_000 if ALL else 8, 0
+    count, shortened = 8 * SCALE, 0
     for seed in range(count):
         estate = with_dead_ends(random.Random(seed))
         monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 1 << 30)
@@ -156,7 +156,7 @@ def test_few_failures_are_replayed_in_place_of_a_query_about_classes(
 
 def test_the_solver_finds_every_failure_although_it_asks_about_one_for_many(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("momlint.analysers.bridged.failure_search.screening.MANY_ALIKE", 2)
-    count, seen = 2_000 if ALL else 20, Counter[str]()
+    count, seen = 20 * SCALE, Counter[str]()
     for seed in range(count):
         relay = relay_of(topology_of(json.dumps(random_estate(random.Random(seed)))))
         by_graph, by_solver = Outcomes(relay, "graph"), Outcomes(relay, "smt")
@@ -189,7 +189,6 @@ def without_query_counts(path: Path) -> dict[str, str]:
 
 @pytest.mark.parametrize("has_mistake", [False, True])
 @pytest.mark.parametrize("name", ["weather", "buses", "shops"])
-@pytest.mark.exhaustive(5)
 def test_an_estate_has_the_same_report_without_outlines(
     name: str, has_mistake: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -202,7 +201,7 @@ def test_an_estate_has_the_same_report_without_outlines(
 
 
 def test_no_guarded_cycle_is_skipped_for_its_dedicated_limits() -> None:
-    count, seen = 2_000 if ALL else 50, Counter[bool]()
+    count, seen = 50 * SCALE, Counter[bool]()
     for seed in range(count):
         rng = random.Random(seed)
         estate = random_estate(rng)

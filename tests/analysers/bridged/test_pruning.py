@@ -16,7 +16,7 @@ from momlint.analysers.bridged.model.scenarios import colours_of, rewired
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
 from tests.analysers.bridged.engines import topology_of
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 
 pytestmark = pytest.mark.slow
 
@@ -81,7 +81,7 @@ def findings(relay: Relay) -> tuple[list[object], Outcomes]:
 
 
 def test_pruning_changes_no_finding_about_requirements(monkeypatch: pytest.MonkeyPatch) -> None:
-    rng, count, failing = random.Random(1), 1_000 if ALL else 16, 0
+    rng, count, failing = random.Random(1), 16 * SCALE, 0
     for number in range(count):
         relay = random_fleet(rng)
         monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 1 << 30)
@@ -104,7 +104,7 @@ def test_a_sample_of_twins_changes_no_verdict_of_normal_operation(monkeypatch: p
         return check_requirements(relay, *arguments, requirements=requirements, **options)
 
     monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.check_requirements", recording)
-    rng, count, failing, decided = random.Random(2), 2_000 if ALL else 50, 0, 0
+    rng, count, failing, decided = random.Random(2), 50 * SCALE, 0, 0
     for number in range(count):
         relay = random_fleet(rng)
         outcomes = Outcomes(relay, "graph")
@@ -138,7 +138,7 @@ def looping_connections(outcomes: Outcomes) -> set[str]:
 def test_a_skipped_scenario_or_move_has_no_new_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("momlint.analysers.bridged.propagation.outcomes.REDUCE_FROM", 0)
     rng, skipped = random.Random(2), Counter[str]()
-    for number in range(400 if ALL else 10):
+    for number in range(10 * SCALE):
         relay = random_fleet(rng)
         outcomes = Outcomes(relay, "graph")
         outcomes.find_faults()

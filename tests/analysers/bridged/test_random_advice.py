@@ -11,7 +11,7 @@ import pytest
 from momlint.tools.fixing.fixer import Fixer
 from tests.analysers.bridged.fleets import config_files, random_fleet, simulate
 from tests.analysers.bridged.following_advice import OPTIONS, check, follow_all
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 
 
 @pytest.mark.slow
@@ -21,7 +21,7 @@ def test_following_the_help_removes_the_finding_and_loses_nothing(
     monkeypatch.chdir(tmp_path)
     rng = random.Random(25)
     counts: Counter[str] = Counter()
-    while counts["repaired"] < (500 if ALL else 6):
+    while counts["repaired"] < 6 * SCALE:
         names, fleet = random_fleet(rng)
         if not simulate(names, fleet).faults:
             continue

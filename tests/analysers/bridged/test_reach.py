@@ -15,7 +15,7 @@ from momlint.findings import Finding
 from momlint.lint import Options, lint_bytes
 from tests.analysers.bridged.brute import published, random_overlay, random_topic
 from tests.analysers.bridged.engines import topology_of
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.checking import lint_files
 from tests.support.paths import TESTS
 
@@ -174,7 +174,7 @@ def test_only_undelivered_messages_need_changes() -> None:
     """If the suggested change is a single hop limit, applying it delivers the message."""
     rng = random.Random("reach")
     raised = 0
-    for _ in range(800 if ALL else 50):
+    for _ in range(50 * SCALE):
         text = random_overlay(rng)
         relay = relay_of(topology_of(text))
         sets = TopicSets(relay.language)

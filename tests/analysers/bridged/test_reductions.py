@@ -21,7 +21,7 @@ from tests.analysers.bridged.engines import in_normal_operation, single_points, 
 from tests.analysers.bridged.fleets import random_fleet, simulate
 from tests.analysers.bridged.following_advice import check, follow_all
 from tests.reference.bridged_topics import matches
-from tests.support.budget import ALL
+from tests.support.budget import SCALE, seeds
 
 pytestmark = pytest.mark.slow
 
@@ -40,7 +40,7 @@ REDUCTIONS = {
     "shared failures",
 }
 #: The number of topologies in a block. Each block must exercise every reduction.
-A_BLOCK = 1000 if ALL else 60
+A_BLOCK = 60
 
 
 @pytest.fixture(autouse=True)
@@ -117,7 +117,7 @@ def compare(text: str) -> Counter[str] | None:
     return reduced.applied
 
 
-@pytest.mark.parametrize("block", range(3 if ALL else 1))
+@pytest.mark.parametrize("block", seeds(1))
 @pytest.mark.parametrize("generate", GENERATORS)
 def test_every_reduction_is_exercised_and_matches_brute_force(
     block: int, generate: Callable[..., str], monkeypatch: pytest.MonkeyPatch
@@ -139,7 +139,7 @@ def test_repairs_that_are_checked_locally_lose_nothing(tmp_path: Path, monkeypat
     calls, local = [], TrafficIndex._local
     monkeypatch.setattr(TrafficIndex, "_local", lambda *given: calls.append(1) or local(*given))
     rng = random.Random(26)
-    repaired, count = 0, 200 if ALL else 15
+    repaired, count = 0, 15 * SCALE
     for names, fleet in (random_fleet(rng) for _ in range(count)):
         final, left = follow_all(names, fleet, check(names, fleet))
         assert bool(left) == bool(simulate(names, final).faults)

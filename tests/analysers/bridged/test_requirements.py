@@ -19,7 +19,7 @@ from momlint.base.errors import ReplayError
 from tests.analysers.bridged import brute
 from tests.analysers.bridged.factory import FACTORY, relay_from, with_requirement
 from tests.reference.bridged_topics import matches
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import verdict
 
 
@@ -138,7 +138,7 @@ def test_a_publication_that_reaches_no_subscription(reduce_from, monkeypatch):
 def test_random_requirements_agree_with_the_oracle_and_the_solver(generate, monkeypatch):
     seen, saturations = Counter(), Mock(wraps=saturation.Saturation)
     monkeypatch.setattr(saturation, "Saturation", saturations)
-    for seed in range(2_000 if ALL else 20):
+    for seed in seeds(20):
         rng = random.Random(f"requirement {seed}")
         text, walked, key, entry = with_requirement(rng, generate)
         relay, queries = relay_from(text), Queries()

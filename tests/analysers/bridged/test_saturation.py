@@ -19,7 +19,7 @@ from momlint.analysers.bridged.search.saturation import Saturation
 from tests.analysers.bridged.brute import GENERATORS, random_filter
 from tests.analysers.bridged.engines import topology_of
 from tests.analysers.bridged.specifications import checked, codes
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 HEAD = "momlint: 1\nbrokers: {a: , b: , c: , d: , e: }\nrouting: {protocol: relay}\nlinks:\n"
 GROWS = '  - {from: a, to: b, topics: [{filter: "#", add: "p/"}]}\n  - {from: b, to: a, topics: [{filter: "p/#"}]}\n'
@@ -83,7 +83,7 @@ def test_saturation_agrees_with_the_topic_classes(monkeypatch: pytest.MonkeyPatc
         raise TooLarge
 
     seen: Counter[str] = Counter()
-    for seed in range(600 if ALL else 20):
+    for seed in seeds(20):
         relay = relay_of(topology_of(random_requirement(seed)))
         if relay.has_demand_links:
             continue
@@ -107,7 +107,7 @@ def test_stopping_at_loops_finds_the_same_kinds_of_loop(monkeypatch: pytest.Monk
         return {analysed.topic_class.origin for analysed in outcomes.analysed if analysed.class_outcome.growth}
 
     seen = set()
-    for seed in range(600 if ALL else 15):
+    for seed in seeds(15):
         rng = random.Random(f"rounds {seed}")
         relay = relay_of(topology_of(rng.choice(GENERATORS)(rng)))
         if relay.asks:

@@ -10,11 +10,11 @@ from tests.analysers.clients.cubicle import Cubicle
 from tests.analysers.clients.generator import model
 from tests.analysers.clients.oracle import Oracle, TooMany
 from tests.analysers.clients.reading import form_of
-from tests.support import budget
+from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 
 EXAMPLES = CHECKOUT / "examples" / "clients"
-MODELS = 200 if budget.ALL else 15
+MODELS = 15 * SCALE
 MOST = 300
 
 

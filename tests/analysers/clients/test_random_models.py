@@ -17,16 +17,11 @@ from momlint.analysers.solving.limits import SolverLimits
 from tests.analysers.clients.generator import model
 from tests.analysers.clients.oracle import Oracle, TooMany
 from tests.analysers.clients.reading import form_of
-from tests.support import budget
+from tests.support.budget import seeds
 
-MODELS = 2_000
-BLOCK = 50
-#: The fast tests use only the first few seeds of every 20th block.
-BLOCKS = range(0, MODELS // BLOCK, 1 if budget.ALL else 20)
-TRIED = BLOCK if budget.ALL else 12
 MAX_CLIENTS = 4
 #: The oracle's configuration limit for each number of clients.
-MOST = 8_000 if budget.ALL else 3_000
+MOST = 3_000
 
 
 def by_oracle(oracle: Oracle) -> tuple[tuple[int, int] | None, int]:
@@ -43,13 +38,11 @@ def by_oracle(oracle: Oracle) -> tuple[tuple[int, int] | None, int]:
     return None, looked_at
 
 
-@pytest.mark.parametrize("block", range(0, 20, 1 if budget.ALL else 10))
 @pytest.mark.slow
-@pytest.mark.exhaustive(2)
-def test_backward_search_leads_to_shortest_traces(block: int, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_backward_search_leads_to_shortest_traces(monkeypatch: pytest.MonkeyPatch) -> None:
     """With the initial forward search disabled, the cubes alone determine the client count and guide the trace."""
     monkeypatch.setattr(deciding, "_FEW", 0)
-    for seed in range(20_000 + block * BLOCK, 20_000 + block * BLOCK + TRIED):
+    for seed in seeds(12, first=20_000):
         text = model(seed)
         form = form_of(text)
         answer = decide(form, ClientQuery(form.properties[0].never))
@@ -63,10 +56,8 @@ def test_backward_search_leads_to_shortest_traces(block: int, monkeypatch: pytes
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", BLOCKS)
-@pytest.mark.exhaustive(2)
-def test_all_agree(block: int) -> None:
-    for seed in range(block * BLOCK, block * BLOCK + TRIED):
+def test_all_agree() -> None:
+    for seed in seeds(12):
         text = model(seed)
         form = form_of(text)
         never = form.properties[0].never

@@ -11,18 +11,16 @@ from momlint.analysers.interface import Request
 from tests.analysers.clients.generator import model
 from tests.analysers.clients.oracle import Oracle, TooMany
 from tests.analysers.clients.reading import form_of
-from tests.support import budget
+from tests.support.budget import seeds
 
 BLOCK = 20
-BLOCKS = range(10 if budget.ALL else 2)
 MOST = 4_000
 #: An unsatisfiable formula makes the oracle visit every configuration.
 NEVER = "not true"
 
 
-@pytest.mark.parametrize("block", BLOCKS)
 @pytest.mark.slow
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize("block", seeds(1))
 def test_step_reachability_matches_the_oracle(block: int) -> None:
     taken_by_more = 0
     for seed in range(30_000 + block * BLOCK, 30_000 + (block + 1) * BLOCK):

@@ -13,7 +13,7 @@ from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.bridged.brute import published, random_overlay, random_topic
 from tests.analysers.custom_rules.making import policy
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 A_BLOCK = 25
 CLINIC = """momlint: 1
@@ -57,10 +57,9 @@ def tagged(rng: random.Random) -> tuple[str, dict[str, tuple[list[str], list[str
     return text, topics
 
 
-@pytest.mark.parametrize("block", range(40 if ALL else 4))
+@pytest.mark.parametrize("block", seeds(1))
 @pytest.mark.parametrize("engine", ["graph", "auto"])
 @pytest.mark.slow
-@pytest.mark.exhaustive(4)
 def test_disallowed_brokers_match_brute_force(engine: str, block: int) -> None:
     seen = set()
     for seed in range(block * A_BLOCK, (block + 1) * A_BLOCK):

@@ -17,7 +17,7 @@ from momlint.analysers.custom_rules.read import read_policies
 from momlint.analysers.custom_rules.schema import json_schema
 from momlint.base.errors import UsageError
 from momlint.findings import Severity
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 
 GOOD = """\
@@ -227,7 +227,7 @@ RULE = st.fixed_dictionaries(
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(1500), deadline=None)
+@settings(max_examples=150 * SCALE, deadline=None)
 @given(rule=RULE)
 def test_schema_agrees_with_the_reader(rule: dict[str, Any], tmp_path_factory: pytest.TempPathFactory) -> None:
     folder = tmp_path_factory.getbasetemp() / "schema"

@@ -12,7 +12,7 @@ from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.custom_rules.making import add_tags, policy
 from tests.reference.routed_generator import random_topology
 from tests.reference.routed_series import text_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 PII = RuleSelector(tags=("pii",))
 IN_EUROPE = policy("stays-within", topics=PII, brokers=RuleSelector(tags=("eu",)))
@@ -83,7 +83,7 @@ failures: {tolerate: {links: 2}}
 @pytest.mark.slow
 def test_each_cause_is_reported_once() -> None:
     """A rule reports each disallowed broker, or each topic with a long path, only once."""
-    for seed in range(60 if ALL else 10):
+    for seed in seeds(10):
         rng = random.Random(f"causes {seed}")
         topology = random_topology(rng)
         add_tags(rng, topology)

@@ -13,7 +13,7 @@ import z3
 
 import momlint
 from tests.analysers.routed.engines.nusmv import nusmv
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.paths import CHECKOUT
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
@@ -66,9 +66,9 @@ def nusmv_answers(run, *options):
     return re.findall(r"is (true|false)$", printed, re.MULTILINE)
 
 
-@pytest.mark.parametrize("seed", range(examples(200)))
-@pytest.mark.exhaustive(3)
-def test_both_solvers_agree_with_a_walker(run, seed):
+@pytest.mark.parametrize("seed", seeds(4))
+@pytest.mark.parametrize("options", [[], ["--literal"]], ids=["default", "literal"])
+def test_both_solvers_agree_with_a_walker(run, seed, options):
     topology = random_topology(Random(seed))
     Path("t.yaml").write_text(yaml.safe_dump(topology))
     holds = arrives_in_time(topology)
@@ -76,7 +76,7 @@ def test_both_solvers_agree_with_a_walker(run, seed):
     context = z3.Context()
     answers = z3.Z3_eval_smtlib2_string(context.ref(), run("render", "t.yaml", "--to", "smt2").out).split()
     assert min(answers) == ("unsat" if holds else "sat")
-    assert min(nusmv_answers(run, *(["--literal"] if seed % 2 else []))) == ("true" if holds else "false")
+    assert min(nusmv_answers(run, *options)) == ("true" if holds else "false")
 
 
 def test_a_specification_does_not_extend_to_the_tolerated_failures(run):

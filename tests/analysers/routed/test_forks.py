@@ -12,7 +12,7 @@ import pytest
 from momlint.analysers.routed.forks import Forks
 from momlint.findings import Place
 from momlint.model.topology.resolved import Broker, Link, Tolerate, Topology
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 PLACE = Place(0, ())
 
@@ -34,7 +34,7 @@ def followed(core, uplinks, publisher, subscribers):
 
 @pytest.mark.slow
 def test_the_forks_are_those_of_the_paths():
-    for seed in range(examples(2000)):
+    for seed in seeds(200):
         draw = random.Random(seed)
         count = draw.randint(2, 5)
         pairs = [pair for pair in combinations(range(count), 2) if draw.random() < 0.6]

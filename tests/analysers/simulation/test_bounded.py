@@ -13,7 +13,7 @@ from tests.analysers.simulation.designs import setting
 from tests.analysers.simulation.random_designs import drawn
 from tests.analysers.simulation.settled_designs import SETTLED, subscribed, survivable
 from tests.analysers.sites.reading import findings_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 #: The number of runs per passing design. Each has up to three events and one crash.
 RUNS = 20
@@ -22,7 +22,7 @@ RUNS = 20
 @pytest.mark.slow
 def test_passing_designs_have_no_faults_in_simulation() -> None:
     passed = 0
-    for seed in range(1_000 if ALL else 14):
+    for seed in seeds(14):
         random = Random(seed)
         world, text = drawn(random)
         if not survivable(world) or any(finding.code in FAILOVER_CODES for finding in findings_of(text, "MOM")):

@@ -17,10 +17,10 @@ from tests.analysers.simulation.settled_designs import LINE, SETTLED, subscribed
 from tests.analysers.sites.reading import findings_of
 from tests.analysers.sites.simulator import World
 from tests.analysers.sites.worlds import worlds, written
-from tests.support.budget import ALL, examples
+from tests.support.budget import SCALE
 
 
-@settings(max_examples=examples(1000))
+@settings(max_examples=100 * SCALE)
 @given(worlds(), st.data())
 @pytest.mark.slow
 def test_only_reported_subscribers_starve(world: World, data: st.DataObject) -> None:
@@ -95,7 +95,7 @@ def run_with_faults(
     return of.policy, DeliverySimulation(of, of.policy, steps, random.randint(0, 10**6), watch).outcome()
 
 
-@settings(max_examples=examples(1500))
+@settings(max_examples=150 * SCALE)
 @given(worlds().filter(survivable), st.integers(0, 10**9))
 @pytest.mark.slow
 def test_default_safeguards_survive_tolerated_failures(world: World, seed: int) -> None:
@@ -122,7 +122,7 @@ def test_each_disabled_safeguard_causes_a_fault(changes: dict[str, object], expe
     """Without a safeguard, some run shows the fault that its rule describes."""
     random = Random(1)
     wrong = 0
-    for _ in range(600 if ALL else 300):
+    for _ in range(300 * SCALE):
         count = random.randint(1, 3)
         parents = (-1, *(random.randrange(site) for site in range(1, count)))
         from tests.analysers.sites.simulator import Member

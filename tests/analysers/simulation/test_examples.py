@@ -176,8 +176,7 @@ def took(outcome: DeliveryOutcome) -> float:
     return outcome.last_delivery_ms - outcome.published[0][1]
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_relative_cost_of_policies() -> None:
     """The policies compare as the simulation documentation describes."""
     small, large = (

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.analysers.simulation.faults import FailingElement, read_faults
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 ELEMENTS = {
     "1--2": FailingElement(True, 0),
@@ -54,7 +54,7 @@ def test_failed_element_cannot_fail_again() -> None:
     assert (problem.span.start.line, problem.message) == (2, "`2--1` has failed already at 9")
 
 
-@settings(max_examples=examples(300))
+@settings(max_examples=30 * SCALE)
 @given(st.one_of(st.text(), st.lists(st.sampled_from(["at", "5", "fail", "heal", "4", "#", "\n"])).map(" ".join)))
 def test_arbitrary_text_gives_incidents_or_problems(text: str) -> None:
     script = read_faults(text, ELEMENTS)

@@ -21,7 +21,7 @@ from momlint.analysers.simulation.rrl import layers_of
 from momlint.base.access import Access
 from momlint.cli import main
 from momlint.units.opening import open_bytes
-from tests.support.budget import ALL
+from tests.support.budget import SCALE, seeds
 from tests.support.paths import CHECKOUT
 
 SIX = CHECKOUT / "examples" / "simulation" / "six-brokers.yaml"
@@ -38,11 +38,11 @@ def six() -> SimulatedTopology:
     return topology(SIX.read_bytes())
 
 
-def runs(script: str, until: float, seeds: int, protocol: str) -> list[RecoveryOutcome]:
+def runs(script: str, until: float, count: int, protocol: str) -> list[RecoveryOutcome]:
     of = six()
     faults, problems = read_faults(script, of.elements())
     assert not problems
-    return [recover(of, protocol, faults, until, seed) for seed in range(seeds)]
+    return [recover(of, protocol, faults, until, seed) for seed in range(count)]
 
 
 def test_without_a_failure_every_packet_takes_two_hops() -> None:
@@ -60,7 +60,6 @@ def test_without_a_failure_every_packet_takes_two_hops() -> None:
     ("script", "until", "fail", "heal"), [("short-outage", 80.0, 30.0, 60.0), ("long-outage", 150.0, 50.0, 100.0)]
 )
 @pytest.mark.slow
-@pytest.mark.exhaustive(2)
 def test_example_failure_scripts(script: str, until: float, fail: float, heal: float) -> None:
     """PCRT converges sooner than OSPF at the same detection time and loses fewer packets; the detour is 1-2-6-5-3."""
     text = (SIX.parent / f"{script}.txt").read_text(encoding="utf-8")
@@ -138,7 +137,6 @@ def test_timers_that_adapt() -> None:
 
 @pytest.mark.parametrize(("wrap", "unknown"), [("serial", []), ("naive", [255, 257, 259])])
 @pytest.mark.slow
-@pytest.mark.exhaustive(2)
 def test_after_the_largest_sequence_number(wrap: str, unknown: list[int]) -> None:
     """A link flaps until the sequence numbers wrap around at the 255th change.
 
@@ -169,7 +167,7 @@ def random_topology(seed: int) -> tuple[str, list[tuple[int, int, int]]]:
     return "\n".join(lines) + "\n", costed
 
 
-@pytest.mark.parametrize("first", range(0, 200 if ALL else 20, 20))
+@pytest.mark.parametrize("first", range(0, 20 * SCALE, 20))
 @pytest.mark.slow
 def test_converged_paths_follow_the_planned_tables(first: int) -> None:
     """After a random link fails or recovers, PCRT packets follow the planned path. networkx confirms that the path is
@@ -209,9 +207,8 @@ def test_converged_paths_follow_the_planned_tables(first: int) -> None:
                     assert cost == nx.dijkstra_path_length(graph, path[0], path[-1])
 
 
-@pytest.mark.parametrize("seed", range(30 if ALL else 10))
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(4))
 def test_all_brokers_eventually_agree(seed: int) -> None:
     """Brokers converge after several random failures and recoveries, even with 10% packet loss."""
     text, costed = random_topology(seed)
@@ -291,8 +288,7 @@ def test_a_broker_fails() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("script", ["short-outage", "long-outage"])
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize("script", ["short-outage", pytest.param("long-outage", marks=pytest.mark.release)])
 def test_the_command(script: str, capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     arguments = ["simulate", str(SIX), "--failures", str(SIX.parent / f"{script}.txt"), "--until", "80"]
     assert main([*arguments, "-f", "json"]) == 0

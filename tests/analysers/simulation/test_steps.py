@@ -15,7 +15,7 @@ from momlint.analysers.simulation.steps import (
     Wait,
     read_script,
 )
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 NAMES = ScriptNames(["reader", "writer"], ["b1", "b2"])
 
@@ -101,7 +101,7 @@ _words = st.sampled_from(
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(500))
+@settings(max_examples=50 * SCALE)
 @given(st.one_of(st.text(), st.lists(st.lists(_words).map(" ".join)).map("\n".join)))
 def test_arbitrary_lines_give_steps_or_problems(text: str) -> None:
     script = read_script(text, NAMES)

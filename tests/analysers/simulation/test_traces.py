@@ -171,9 +171,8 @@ def test_random_designs() -> None:
     assert "lost" in found
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("part", range(4))
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_many_random_designs(part: int) -> None:
     passed, found = 0, set()
     for seed in range(part, DESIGNS, 4):

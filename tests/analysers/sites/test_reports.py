@@ -9,7 +9,7 @@ import pytest
 from momlint.lint import Options, lint_bytes, merge
 from momlint.report.json import render
 from tests.analysers.simulation.random_designs import drawn
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.verdicts import without_engines
 
 
@@ -27,7 +27,6 @@ def compare(seed: int) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("part", range(10 if ALL else 1))
-def test_engines_give_identical_reports(part: int) -> None:
-    """The bound is two events to keep the solver fast. Interleaved seeds give each part a mix of designs."""
-    assert sum(compare(seed) for seed in range(part, 1_000 if ALL else 120, 10)) >= 3
+def test_engines_give_identical_reports() -> None:
+    """The bound is two events to keep the solver fast. Seeds that are ten apart give a mix of designs."""
+    assert sum(compare(10 * seed) for seed in seeds(12)) >= 3

@@ -8,7 +8,7 @@ import pytest
 
 from tests.analysers.sites import site_states
 from tests.analysers.sites.site_states import Site, View, back_again, search, start, walk
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 
 
 @pytest.mark.slow
@@ -33,8 +33,8 @@ def wrong_at_random(site: Site, failures: int, walks: int) -> list[str]:
 @pytest.mark.parametrize(("brokers", "failures"), [(3, 2), (4, 3)])
 def test_successors_may_fail_as_well(brokers: int, failures: int) -> None:
     """The state space is too large to search, so this test uses random runs."""
-    assert wrong_at_random(start(brokers), failures, 4_000 if ALL else 60) == []
-    assert wrong_at_random(back_again(brokers), failures, 1_000 if ALL else 60) == []
+    assert wrong_at_random(start(brokers), failures, 60 * SCALE) == []
+    assert wrong_at_random(back_again(brokers), failures, 60 * SCALE) == []
 
 
 @pytest.mark.slow

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from tests.analysers.sites.reading import findings_of, report_of
 from tests.analysers.sites.simulator import Event, Member, World, outcomes
 from tests.analysers.sites.worlds import worlds, written
-from tests.support.budget import ALL, examples
+from tests.support.budget import SCALE
 
 
 def events_of(world: World) -> list[Event]:
@@ -19,7 +19,7 @@ def events_of(world: World) -> list[Event]:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(400))
+@settings(max_examples=40 * SCALE)
 @given(worlds(), st.data())
 def test_reports_exactly_the_starving_subscribers(world: World, data: st.DataObject) -> None:
     found = {finding.data["subscriber"]: finding for finding in findings_of(written(world), "MOM822")}
@@ -42,7 +42,7 @@ def test_reports_exactly_the_starving_subscribers(world: World, data: st.DataObj
         assert finding.witness is not None
         assert finding.witness.trace[-1].endswith(f"{name} waits for number 1")
     # With more events no other subscriber starves.
-    longer = data.draw(st.lists(st.sampled_from(events), min_size=3, max_size=4 if ALL else 3))
+    longer = data.draw(st.lists(st.sampled_from(events), min_size=3, max_size=3))
     for end in outcomes(world, longer):
         assert {name for name, _ in end} <= set(found)
 

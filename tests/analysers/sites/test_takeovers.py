@@ -16,10 +16,7 @@ from momlint.analysers.solving.limits import SolverLimits
 from tests.analysers.simulation import trace_driver as chart
 from tests.analysers.sites.failover_worlds import world_of
 from tests.analysers.sites.takeovers import follow, is_wrong
-from tests.support.budget import ALL, examples
-
-#: The number of random designs and of tests that share them. A design takes about a second.
-DESIGNS, PARTS = 1_000, 20
+from tests.support.budget import seeds
 
 
 def compare(seed: int) -> set[str]:
@@ -36,11 +33,9 @@ def compare(seed: int) -> set[str]:
     return set(searched)
 
 
-@pytest.mark.parametrize("part", range(PARTS if ALL else PARTS // 5))
 @pytest.mark.slow
-def test_the_engines_agree(part: int) -> None:
+def test_the_engines_agree() -> None:
     found: set[str] = set()
-    for seed in range(part, DESIGNS, PARTS):
-        if seed // PARTS < examples(DESIGNS // PARTS):
-            found |= compare(seed)
+    for seed in seeds(12):
+        found |= compare(seed)
     assert "lost" in found

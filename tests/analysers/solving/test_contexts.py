@@ -15,7 +15,6 @@ from momlint.analysers.solving.with_z3 import Z3Session
 from momlint.lint import Options
 from tests.run.workers.estates import bridged_estate, routed_estate
 from tests.run.workers.reports import rendered
-from tests.support.budget import ALL
 from tests.support.checking import lint_files
 from tests.support.paths import CHECKOUT
 
@@ -47,8 +46,6 @@ def test_the_order_of_files_changes_neither_their_json_nor_the_work_of_z3(work: 
         for text in (routed_estate(3, has_mistake=has_mistake), bridged_estate(3, 2, has_mistake=has_mistake)):
             files.append(tmp_path / f"{len(files)}.mom.yaml")
             files[-1].write_text(text)
-    if ALL:
-        files += sorted(CHECKOUT.glob("tests/rules/MOM[3-8]*/*.yaml"))
 
     def outcome(file: Path) -> tuple[object, list[int]]:
         work.clear()

@@ -192,8 +192,7 @@ def test_memory_limit() -> None:
             + "SPEC AG EF x5 = 3\n", memory=48)  # fmt: skip
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_a_long_case_does_not_overflow_the_stack() -> None:
     """A flat case of 25,000 branches: NuSMV reads it by recursion, and the usual 8 MiB of stack are too few."""
     branches = "".join(f"    x = {i} & y = {i % 7} : {(i + 1) % 600};\n" for i in range(25_000))

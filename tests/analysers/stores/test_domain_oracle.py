@@ -13,7 +13,7 @@ from momlint.analysers.bridged.storage.domain_availability import DomainAvailabi
 from momlint.analysers.stores.domains import judge_store
 from momlint.base.errors import ReplayError
 from tests.analysers.stores.placements import can_start, random_case, stopping_sets
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 
 pytestmark = pytest.mark.slow
 
@@ -26,8 +26,7 @@ def confirmed(cluster, store, outage):
     return result
 
 
-@pytest.mark.parametrize("first", range(0, 1000 if ALL else 60, 20))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("first", range(0, 20 * SCALE, 20))
 def test_counting_and_z3_agree_with_every_placement(first):
     for seed in range(first, first + 20):
         cluster, store, outage = random_case(seed)

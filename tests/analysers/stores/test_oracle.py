@@ -16,17 +16,11 @@ from momlint.model.facts.stores import majority
 from momlint.model.topology.resolved import Tolerate
 from tests.analysers.stores import oracle
 from tests.analysers.stores.networks import TOPIC, Network, cluster, random_network, store, topic
-from tests.support.budget import ALL
-
-SEEDS = range(1_000 if ALL else 60)
-FAST_SEEDS = 10
+from tests.support.budget import seeds
 
 
-@pytest.mark.parametrize(
-    "seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed >= FAST_SEEDS)) for seed in SEEDS]
-)
-@pytest.mark.exhaustive(3)
 @pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(20))
 def test_a_random_network_agrees_with_the_oracle(seed: int) -> None:
     network = random_network(seed)
     expected = oracle.faults(network)
@@ -48,10 +42,9 @@ def _expanded(network: Network, names):
     return (part for name in names for part in network.groups.get(name) or members.get(name) or [name])
 
 
-@pytest.mark.parametrize("first", [pytest.param(n, marks=[pytest.mark.slow] * bool(n)) for n in SEEDS[::FAST_SEEDS]])
 @pytest.mark.slow
-def test_the_checker_of_certificates_counts_as_the_oracle_does(first: int) -> None:
-    for network in map(random_network, range(first, first + FAST_SEEDS)):
+def test_the_checker_of_certificates_counts_as_the_oracle_does() -> None:
+    for network in map(random_network, seeds(60)):
         proved = proved_stores(relay_of(network.load().topology), [TOPIC]).get("stores", [])
         for own in network.clusters:
             members = {member.name for member in own.members}
@@ -70,7 +63,7 @@ def test_the_random_networks_have_each_kind_of_result() -> None:
     assert min(results[kind] for kind in ("", "end", "way")) >= 8
 
 
-@pytest.mark.parametrize("seed", range(300 if ALL else 30))
+@pytest.mark.parametrize("seed", seeds(30))
 def test_following_the_advice_keeps_the_store_writable(seed: int) -> None:
     rng = random.Random(seed)
     size, copies, needs = rng.randint(2, 6), rng.randint(1, 4), rng.choice([None, 1, 2, 3])

@@ -15,7 +15,7 @@ from tests.analysers.bridged.certifying import edit_record
 from tests.analysers.stores import oracle
 from tests.analysers.stores.networks import TOPIC, Network, cluster, location, topic
 from tests.analysers.stores.racks import groups_of, servers, strimzi, tolerating, with_topics
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, run, write
 
 pytestmark = pytest.mark.slow
@@ -111,9 +111,9 @@ def stops(store, failures):
     return any(len(holders - failed) < store.needs for holders in placements(store) for failed in failures)
 
 
-@pytest.mark.parametrize("seed", range(1_000 if ALL else 50))
-@pytest.mark.exhaustive(3)
-def test_random_racks_agree_with_an_enumeration(seed):
+@pytest.mark.parametrize("seed", seeds(12))
+@pytest.mark.parametrize("lists_partitions", [False, True])
+def test_random_racks_agree_with_an_enumeration(seed, lists_partitions):
     rng = random.Random(seed)
     names = [f"a-{number}" for number in range(rng.randint(3, 7))]
     racks = {}
@@ -121,7 +121,7 @@ def test_random_racks_agree_with_an_enumeration(seed):
         racks.setdefault(f"rack{rng.randrange(4)}", []).append(name)
     copies = rng.randint(2, len(names))
     fields = {"zones": tuple(map(tuple, racks.values())), "racks": Racks(StoreSetting(location(), "set racks"))}
-    if seed % 5 == 0:
+    if lists_partitions:
         fields = {"partitions": tuple(tuple(rng.sample(names, copies)) for _ in range(2))}
     held = topic(TOPIC, copies, rng.randint(1, min(copies, 3)), **fields)
     groups = racks if rng.random() < 0.7 else {"other": rng.sample(names, 2)}

@@ -38,7 +38,7 @@ def bridged_estate(count, fault):
 
 @pytest.mark.parametrize("engine", ["auto", "graph"])
 @pytest.mark.parametrize("fault", [None, "protected", "backup without the topics"])
-@pytest.mark.parametrize("count", [12, pytest.param(150, marks=pytest.mark.exhaustive)])
+@pytest.mark.parametrize("count", [12, pytest.param(150, marks=pytest.mark.release)])
 def test_bridged(monkeypatch, count, fault, engine):
     if count == 12:
         monkeypatch.setattr(survival, "PRUNE_FROM", 0)

@@ -7,10 +7,9 @@ from functools import cache
 from tests.analysers.bridged.requirements.expected import Expected, expected_of
 from tests.analysers.bridged.requirements.generator import deployment_of
 from tests.analysers.bridged.requirements.model import Deployment
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
-SEEDS = range(2000 if ALL else 150)
-FAST_SEEDS = 10
+SEEDS = seeds(150)
 
 
 @cache

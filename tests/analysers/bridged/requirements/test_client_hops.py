@@ -25,7 +25,7 @@ from momlint.report import markdown
 from momlint.source.readers import read_any
 from tests.analysers.bridged.requirements import client_oracle
 from tests.analysers.bridged.requirements.client_hops import RUN, hop, line
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.verdicts import verdict_text
 
 LINE = """\
@@ -62,9 +62,9 @@ def is_certified(text: str) -> bool:
         return False
 
 
-def compare(check: Check, seeds: Sequence[int], engine: str) -> Counter[State]:
+def compare(check: Check, series: Sequence[int], engine: str) -> Counter[State]:
     states: Counter[State] = Counter()
-    for seed in seeds:
+    for seed in series:
         setup = client_oracle.generate(seed)
         hops = [
             hop(own.client, own.broker, connects=own.connects, readable=own.readable, writable=own.writable)
@@ -97,7 +97,7 @@ def test_some_random_requirements_agree_with_the_oracle(check: Check) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(("engine", "count"), [("graph", 150), ("smt", 25)])
 def test_many_random_requirements_agree_with_the_oracle(check: Check, engine: str, count: int) -> None:
-    states = compare(check, range(25, 25 + count * (20 if ALL else 1)), engine)
+    states = compare(check, seeds(count, first=25), engine)
     assert states[State.HOLDS] > count / 10 < states[State.FAILS]
 
 
@@ -105,7 +105,7 @@ def test_many_random_requirements_agree_with_the_oracle(check: Check, engine: st
 def test_the_sampling_of_large_topologies_keeps_every_client(check: Check, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(survival, "PRUNE_FROM", 0)
     monkeypatch.setattr(survival, "SAMPLE_FROM", 0)
-    compare(check, range(1_000) if ALL else range(30, 80), "graph")
+    compare(check, seeds(50, first=30), "graph")
 
 
 ROUTE = LINE + '  "flow/#": {publishers: [{client: pump}], subscribers: [{client: board}], arrives_as: "site/#"}\n'

@@ -15,7 +15,7 @@ from momlint.findings import Report
 from momlint.findings.verdict import State, Status
 from momlint.lint.certificate_files import bridged as records
 from tests.analysers.bridged.requirements.applications import PRODUCTS, Project, faults
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import run
 from tests.support.verdicts import verdict_text
 
@@ -158,7 +158,7 @@ def test_a_takeover_needs_the_address_and_the_rights_at_the_standby() -> None:
     assert faults(checked(project)) == [("MOM803", "MQTT_SERVERS")]
 
 
-@pytest.mark.parametrize("seed", range(60 if ALL else 8))
+@pytest.mark.parametrize("seed", seeds(8))
 def test_both_engines_follow_the_addresses_of_clients(seed: int) -> None:
     """Unlinked brokers deliver only while the first working address of both clients is the same."""
     rng, project = random.Random(seed), Project("mqtt", 4)

@@ -13,14 +13,12 @@ from momlint.findings import CheckedRequirement
 from momlint.model.topology.load import LoadedTopology
 from tests.analysers.bridged.requirements.comparison import record_differences
 from tests.analysers.bridged.requirements.files import write
-from tests.analysers.bridged.requirements.seeds import FAST_SEEDS, SEEDS, generated
+from tests.analysers.bridged.requirements.seeds import generated
+from tests.support.budget import seeds
 
 
-@pytest.mark.parametrize(
-    "seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed >= FAST_SEEDS)) for seed in SEEDS[: len(SEEDS) // 3]]
-)
-@pytest.mark.exhaustive(7)
 @pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(8))
 def test_the_records_agree_with_the_walker(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     records: list[CheckedRequirement] = []
     analyse = BridgedAnalyser.analyse

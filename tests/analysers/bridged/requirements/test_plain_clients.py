@@ -69,7 +69,6 @@ def errors():
 
 
 @pytest.mark.parametrize("journey", EDITS)
-@pytest.mark.exhaustive(3)
 def test_a_draft_is_proved_and_catches_edits(journey):
     shutil.copytree(JOURNEYS / journey, ".", dirs_exist_ok=True, ignore=shutil.ignore_patterns("topology.yaml"))
     assert run("init", "--no-schema")[0] == 0

@@ -16,6 +16,7 @@ from momlint.analysers.bridged.storage import durability
 from momlint.base.errors import ReplayError
 from momlint.findings import CheckedRequirement
 from momlint.lint import Options, lint_bytes
+from tests.support.budget import seeds
 
 BRIDGED = "momlint: 1\nrouting: {protocol: relay, guard: {split_horizon: connection}}\n"
 LINE = BRIDGED + "brokers: {a: , b: , c: }\nlinks: [{from: a, to: b, durable: false}, {from: b, to: c}]\n"
@@ -137,7 +138,7 @@ def test_a_routed_entry_is_unchecked_without_the_rule_that_it_needs() -> None:
     assert records(text, Options(select=("MOM3",)))["t"].unchecked == "MOM602 is not selected"
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", seeds(12))
 @pytest.mark.parametrize("protocol", ["relay", "shortest-path"])
 def test_the_exempt_routes_of_tolerate_equal_an_enumeration(protocol: str, seed: int) -> None:
     rng, names = random.Random(seed), [*"abcd"]

@@ -17,11 +17,11 @@ from tests.analysers.bridged.requirements.comparison import disagreements
 from tests.analysers.bridged.requirements.expected import expected_of
 from tests.analysers.bridged.requirements.layers import layered
 from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
 
-SEEDS = range(3_000 if ALL else 12)
+SEEDS = seeds(12)
 
 
 def test_every_division_agrees_with_the_walker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

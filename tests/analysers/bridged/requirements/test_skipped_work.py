@@ -26,11 +26,11 @@ from tests.analysers.bridged.requirements.files import files_of, write
 from tests.analysers.bridged.requirements.leaves import hubs_with_leaves
 from tests.analysers.bridged.requirements.model import Deployment, Entry
 from tests.analysers.bridged.requirements.walker import Scenario, tolerated_failures
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
 
-SEEDS = range(2_000 if ALL else 30)
+SEEDS = seeds(30)
 
 
 def violated_rules(deployment: Deployment, entry: Entry) -> set[str]:
@@ -69,7 +69,7 @@ def test_one_requirement_alone_has_its_state_in_the_whole_check(
 ) -> None:
     monkeypatch.setattr(requirement_keys, "SKIP_FROM", 0)
     options = Options(engine="graph", finds_corrections=False)
-    for seed in SEEDS[::30]:
+    for seed in seeds(1):
         opened = open_input(str(write(hubs_with_leaves(Random(seed)), tmp_path)), options, FleetServices())
         by_state = {record.state: record.topic for record in report_on(opened, options).verdict.requirements}
         for state, key in by_state.items():

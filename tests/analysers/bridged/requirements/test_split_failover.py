@@ -18,7 +18,7 @@ from tests.analysers.bridged.requirements.generator import deployment_of
 from tests.analysers.bridged.requirements.layers import layered
 from tests.analysers.bridged.requirements.model import Deployment
 from tests.analysers.routed.engines.nusmv import nusmv
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
@@ -59,8 +59,7 @@ def split(seed: int) -> Deployment:
     return replace(deployment, colours={f"outage{len(failed)}": failed for failed in failures}, tolerate={})
 
 
-@pytest.mark.parametrize("seed", range(120 if ALL else 6))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(2))
 def test_both_engines_agree_with_the_walker(seed: int, tmp_path: Path) -> None:
     deployment = split(seed)
     expected = expected_of(deployment)

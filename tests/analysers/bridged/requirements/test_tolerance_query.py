@@ -25,11 +25,10 @@ from tests.analysers.bridged.requirements.files import write
 from tests.analysers.bridged.requirements.generator import deployment_of
 from tests.analysers.bridged.requirements.layers import layered
 from tests.analysers.bridged.requirements.model import Connection, Deployment, Entry, Line
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import run
 from tests.support.verdicts import verdict_text
 
-SEEDS = range(600 if ALL else 4)
 PROMISES = ({"brokers": 1}, {"brokers": 2}, {"brokers": 2}, {"brokers": 3}, {"links": 2}, {"links": 1, "brokers": 2})
 
 
@@ -54,8 +53,7 @@ def findings(file: Path, engine: str | None) -> list[dict[str, Any]]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize("seed", seeds(2))
 def test_the_query_agrees_with_the_walker_and_with_the_graph_engine(seed: int, tmp_path: Path) -> None:
     deployment = tolerant(seed)
     file = write(deployment, tmp_path)
@@ -64,7 +62,7 @@ def test_the_query_agrees_with_the_walker_and_with_the_graph_engine(seed: int, t
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", SEEDS[::2])
+@pytest.mark.parametrize("seed", seeds(2))
 def test_a_query_without_demand_and_visited_sets_misses_nothing(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -78,7 +76,7 @@ def test_a_query_without_demand_and_visited_sets_misses_nothing(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", SEEDS[::4])
+@pytest.mark.parametrize("seed", seeds(1))
 def test_a_query_about_prefixes_misses_nothing(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def too_many_names(*_: object) -> None:
         raise TooLarge

@@ -16,10 +16,9 @@ from tests.analysers.bridged.requirements.comparison import disagreements, verdi
 from tests.analysers.bridged.requirements.expected import Expected, Stage, expected_of
 from tests.analysers.bridged.requirements.files import write
 from tests.analysers.bridged.requirements.model import Connection, Deployment, Entry, Line
-from tests.analysers.bridged.requirements.seeds import FAST_SEEDS, SEEDS, generated
+from tests.analysers.bridged.requirements.seeds import SEEDS, generated
+from tests.support.budget import seeds
 
-#: One seed in this many uses the default engine, in which z3 confirms the graph engine.
-WITH_SOLVER = 20
 #: `edge` sends everything to `hub` or to its standby `core`, and `core` sends alarms to `edge`.
 FAILOVER = Deployment(
     "compose",
@@ -61,19 +60,15 @@ def test_the_comparison_notices_missing_and_false_findings(tmp_path: Path, monke
     assert any(text.startswith("false MOM819") for text in disagreements(plain, expected_of(plain), tmp_path, "graph"))
 
 
-@pytest.mark.parametrize(
-    "seed", [pytest.param(seed, marks=[pytest.mark.slow] * (seed >= FAST_SEEDS)) for seed in SEEDS]
-)
-@pytest.mark.exhaustive(17)
 @pytest.mark.slow
-def test_the_report_agrees_with_the_walker(seed: int, tmp_path: Path) -> None:
+@pytest.mark.parametrize(("seed", "engine"), [*product(seeds(8), ["graph"]), *product(seeds(1), [None])])
+def test_the_report_agrees_with_the_walker(seed: int, engine: str | None, tmp_path: Path) -> None:
     deployment, expected = generated(seed)
-    assert not disagreements(deployment, expected, tmp_path, "graph" if seed % WITH_SOLVER else None)
+    assert not disagreements(deployment, expected, tmp_path, engine)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [640, 992, 1237, 1344])
-@pytest.mark.exhaustive(3)
 def test_a_loop_that_remaps_its_topic_leaves_nothing_undecided(seed: int, tmp_path: Path) -> None:
     assert not disagreements(*generated(seed), tmp_path, None)
 
@@ -85,8 +80,7 @@ def test_a_standby_move_can_lead_a_publication_into_an_existing_cycle(tmp_path: 
     assert not disagreements(deployment, expected, tmp_path, "graph")
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_the_deployments_cover_each_kind_verdict_and_rule() -> None:
     counts: Counter[object] = Counter()
     for deployment, expected in map(generated, SEEDS):

@@ -11,7 +11,7 @@ import momlint
 from momlint.analysers.routed.smt import witnessed
 from tests.reference.routed_answers import set_budgets
 from tests.reference.routed_generator import sound_topology
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 pytestmark = [pytest.mark.usefixtures("empty_folder"), pytest.mark.slow]
 
@@ -40,8 +40,7 @@ def answers(script):
     return set(z3.Z3_eval_smtlib2_string(context.ref(), script).split())
 
 
-@pytest.mark.parametrize("seed", range(examples(200)))
-@pytest.mark.exhaustive(7)
+@pytest.mark.parametrize("seed", seeds(3))
 def test_check_and_z3_alone_agree_with_the_reference(run, monkeypatch, seed):
     rng = Random(seed)
     topology = random_topology(rng)
@@ -67,8 +66,7 @@ def test_check_and_z3_alone_agree_with_the_reference(run, monkeypatch, seed):
     assert solver == ["witness"] or "tables" in topology["routing"]
 
 
-@pytest.mark.parametrize("seed", range(examples(60)))
-@pytest.mark.exhaustive(7)
+@pytest.mark.parametrize("seed", seeds(1))
 def test_planned_recovery_tables_keep_the_budgets_of_their_metric(run, seed):
     rng = Random(seed)
     topology = random_topology(rng, latency_metric=True)

@@ -14,6 +14,7 @@ from momlint.analysers.routed.budgets.longest import PathSearch, Towards, failed
 from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.overlay.build import build_overlay
 from tests.analysers.routed.contract.resolving import resolved
+from tests.support.budget import seeds
 
 
 def random_model(rng):
@@ -39,7 +40,7 @@ def distance(model, source, dest, failed):
     return nx.shortest_path_length(graph, source, dest, "weight")
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", seeds(8))
 def test_each_proved_colour_has_a_path_within_the_witnessed_bound(seed):
     rng = Random(seed)
     model = random_model(rng)

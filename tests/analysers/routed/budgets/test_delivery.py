@@ -9,16 +9,16 @@ from momlint.analysers.routed.smt import engine
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import edited, sound_topology
 from tests.reference.routed_series import checked
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(300)))
-@pytest.mark.exhaustive(4)
-def test_the_solver_agrees_with_the_reference(monkeypatch, seed):
+@pytest.mark.parametrize("seed", seeds(4))
+@pytest.mark.parametrize("unprotected", [False, True])
+def test_the_solver_agrees_with_the_reference(monkeypatch, seed, unprotected):
     rng = Random(seed)
     absent = dict.fromkeys(["one_uplink", "recovery", "colours", "hop_budgets", "latency_budgets"], False)
-    topology = edited(rng, sound_topology(rng, unprotected=seed % 2 == 0, **absent))
+    topology = edited(rng, sound_topology(rng, unprotected=unprotected, **absent))
     topology["routing"].pop("uplinks", None)
     topology["failures"].pop("colours", None)  # The script leaves the cut of a colour to MOM506.
     answers, confirm_delivery = [], second_opinion.confirm_delivery

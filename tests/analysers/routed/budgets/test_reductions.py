@@ -18,7 +18,7 @@ from momlint.analysers.routed.recovery import implied
 from momlint.analysers.routed.smt import witnessed
 from tests.analysers.routed.budgets.estates import irregular_estate, random_estate
 from tests.reference.routed_answers import set_budgets
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
@@ -41,11 +41,11 @@ def without_credits(value):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(150)))
-@pytest.mark.exhaustive(3)
-def test_the_reductions_change_no_report(run, monkeypatch, seed):
+@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.parametrize("generate", [random_estate, irregular_estate])
+def test_the_reductions_change_no_report(run, monkeypatch, seed, generate):
     rng = Random(seed)
-    topology = irregular_estate(rng) if seed % 2 else random_estate(rng)
+    topology = generate(rng)
     expected = set_budgets(topology, rng)
     Path("t.yaml").write_text(yaml.safe_dump(topology, sort_keys=False))
 
@@ -62,9 +62,8 @@ def test_the_reductions_change_no_report(run, monkeypatch, seed):
     monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
     reduced = report_of(run)
     assert reduced == unreduced
-    if seed % 3 == 0:
-        monkeypatch.setattr(search, "has_dense_routes", lambda model: True)
-        assert report_of(run) == unreduced
+    monkeypatch.setattr(search, "has_dense_routes", lambda model: True)
+    assert report_of(run) == unreduced
 
     measures = {"MOM601": "latency", "MOM602": "hops", "MOM604": None}
     exceeded = set()

@@ -13,7 +13,7 @@ from momlint.analysers.routed.smt import witnessed
 from tests.analysers.routed.budgets.estates import irregular_estate
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_series import without_root_causes
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
@@ -72,8 +72,7 @@ def summary(peaks, measure, *, any_tie):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(2000 if ALL else 15))
-@pytest.mark.exhaustive(7)
+@pytest.mark.parametrize("seed", seeds(3))
 def test_each_route_and_finding_agrees_with_a_brute_force(monkeypatch, searches, seed):
     rng = Random(seed)
     topology = irregular_estate(rng)

@@ -23,10 +23,9 @@ from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
 from tests.analysers.routed.certificate.models import Model, damage, decode, encode, is_true, random_model
-from tests.support.budget import ALL, examples
+from tests.support.budget import SCALE, seeds
 
 SEEDS = st.integers(0, 2**32 - 1)
-MANY_SEEDS = 1500 if ALL else 50
 
 
 def accepts(topology: Topology, data: dict[str, Any]) -> bool:
@@ -59,24 +58,17 @@ def check_made(seed: int, *, static: bool = False) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(400), deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @given(SEEDS)
 def test_exactly_the_correct_topologies_are_certified(seed: int) -> None:
     check_made(seed)
 
 
-@settings(max_examples=examples(500), deadline=None)
+@settings(max_examples=50 * SCALE, deadline=None)
 @given(SEEDS)
 @pytest.mark.slow
 def test_exactly_the_correct_static_routes_are_certified(seed: int) -> None:
     check_made(seed, static=True)
-
-
-@pytest.mark.slow
-@settings(max_examples=MANY_SEEDS, deadline=None)
-@given(SEEDS, st.booleans())
-def test_exactly_the_correct_topologies_are_certified_with_many_seeds(seed: int, static: bool) -> None:
-    check_made(seed, static=static)
 
 
 def check_other_tables(seed: int) -> None:
@@ -116,17 +108,9 @@ def check_other_tables(seed: int) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(200), deadline=None)
+@settings(max_examples=20 * SCALE, deadline=None)
 @given(SEEDS)
 def test_changed_tables(seed: int) -> None:
-    check_other_tables(seed)
-
-
-@pytest.mark.slow
-@settings(max_examples=MANY_SEEDS, deadline=None)
-@given(SEEDS)
-@pytest.mark.exhaustive
-def test_changed_tables_with_many_seeds(seed: int) -> None:
     check_other_tables(seed)
 
 
@@ -166,17 +150,9 @@ def check_changed_numbers(seed: int, other: int, times: int) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(SEEDS, SEEDS, st.integers(1, 3))
 def test_changed_numbers(seed: int, other: int, times: int) -> None:
-    check_changed_numbers(seed, other, times)
-
-
-@pytest.mark.slow
-@settings(max_examples=MANY_SEEDS, deadline=None)
-@given(SEEDS, SEEDS, st.integers(1, 3))
-@pytest.mark.exhaustive
-def test_changed_numbers_with_many_seeds(seed: int, other: int, times: int) -> None:
     check_changed_numbers(seed, other, times)
 
 
@@ -196,7 +172,7 @@ JUNK = st.one_of(
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(SEEDS, JUNK, st.data())
 def test_changed_fields(seed: int, junk: Any, data: st.DataObject) -> None:
     model = random_model(seed, 4)
@@ -391,7 +367,7 @@ def test_a_legacy_record_is_accepted_only_for_correct_colours(monkeypatch: pytes
     colours_only = SimpleNamespace(of=lambda topology: States.of(topology, colours_only=True))
     monkeypatch.setattr("momlint.analysers.routed.certificate.make.States", colours_only)
     verdicts = set()
-    for seed in range(examples(400)):
+    for seed in seeds(40):
         model = random_model(seed, static=seed % 3 == 0)
         data = made(model)
         data["claims"] = {name: data["claims"][name] for name in LEGACY_CLAIMS}

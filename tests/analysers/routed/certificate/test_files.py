@@ -20,7 +20,7 @@ from momlint.lint.certificate_files.routed import VerifiedRecord, accept, read_r
 from tests.analysers.routed.certificate.altering import PLANNED, changed, sealed
 from tests.analysers.routed.certificate.models import encode
 from tests.cli.topologies import BLACK_HOLE, GOOD, LOOP, WARNING
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.commands import Run
 
 
@@ -289,7 +289,7 @@ def test_a_truncated_certificate_is_refused(folder: Path, run: Run) -> None:
 
 @pytest.mark.slow
 @settings(
-    max_examples=examples(400),
+    max_examples=40 * SCALE,
     deadline=None,
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from momlint.analysers.routed.certificate import given as given_module
 from tests.analysers.routed.certificate.altering import PLANNED, changed
 from tests.analysers.routed.certificate.models import decode, random_model
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.commands import Run
 
 SQUARE = """\
@@ -224,7 +224,7 @@ def test_too_many_tolerated_failures(folder: Path, run: Run, monkeypatch: pytest
 
 
 @settings(
-    max_examples=examples(150),
+    max_examples=15 * SCALE,
     deadline=None,
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )

@@ -17,7 +17,7 @@ from momlint.cli import main
 from momlint.model.topology import Topology
 from tests.analysers.routed.certificate.altering import changed
 from tests.analysers.routed.certificate.models import decode, encode, is_true, random_model
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 
 STAR = """momlint: 1
 brokers: {a: , b: , "s-{n}": {for_each: {n: 1..101}, transit: false}}
@@ -38,7 +38,7 @@ def is_accepted(topology: Topology, record: dict[str, Any]) -> bool:
 @pytest.mark.slow
 def test_the_checker_agrees_with_brute_force(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(make, "MANY_PATHS", 1)
-    count, reduced, refused = 2000 if ALL else 30, 0, 0
+    count, reduced, refused = 30 * SCALE, 0, 0
     for seed in range(count):
         random, model = Random(seed), random_model(seed, 6, static=seed % 2 == 0, leaves=True)
         model.topics = model.topics or [([model.n - 1], [0])]

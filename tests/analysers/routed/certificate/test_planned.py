@@ -26,7 +26,7 @@ from momlint.findings import Place
 from momlint.model.topology.resolved import Colour, Tolerate, Topology
 from momlint.model.topology.resolved_tables import RecoveryRow
 from tests.analysers.routed.recovery.topologies import make_topology
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 
 NOWHERE = Place(0, ())
@@ -69,7 +69,7 @@ def accepted(topology: Topology, data: dict[str, Any]) -> bool:
 
 
 @pytest.mark.slow
-@settings(max_examples=20 if ALL else 5, deadline=None)
+@settings(max_examples=5 * SCALE, deadline=None)
 @given(st.integers(0, 2**32 - 1), st.integers(4, 14))
 def test_every_altered_row_is_refused(seed: int, n: int) -> None:
     topology = planned(seed, n)
@@ -133,9 +133,8 @@ def test_certificate_size_follows_the_changed_routes() -> None:
     assert some == 17 * 2 * sum(range(1, 9))
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="the peak memory comes from /proc")
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_769_colours(tmp_path: Path) -> None:
     """384 brokers, 768 links: 113 million entries, a certificate of less than 2 MB, verified within 800 MB."""
     graph = nx.random_regular_graph(4, 384, seed=7)

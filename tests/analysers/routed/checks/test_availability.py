@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 from momlint.analysers.routed.checks.report_availability import explain, served
 from momlint.analysers.routed.overlay.probabilities import weights
 from tests.analysers.routed.checks.timed_topologies import CHANCES, Reference, context_of, random_text
+from tests.support.budget import seeds
 
 
 def chance_of(reference: Reference, colour: int) -> Fraction:
@@ -27,8 +28,9 @@ def chance_of(reference: Reference, colour: int) -> Fraction:
     return chance
 
 
-@pytest.mark.parametrize(("seed", "every"), [*((seed, False) for seed in range(200)), *((s, True) for s in range(25))])
-@pytest.mark.exhaustive(5)
+@pytest.mark.parametrize(
+    ("seed", "every"), [*((seed, False) for seed in seeds(40)), *((seed, True) for seed in seeds(5))]
+)
 def test_availability_matches_enumeration(seed: int, every: bool) -> None:
     """If colours cover `every` failure, both bounds equal the exact availability."""
     context = context_of(random_text(seed, every_failure=every))

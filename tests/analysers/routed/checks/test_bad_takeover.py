@@ -11,6 +11,7 @@ from momlint.analysers.routed.checks.find_bad_takeover import find
 from momlint.analysers.routed.overlay.latency import placed
 from momlint.findings import Draft
 from tests.analysers.routed.checks.timed_topologies import Reference, context_of, random_text
+from tests.support.budget import seeds
 
 
 def expected(text: str) -> tuple[set[tuple[str, str]], dict[str, tuple[int, tuple[str, ...]]]]:
@@ -77,8 +78,7 @@ def reported(drafts: list[Draft]) -> tuple[set[tuple[str, str]], dict[str, tuple
     return kinds, lost
 
 
-@pytest.mark.parametrize("seed", range(400))
-@pytest.mark.exhaustive(9)
+@pytest.mark.parametrize("seed", seeds(45))
 def test_failover_findings_match_brute_force(seed: int) -> None:
     text = random_text(seed)
     assert reported(list(find(context_of(text)))) == expected(text)
@@ -131,7 +131,7 @@ def test_clients_follow_a_failure_that_moves_from_1_to_3() -> None:
     assert (before[2], after[2]) == (3, 1)
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(60))
 def test_clients_return_when_their_broker_recovers(seed: int) -> None:
     """Clients return to a recovered broker for every sequence of two colours."""
     context = context_of(random_text(seed))

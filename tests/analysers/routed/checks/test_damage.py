@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from momlint.lint import Options
 from tests.analysers.routed.checks.random_graphs import check, graphs
 from tests.analysers.routed.checks.topologies import Tables, outcome, shortest_tables, write
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 
 def broken_pairs(graph: nx.Graph, tables: Tables) -> set[tuple[int, int]]:
@@ -20,14 +20,14 @@ def broken_pairs(graph: nx.Graph, tables: Tables) -> set[tuple[int, int]]:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(150), deadline=None)
+@settings(max_examples=15 * SCALE, deadline=None)
 @given(graphs())
 def test_correct_tables_have_no_findings(graph: nx.Graph) -> None:
     assert check(write(graph, shortest_tables(graph)).text) == []
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(400), deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @given(graphs(), st.data())
 def test_one_wrong_next_hop(graph: nx.Graph, data: st.DataObject) -> None:
     tables = shortest_tables(graph)
@@ -63,7 +63,7 @@ def test_one_wrong_next_hop(graph: nx.Graph, data: st.DataObject) -> None:
         assert finding.witness.walk == tuple(map(str, outcome(graph, tables, *first)[1]))
 
 
-@settings(max_examples=examples(200), deadline=None)
+@settings(max_examples=20 * SCALE, deadline=None)
 @given(graphs(), st.data())
 def test_one_missing_entry(graph: nx.Graph, data: st.DataObject) -> None:
     tables = shortest_tables(graph)
@@ -81,7 +81,7 @@ def test_one_missing_entry(graph: nx.Graph, data: st.DataObject) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(graphs(most=12), st.data())
 def test_several_faults_are_all_explained(graph: nx.Graph, data: st.DataObject) -> None:
     """Every failing pair belongs to exactly one finding, with any engine."""
@@ -113,7 +113,7 @@ def test_several_faults_are_all_explained(graph: nx.Graph, data: st.DataObject) 
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(200), deadline=None)
+@settings(max_examples=20 * SCALE, deadline=None)
 @given(graphs(), st.data())
 def test_faults_are_errors_only_if_a_topic_is_affected(graph: nx.Graph, data: st.DataObject) -> None:
     """A failing pair that no topic uses is at most a latent fault."""

@@ -11,6 +11,7 @@ from momlint.analysers.routed.checks.find_latency_budget_exceeded import find
 from momlint.base.decimals import written
 from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.routed.checks.timed_topologies import Reference, context_of, random_text
+from tests.support.budget import seeds
 
 
 class Late(NamedTuple):
@@ -45,8 +46,7 @@ def expected(text: str) -> list[Late]:
     return found
 
 
-@pytest.mark.parametrize("seed", range(300))
-@pytest.mark.exhaustive(9)
+@pytest.mark.parametrize("seed", seeds(34))
 def test_latency_findings_match_brute_force(seed: int) -> None:
     text = random_text(seed)
     found = []

@@ -15,7 +15,7 @@ from momlint.analysers.routed.graph.gateways import GatewayCuts
 from momlint.analysers.routed.recovery import implied
 from tests.analysers.unprotected.checking import checked
 from tests.reference.routed import RoutedNetwork
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 
 HUBS, LEAVES = ["h0", "h1", "h2", "h3"], ["x0", "x1", "x2"]
 SHOPS = """\
@@ -95,7 +95,7 @@ def test_checks_agree_with_brute_force(monkeypatch):
 
     monkeypatch.setattr(implied, "failover_failures", too_many)
     with_gateways, with_failover = recording(GatewayCuts, "start"), recording(failover_cuts, "with_failover_cuts")
-    count, codes = 2_500 if ALL else 15, Counter()
+    count, codes = 15 * SCALE, Counter()
     for seed in range(count):
         topology = random_estate(Random(seed), has_static_row=seed % 5 == 0)
         report = checked(topology, "graph" if seed % 11 else "auto")

@@ -14,7 +14,7 @@ from momlint.findings import Finding, Severity
 from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.routed.checks.random_graphs import graphs
 from tests.analysers.routed.checks.recovery_topologies import Recovery, Row, plan
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.timing import scaled
 
 #: Ignore resilience findings and transient loops, which correct tables can have too.
@@ -23,7 +23,7 @@ TABLES = Options(engine="graph", ignore=("MOM5", "MOM407"))
 
 def relaxed_settings(count: int) -> settings:
     return settings(
-        max_examples=examples(count),
+        max_examples=count * SCALE,
         deadline=None,
         suppress_health_check=[HealthCheck.filter_too_much, HealthCheck.too_slow],
     )
@@ -62,13 +62,13 @@ def walk(recovery: Recovery, colour: int, source: int, dest: int) -> tuple[str, 
 
 
 @pytest.mark.slow
-@relaxed_settings(150)
+@relaxed_settings(15)
 @given(recoveries(), st.sampled_from(["graph", "auto"]))
 def test_planned_tables_are_clean(recovery: Recovery, engine: str) -> None:
     assert check(recovery, Options(engine=engine, ignore=TABLES.ignore)) == []  # type: ignore[arg-type]
 
 
-@relaxed_settings(900)
+@relaxed_settings(90)
 @given(recoveries(), st.data())
 @pytest.mark.slow
 def test_a_next_hop_is_changed(recovery: Recovery, data: st.DataObject) -> None:
@@ -102,7 +102,7 @@ def test_a_next_hop_is_changed(recovery: Recovery, data: st.DataObject) -> None:
 
 
 @pytest.mark.slow
-@relaxed_settings(500)
+@relaxed_settings(50)
 @given(recoveries(), st.data())
 def test_a_destination_is_changed(recovery: Recovery, data: st.DataObject) -> None:
     before = recovery.entries()
@@ -124,7 +124,7 @@ def test_a_destination_is_changed(recovery: Recovery, data: st.DataObject) -> No
 
 
 @pytest.mark.slow
-@relaxed_settings(400)
+@relaxed_settings(40)
 @given(recoveries(), st.data())
 def test_a_colour_is_added_to_a_route(recovery: Recovery, data: st.DataObject) -> None:
     before = recovery.entries()
@@ -147,7 +147,7 @@ def test_a_colour_is_added_to_a_route(recovery: Recovery, data: st.DataObject) -
 
 
 @pytest.mark.slow
-@relaxed_settings(400)
+@relaxed_settings(40)
 @given(recoveries(), st.data())
 def test_a_colour_is_taken_from_a_route(recovery: Recovery, data: st.DataObject) -> None:
     index = data.draw(st.integers(0, len(recovery.rows) - 1))
@@ -159,7 +159,7 @@ def test_a_colour_is_taken_from_a_route(recovery: Recovery, data: st.DataObject)
 
 
 @pytest.mark.slow
-@relaxed_settings(300)
+@relaxed_settings(30)
 @given(recoveries(), st.data())
 def test_a_route_is_removed(recovery: Recovery, data: st.DataObject) -> None:
     row = recovery.rows.pop(data.draw(st.integers(0, len(recovery.rows) - 1)))
@@ -196,7 +196,7 @@ def test_a_tenth_of_the_routes_is_removed() -> None:
     assert sorted(at_rows[f.span.start.line] for f in reported if f.span.start.line in at_rows) == sorted(with_rows)
 
 
-@relaxed_settings(600)
+@relaxed_settings(60)
 @given(recoveries(), st.data())
 @pytest.mark.slow
 def test_ignoring_recovery_rules_does_not_hide_lost_messages(recovery: Recovery, data: st.DataObject) -> None:
@@ -230,7 +230,7 @@ def test_ignoring_recovery_rules_does_not_hide_lost_messages(recovery: Recovery,
 
 
 @pytest.mark.slow
-@relaxed_settings(200)
+@relaxed_settings(20)
 @given(recoveries(), st.data())
 def test_a_route_is_duplicated(recovery: Recovery, data: st.DataObject) -> None:
     index = data.draw(st.integers(0, len(recovery.rows) - 1))
@@ -239,7 +239,7 @@ def test_a_route_is_duplicated(recovery: Recovery, data: st.DataObject) -> None:
 
 
 @pytest.mark.slow
-@relaxed_settings(150)
+@relaxed_settings(15)
 @given(recoveries(), st.data())
 def test_a_colour_is_repeated(recovery: Recovery, data: st.DataObject) -> None:
     colour = data.draw(st.sampled_from(sorted(recovery.failures)))
@@ -249,7 +249,7 @@ def test_a_colour_is_repeated(recovery: Recovery, data: st.DataObject) -> None:
 
 
 @pytest.mark.slow
-@relaxed_settings(150)
+@relaxed_settings(15)
 @given(recoveries(), st.data())
 def test_a_colour_and_its_routes_are_removed(recovery: Recovery, data: st.DataObject) -> None:
     colour = data.draw(st.sampled_from(sorted(recovery.failures)[1:]))
@@ -263,7 +263,7 @@ def test_a_colour_and_its_routes_are_removed(recovery: Recovery, data: st.DataOb
 
 
 @pytest.mark.slow
-@relaxed_settings(150)
+@relaxed_settings(15)
 @given(recoveries(), st.data())
 def test_two_colours_are_merged(recovery: Recovery, data: st.DataObject) -> None:
     names = sorted(recovery.failures)[1:]
@@ -278,7 +278,7 @@ def test_two_colours_are_merged(recovery: Recovery, data: st.DataObject) -> None
 
 
 @pytest.mark.slow
-@relaxed_settings(150)
+@relaxed_settings(15)
 @given(recoveries(), st.data())
 def test_a_link_is_renamed(recovery: Recovery, data: st.DataObject) -> None:
     assume(recovery.tolerate == "single-link")

@@ -20,7 +20,7 @@ from momlint.analysers.routed.overlay.towards import Towards
 from momlint.analysers.routed.recovery.planning import plan
 from momlint.model.topology import load_source
 from momlint.source import read_source
-from tests.support.budget import examples
+from tests.support.budget import SCALE, seeds
 
 pytestmark = pytest.mark.slow
 
@@ -46,7 +46,7 @@ def damaged_overlay(random: Random) -> Overlay:
 
 def test_blame_is_the_same_without_shortcuts(monkeypatch: pytest.MonkeyPatch) -> None:
     repeats = 0
-    for seed in range(examples(2000)):
+    for seed in seeds(200):
         overlay = damaged_overlay(Random(seed))
         messages = product(range(overlay.colours), range(overlay.n), range(overlay.n))
         lost = [(colour, dest, at) for colour, dest, at in messages if walk(overlay, colour, at, dest).end != "arrived"]
@@ -58,11 +58,11 @@ def test_blame_is_the_same_without_shortcuts(monkeypatch: pytest.MonkeyPatch) ->
             patch.setattr(blaming, "_BROKERS_PER_DESTINATION", 100)
             patch.setattr(blaming, "repeating", lambda _, keys, __: np.zeros(keys.size, np.bool_))
             assert found == blaming.blame(overlay, failing), seed
-    assert repeats > examples(2000) / 2
+    assert repeats > 200 * SCALE / 2
 
 
 def test_repaired_paths_and_passing_messages_agree_with_a_full_search() -> None:
-    for seed in range(examples(2000)):
+    for seed in seeds(200):
         random = Random(seed)
         overlay = damaged_overlay(random)
         towards, network = Towards(overlay), NeighbourHops.of(overlay)

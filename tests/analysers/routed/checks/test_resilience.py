@@ -21,7 +21,7 @@ from momlint.analysers.routed.smt import SmtEngine
 from momlint.base.phrasing import LISTED
 from momlint.findings import Finding
 from momlint.lint import Options, lint_bytes, merge
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.failing import Topology, random_topology
 from tests.support.strategies import L
 from tests.support.timing import scaled, use_cpu, work_seconds
@@ -97,7 +97,7 @@ def alone(topology: Topology, element: int, others: set[int]) -> list[tuple[int,
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(150), deadline=None)
+@settings(max_examples=15 * SCALE, deadline=None)
 @given(st.integers(0, 2**32 - 1), st.tuples(st.integers(0, 2), st.integers(0, 2), st.integers(0, 1)))
 def test_both_rules_match_enumeration(seed: int, promise: tuple[int, int, int]) -> None:
     topology = random_topology(seed, most=7)
@@ -140,7 +140,6 @@ def test_both_rules_match_enumeration(seed: int, promise: tuple[int, int, int]) 
 
 @pytest.mark.parametrize("key", NETWORKS)
 @pytest.mark.slow
-@pytest.mark.exhaustive(7)
 def test_real_networks(key: str) -> None:
     """Without topics, the findings are exactly the bridges and articulation points that networkx finds."""
     network = json.loads((DATA / f"{key}.json").read_text(encoding="utf-8"))
@@ -425,7 +424,7 @@ def lost_by_static_tables(
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(150), deadline=None)
+@settings(max_examples=15 * SCALE, deadline=None)
 @given(st.integers(0, 2**32 - 1), st.tuples(st.integers(0, 2), st.integers(0, 1), st.integers(0, 1)))
 def test_static_route_failures_match_enumeration(seed: int, promise: tuple[int, int, int]) -> None:
     rng = random.Random(seed)
@@ -566,9 +565,8 @@ def test_wrong_engine_answer_fails_replay(topics: bool, monkeypatch: pytest.Monk
 # -- large ----------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("shape", ["mesh", "tree"])
-@pytest.mark.slow
-@pytest.mark.exhaustive(2)
 def test_a_thousand_brokers_are_checked_quickly(shape: str) -> None:
     """1,000 brokers, 3,000 links (or a tree), all pairs; well under a second on a quiet machine."""
     graph = nx.random_regular_graph(6, 1000, seed=3) if shape == "mesh" else nx.random_labeled_tree(1000, seed=3)

@@ -15,10 +15,9 @@ from momlint.units.opening import open_bytes
 from tests.reference.routed import NORMAL, RoutedNetwork, Scenario
 from tests.reference.routed_generator import edited, elements_of, random_topology
 from tests.reference.routed_series import text_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 BATCH_SIZE = 10
-BLOCKS = (120, 1)
 #: ``tests/reference/test_routed_commands.py`` covers these features.
 ABSENT = dict.fromkeys(
     ["takeover", "unprotected", "hop_budgets", "latency_budgets", "one_uplink", "shared_topics"], False
@@ -108,7 +107,7 @@ def found(comparison: Comparison):
     }
 
 
-@pytest.mark.parametrize("block", range(BLOCKS[0] if ALL else BLOCKS[1]))
+@pytest.mark.parametrize("block", seeds(1))
 @pytest.mark.slow
 def test_diff_matches_the_reference(block: int) -> None:
     rng = random.Random(f"diff {block}")

@@ -27,10 +27,10 @@ from tests.reference.routed import Route, RoutedNetwork
 from tests.reference.routed_answers import declared_scenarios, first_hops, first_path
 from tests.reference.routed_generator import random_topology
 from tests.reference.routed_series import text_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.timing import HANG_SECONDS
 
-BATCH_SIZE = 20 if ALL else 6
+BATCH_SIZE = 6
 
 
 def topologies(block):
@@ -41,7 +41,7 @@ def topologies(block):
         yield written, text_of(written), RoutedNetwork(written)
 
 
-@pytest.mark.parametrize("block", range(25 if ALL else 1))
+@pytest.mark.parametrize("block", seeds(1))
 @pytest.mark.slow
 def test_specifications_match_the_reference(block: int) -> None:
     for _, text, topology in topologies(block):
@@ -68,7 +68,7 @@ def test_specifications_match_the_reference(block: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(5 if ALL else 1))
+@pytest.mark.parametrize("block", seeds(1))
 def test_nusmv_model_matches_the_reference(block: int) -> None:
     program = nusmv()
     for _, text, topology in topologies(block):
@@ -91,7 +91,7 @@ def test_nusmv_model_matches_the_reference(block: int) -> None:
         ], text
 
 
-@pytest.mark.parametrize("block", range(25 if ALL else 1))
+@pytest.mark.parametrize("block", seeds(1))
 @pytest.mark.slow
 def test_trace_matches_the_reference(block: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     for _, text, topology in topologies(block):
@@ -118,7 +118,7 @@ _HOP = re.compile(r"  (\S+) → (\S+) +(?:no link|link (\S+))")
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(25 if ALL else 1))
+@pytest.mark.parametrize("block", seeds(1))
 def test_plan_uses_the_shortest_remaining_paths(block: int, tmp_path: Path) -> None:
     for written, text, _ in topologies(block):
         network = {key: written[key] for key in ("momlint", "brokers", "links")}
@@ -137,7 +137,7 @@ def test_plan_uses_the_shortest_remaining_paths(block: int, tmp_path: Path) -> N
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(25 if ALL else 1))
+@pytest.mark.parametrize("block", seeds(1))
 def test_availability_matches_the_reference(block: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Brokers have availability 0.9 and links never fail, so a colour's weight is 0.9^up 0.1^down, or 0."""
     for written, text, topology in topologies(block):

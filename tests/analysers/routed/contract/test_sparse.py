@@ -10,7 +10,7 @@ from tests.reference.routed import NORMAL, RoutedNetwork
 from tests.reference.routed_answers import first_hops, topology_with_tables
 from tests.reference.routed_generator import add_random_row, sound_topology
 from tests.reference.routed_series import checked, text_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
 
@@ -28,7 +28,7 @@ def missing_routes(network):
 
 def test_a_missing_route_is_reported_once_at_its_table():
     sizes = set()
-    for seed in range(1000 if ALL else 12):
+    for seed in seeds(12):
         rng = Random(seed)
         topology = topology_with_tables(rng, share=rng.choice([0, 0.3, 0.7]))
         lines, reported = text_of(topology).splitlines(), {}
@@ -57,7 +57,7 @@ def unused_losses(network):
 
 def test_the_reductions_count_the_unused_losses_of_static_rows():
     with_losses = 0
-    for seed in range(1000 if ALL else 12):
+    for seed in seeds(12):
         rng = Random(seed)
         plain = dict.fromkeys(["recovery", "tables", "keep", "one_uplink", "takeover"], False)
         topology = sound_topology(rng, topics=True, edges=True, static_rows=True, **plain)

@@ -18,11 +18,11 @@ from momlint.cli import main
 from momlint.lint import Options
 from momlint.tools.view.gathering import gather
 from tests.analysers.routed.engines.nusmv import nusmv
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.timing import HANG_SECONDS
 
 Document = dict[str, Any]
-SEEDS = range(100 if ALL else 6)
+SEEDS = seeds(6)
 ROLES = ("publishers", "subscribers")
 
 #: Without `a`, broker `d` is cut off.
@@ -86,8 +86,7 @@ def written(folder: Path, text: str) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("engine", ["graph", "smt", "nusmv"])
-@pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.exhaustive(5)
+@pytest.mark.parametrize("seed", seeds(2))
 def test_each_engine_agrees_with_networkx(seed: int, engine: str, tmp_path: Path) -> None:
     if engine == "nusmv":
         nusmv()

@@ -23,7 +23,7 @@ from tests.analysers.routed.engines.nusmv import nusmv
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import renamed, sound_topology
 from tests.reference.routed_series import text_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.timing import HANG_SECONDS
 
 BATCH_SIZE = 8
@@ -93,7 +93,7 @@ def questions(rng: random.Random, topology: RoutedNetwork) -> Iterator[tuple[str
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(25 if ALL else 1))
+@pytest.mark.parametrize("block", seeds(1))
 def test_nusmv_moves_clients_to_the_first_live_failover_target(
     block: int, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -118,7 +118,7 @@ def test_nusmv_moves_clients_to_the_first_live_failover_target(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(50 if ALL else 2))
+@pytest.mark.parametrize("block", seeds(2))
 def test_failover_specifications_match_the_oracle(block: int) -> None:
     for rng, text, topology in topologies(block):
         found = resolved(text)

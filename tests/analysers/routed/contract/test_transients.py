@@ -21,7 +21,7 @@ from tests.reference.routed import NORMAL, RoutedNetwork, Scenario
 from tests.reference.routed_answers import first_hops
 from tests.reference.routed_generator import random_topology
 from tests.reference.routed_series import checked, text_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 BATCH_SIZE = 20
 #: The brokers that have switched tables.
@@ -240,7 +240,7 @@ def _wrong_orders(change: Change, orders: dict[str | None, str]) -> Iterator[tup
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(40 if ALL else 1))
+@pytest.mark.parametrize("block", seeds(1))
 @pytest.mark.parametrize("kind", ["random", "tangled"])
 def test_update_orders_match_brute_force(kind: str, block: int) -> None:
     for seed in range(block * BATCH_SIZE, (block + 1) * BATCH_SIZE):
@@ -259,7 +259,7 @@ def test_update_orders_match_brute_force(kind: str, block: int) -> None:
 @pytest.mark.slow
 def test_the_reductions_count_the_destinations_that_may_loop() -> None:
     counts = []
-    for seed in range(1000 if ALL else 12):
+    for seed in seeds(12):
         rng = random.Random(f"reduced transients {seed}")
         topology = random_topology(rng, colours=True, edges=True, costs=True, recovery=False, tables=False, keep=False)
         topology["routing"].pop("uplinks", None)  # The reference has one table for each choice of uplinks.
@@ -271,8 +271,7 @@ def test_the_reductions_count_the_destinations_that_may_loop() -> None:
     assert any(counts)
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_generated_topologies_cover_all_cases() -> None:
     lines = [line for seed in range(120) for line in reported(tangled(random.Random(f"transients tangled {seed}")))]
     for said in (

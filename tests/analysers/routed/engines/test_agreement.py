@@ -14,7 +14,7 @@ from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.questions.question import RoutingQuery
 from momlint.analysers.routed.smt import SmtEngine
 from tests.analysers.routed.engines.answers import failing
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import any_overlays, question
 
@@ -24,7 +24,7 @@ def by_oracle(overlay: Overlay, asked: RoutingQuery) -> list[int]:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(2200), deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=220 * SCALE, deadline=None, suppress_health_check=list(HealthCheck))
 @given(any_overlays(), st.sampled_from(["arrive", "connected"]), st.sets(st.integers(0, 11), max_size=4))
 def test_engines_agree_with_brute_force(overlay: Overlay, kind: str, stubs: set[int]) -> None:
     """Networks have up to 12 brokers, with any mix of loops, black holes, missing routes and invalid next hops."""

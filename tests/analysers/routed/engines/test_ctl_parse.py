@@ -17,7 +17,7 @@ from momlint.analysers.temporal.vocabulary import SpecVocabulary, TopicEnds
 from momlint.model.topology.takeover import FailoverTargets
 from tests.analysers.routed.engines.lark_grammar import NoFormulaError, parse_by_grammar
 from tests.analysers.routed.engines.temporal import CTL_UNARY, LTL_FUTURE, LTL_PAST, Tree, random_tree, text
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.strategies import F, make_overlay
 
 Logic = Literal["ctl", "ltl"]
@@ -118,7 +118,7 @@ def parse_both(content: str, logic: Logic) -> Node | None:
 
 @pytest.mark.slow
 @given(st.integers(0, 2**32))
-@settings(max_examples=examples(4000), deadline=None)
+@settings(max_examples=400 * SCALE, deadline=None)
 def test_parser_and_grammar_agree(seed: int) -> None:
     """Both give the same tree and offsets, or both reject the text. Half of the inputs are corrupted."""
     rng = random.Random(seed)
@@ -140,7 +140,7 @@ WORDS = (
 
 @pytest.mark.slow
 @given(st.lists(st.sampled_from(WORDS), max_size=9), st.sampled_from(["ctl", "ltl"]))
-@settings(max_examples=examples(2000), deadline=None)
+@settings(max_examples=200 * SCALE, deadline=None)
 def test_parser_and_grammar_agree_on_any_words(content: list[str], logic: Logic) -> None:
     parse_both(" ".join(content), logic)
 
@@ -210,7 +210,7 @@ def test_deeper_or_taller_is_refused(content: str, message: str) -> None:
 
 
 @given(st.integers(0, 2**32))
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 def test_printed_formula_parses_back(seed: int) -> None:
     """A formula printed with NuSMV's precedence parses to the original tree."""
     rng = random.Random(seed)
@@ -337,7 +337,7 @@ def test_huge_formulas_do_not_crash(content: str) -> None:
     st.text(alphabet="AEFGXU[](){}=!<>-&|, \n\"'loc123._src#;é" + "\N{SNOWMAN}", max_size=60),
     st.sampled_from(["ctl", "ltl"]),
 )
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 def test_arbitrary_text_does_not_crash(content: str, logic: Logic) -> None:
     answer = decide_spec(OVERLAY, NAMES, content, logic)
     if isinstance(answer, SpecError):

@@ -21,7 +21,7 @@ from momlint.analysers.temporal.vocabulary import SpecVocabulary, TopicEnds
 from momlint.model.topology.takeover import FailoverTargets
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.analysers.routed.engines.temporal import CTL_UNARY, LTL_FUTURE, LTL_PAST, Tree, ctl, ltl, random_tree, text
-from tests.support.budget import ALL, examples
+from tests.support.budget import SCALE
 from tests.support.strategies import make_overlay
 
 #: (previously failed broker, currently failed broker), where 0 means none.
@@ -136,7 +136,7 @@ def random_ltl(rng: random.Random, names: SpecVocabulary) -> Tree:
 
 
 @pytest.mark.slow
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100 * SCALE, deadline=None)
 @given(st.integers(0, 2**32))
 def test_random_ctl_by_the_definition(seed: int) -> None:
     rng = random.Random(seed)
@@ -158,7 +158,7 @@ def test_random_ctl_by_the_definition(seed: int) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60 * SCALE, deadline=None)
 @given(st.integers(0, 2**32))
 def test_counterexample_path_refutes_the_formula(seed: int) -> None:
     """One path must suffice to refute a universal formula or a negated existential one."""
@@ -185,7 +185,7 @@ def test_counterexample_path_refutes_the_formula(seed: int) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=100 if ALL else 25, deadline=None)
+@settings(max_examples=25 * SCALE, deadline=None)
 @given(st.integers(0, 2**32))
 def test_ltl_counterexample_violates_the_formula(seed: int) -> None:
     rng = random.Random(seed)
@@ -212,7 +212,7 @@ def test_ltl_counterexample_violates_the_formula(seed: int) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(50), deadline=None)
+@settings(max_examples=5 * SCALE, deadline=None)
 @given(st.integers(0, 2**32))
 def test_random_formulas_by_nusmv(seed: int) -> None:
     """NuSMV agrees on both logics, with both the default and the literal model."""

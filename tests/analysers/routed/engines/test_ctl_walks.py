@@ -26,7 +26,7 @@ from momlint.analysers.temporal.result import SpecError, SpecFalse, SpecTrue
 from momlint.analysers.temporal.vocabulary import SpecVocabulary, TopicEnds
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.analysers.routed.engines.temporal import CTL_UNARY, LTL_FUTURE, Tree, ctl, random_tree, text
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import Case, F, make_overlay, overlays
 
@@ -237,7 +237,7 @@ def _three(tree: Tree, places: list[State], loop: int | None, holds: Callable[[s
     return result
 
 
-@settings(max_examples=examples(150), deadline=None)
+@settings(max_examples=15 * SCALE, deadline=None)
 @given(overlays(min_n=1 + 1, max_n=5, max_colours=3), st.integers(0, 2**32))
 @pytest.mark.slow
 def test_random_formulas_by_the_definition(case: Case, seed: int) -> None:
@@ -254,7 +254,7 @@ def test_random_formulas_by_the_definition(case: Case, seed: int) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(80), deadline=None)
+@settings(max_examples=8 * SCALE, deadline=None)
 @given(overlays(max_n=6, max_colours=4), st.integers(0, 2**32))
 def test_random_formulas_by_nusmv(case: Case, seed: int) -> None:
     """NuSMV agrees with the built-in checker on both the original text and the rendered formula."""
@@ -273,7 +273,7 @@ def test_random_formulas_by_nusmv(case: Case, seed: int) -> None:
         check_by_nusmv(program, overlay, names, [f"({text(tree, rng)}) | topic != t0"], logic)
 
 
-@settings(max_examples=examples(40), deadline=None)
+@settings(max_examples=4 * SCALE, deadline=None)
 @given(overlays(max_n=6, max_colours=4), st.integers(0, 2**32))
 def test_blocks_of_destinations_give_the_first_failing_state_of_all(case: Case, seed: int) -> None:
     rng = random.Random(seed)

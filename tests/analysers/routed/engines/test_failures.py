@@ -21,7 +21,7 @@ from momlint.analysers.routed.smt.cutsets import script
 from momlint.analysers.routed.smt.scripts import CommentNames
 from momlint.analysers.routed.smt.scripts import failures as render
 from momlint.model.topology.resolved import Tolerate
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.failing import Topology, random_topology
 from tests.support.strategies import L, question
 
@@ -37,7 +37,7 @@ def every(n: int) -> list[tuple[int, int]]:
     return [(s, d) for s in range(n) for d in range(n) if s != d]
 
 
-@settings(max_examples=examples(500), deadline=None)
+@settings(max_examples=50 * SCALE, deadline=None)
 @given(SEEDS)
 @pytest.mark.slow
 def test_single_failures(seed: int) -> None:
@@ -59,7 +59,7 @@ def test_single_failures(seed: int) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(500), deadline=None)
+@settings(max_examples=50 * SCALE, deadline=None)
 @given(SEEDS, PROMISES)
 def test_the_smallest_failure(seed: int, promise: tuple[int, int, int]) -> None:
     topology = random_topology(seed, most=7, stubs=0.5)
@@ -173,7 +173,7 @@ def test_commented_script() -> None:
 # -- graph algorithms -----------------------------------------------------------------------------------------------
 
 
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(SEEDS)
 def test_bridges_and_articulation_points(seed: int) -> None:
     topology = random_topology(seed, most=10, one_way=0)
@@ -201,7 +201,7 @@ def test_bridges_and_articulation_points(seed: int) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(SEEDS)
 def test_suspects_are_exact_within_a_strongly_connected_part(seed: int) -> None:
     draw = random.Random(seed)
@@ -217,7 +217,7 @@ def test_suspects_are_exact_within_a_strongly_connected_part(seed: int) -> None:
     assert set(elements) <= found <= {*elements, len(links)}
 
 
-@settings(max_examples=examples(200), deadline=None)
+@settings(max_examples=20 * SCALE, deadline=None)
 @given(SEEDS)
 def test_dominators_and_strong_parts(seed: int) -> None:
     draw = random.Random(seed)

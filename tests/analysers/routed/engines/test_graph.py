@@ -25,7 +25,7 @@ from tests.analysers.routed.overlay.samples import (
     TRIANGLE_RECOVERY,
     make_topology,
 )
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import F, L, make_overlay, overlays, question, scrambles
 
@@ -52,21 +52,21 @@ def check(overlay, bound: int) -> None:
         assert decide(overlay, asked) == oracle.failing(asked), asked.kind
 
 
-@settings(max_examples=examples(2000), deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=200 * SCALE, deadline=None, suppress_health_check=list(HealthCheck))
 @given(overlays(), st.integers(0, 7))
 @pytest.mark.slow
 def test_graph_agrees_with_brute_force(case, bound):
     check(case.overlay, bound)
 
 
-@settings(max_examples=examples(500), deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=50 * SCALE, deadline=None, suppress_health_check=list(HealthCheck))
 @given(scrambles(), st.integers(0, 7))
 def test_scrambled_tables(overlay, bound):
     check(overlay, bound)
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300), deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=30 * SCALE, deadline=None, suppress_health_check=list(HealthCheck))
 @given(overlays(max_colours=8), st.integers(0, 7), st.integers(1, 3), st.integers(1, 100), st.integers(1, 300))
 def test_blocks_of_any_size(case, bound, colours, table, entries):
     with mock.patch.multiple(module, _COLOURS=colours, _TABLE=table, _ENTRIES=entries):
@@ -74,7 +74,7 @@ def test_blocks_of_any_size(case, bound, colours, table, entries):
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(overlays(max_colours=6), st.data())
 def test_some_pairs_in_some_colours(case, data):
     overlay = case.overlay

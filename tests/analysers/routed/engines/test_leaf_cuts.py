@@ -13,7 +13,7 @@ from momlint.analysers.routed.graph import GraphEngine
 from momlint.analysers.routed.questions.failures import Smallest, Tolerated
 from momlint.analysers.routed.smt import SmtEngine
 from momlint.model.topology.resolved import Tolerate
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.failing import Pair, Topology
 from tests.support.strategies import L
 
@@ -58,7 +58,7 @@ def lacking_path(topology: Topology, failed: tuple[int, ...]) -> set[Pair]:
 @pytest.mark.slow
 def test_both_engines_find_the_first_smallest_cut() -> None:
     sizes: Counter[int] = Counter()
-    for seed in range(2_000 if ALL else 80):
+    for seed in seeds(80):
         rng = Random(seed)
         topology, limits = hubs_and_leaves(rng), rng.choice(LIMITS)
         never = lacking_path(topology, ())

@@ -25,7 +25,7 @@ from momlint.analysers.routed.smt import SmtEngine, expected_seconds, render, so
 from momlint.analysers.routed.smt.scripts import sections_of
 from momlint.analysers.solving import contexts
 from momlint.base.errors import UsageError
-from tests.support.budget import ALL, examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import Case, F, L, make_overlay, overlays, question
 from tests.support.timing import HANG_SECONDS, work_seconds
@@ -201,7 +201,7 @@ def questions(draw: st.DrawFn, case: st.SearchStrategy[Case]) -> tuple[Overlay, 
 SLOW_TO_DRAW = [HealthCheck.too_slow, HealthCheck.data_too_large]
 
 
-@settings(max_examples=examples(1000), deadline=None, suppress_health_check=SLOW_TO_DRAW)
+@settings(max_examples=100 * SCALE, deadline=None, suppress_health_check=SLOW_TO_DRAW)
 @given(questions(overlays(max_n=9, max_colours=5)))
 @pytest.mark.slow
 def test_matches_brute_force_on_every_key(asked: tuple[Overlay, RoutingQuery]) -> None:
@@ -210,7 +210,7 @@ def test_matches_brute_force_on_every_key(asked: tuple[Overlay, RoutingQuery]) -
 
 
 @pytest.mark.slow
-@settings(max_examples=60 if ALL else 20, deadline=None, suppress_health_check=SLOW_TO_DRAW)
+@settings(max_examples=20 * SCALE, deadline=None, suppress_health_check=SLOW_TO_DRAW)
 @given(questions(overlays(max_n=7, max_colours=4)))
 def test_cvc5_through_pysmt_decides_the_same(asked: tuple[Overlay, RoutingQuery]) -> None:
     overlay, about = asked
@@ -218,7 +218,7 @@ def test_cvc5_through_pysmt_decides_the_same(asked: tuple[Overlay, RoutingQuery]
 
 
 @pytest.mark.slow
-@settings(max_examples=60, deadline=None, suppress_health_check=SLOW_TO_DRAW)
+@settings(max_examples=60 * SCALE, deadline=None, suppress_health_check=SLOW_TO_DRAW)
 @given(questions(overlays(max_n=7, max_colours=4)))
 def test_bitwuzla_decides_the_same(asked: tuple[Overlay, RoutingQuery]) -> None:
     overlay, about = asked
@@ -234,7 +234,7 @@ def test_batch_size_does_not_change_the_verdict(hops: int, monkeypatch: pytest.M
     monkeypatch.setattr(encode, "_BATCH", hops)
     monkeypatch.setattr(encode, "_BATCH_OF_ENTRIES", hops)
 
-    @settings(max_examples=examples(200), deadline=None, suppress_health_check=SLOW_TO_DRAW)
+    @settings(max_examples=20 * SCALE, deadline=None, suppress_health_check=SLOW_TO_DRAW)
     @given(questions(overlays(max_n=7, max_colours=4)))
     def as_the_oracle(asked: tuple[Overlay, RoutingQuery]) -> None:
         overlay, about = asked
@@ -322,7 +322,7 @@ class TestRender:
     COLOURS = ("normal", "rot", "grün\r", 'q"uote', "x")
 
     @pytest.mark.slow
-    @settings(max_examples=examples(60), deadline=None, suppress_health_check=SLOW_TO_DRAW)
+    @settings(max_examples=6 * SCALE, deadline=None, suppress_health_check=SLOW_TO_DRAW)
     @given(questions(overlays(max_n=7, max_colours=4)))
     def test_other_solvers_read_the_same_script(self, asked: tuple[Overlay, RoutingQuery]) -> None:
         overlay, about = asked

@@ -12,7 +12,7 @@ from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.questions.question import QueryProved, Refuted, RoutingQuery, Verdict
 from momlint.analysers.routed.smt import SmtEngine, encode
 from momlint.analysers.routed.smt.scripts import bare, sections_of
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.oracles import Oracle
 from tests.support.strategies import F, make_overlay, question
 
@@ -170,7 +170,7 @@ def test_matches_brute_force_on_many_colours(most: int, monkeypatch: pytest.Monk
     """The batch size `most` gives each destination its own script, or puts all in one."""
     monkeypatch.setattr(encode, "_BATCH_OF_ENTRIES", most)
     verdicts = set()
-    for seed in range(examples(1200)):
+    for seed in seeds(120):
         chance = random.Random(seed)
         overlay = random_tables(chance, 10, 24)
         asked = some_of(chance, overlay)
@@ -182,7 +182,7 @@ def test_matches_brute_force_on_many_colours(most: int, monkeypatch: pytest.Monk
 
 @pytest.mark.slow
 def test_matches_the_graph_engine_on_larger_tables() -> None:
-    for seed in range(examples(120)):
+    for seed in seeds(12):
         chance = random.Random(seed)
         overlay = random_tables(chance, 40, 60)
         asked = some_of(chance, overlay)
@@ -192,7 +192,7 @@ def test_matches_the_graph_engine_on_larger_tables() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("solver", ["cvc5", "bitwuzla"])
 def test_other_solvers_on_many_colours(solver: str) -> None:
-    for seed in range(examples(120)):
+    for seed in seeds(12):
         chance = random.Random(seed)
         overlay = random_tables(chance, 6, 12)
         asked = some_of(chance, overlay)

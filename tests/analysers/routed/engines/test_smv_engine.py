@@ -16,13 +16,13 @@ from momlint.analysers.temporal.result import SpecFalse, SpecTrue
 from momlint.analysers.temporal.vocabulary import SpecVocabulary
 from momlint.base.errors import UsageError
 from tests.analysers.routed.engines.nusmv import nusmv
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import Case, F, make_overlay, overlays, question
 
 
 @pytest.mark.slow
-@settings(max_examples=320 if ALL else 13, deadline=None)
+@settings(max_examples=13 * SCALE, deadline=None)
 @given(overlays(max_n=8))
 def test_four_engines_and_brute_force(case: Case) -> None:
     overlay = case.overlay
@@ -52,7 +52,7 @@ def test_four_engines_and_brute_force(case: Case) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=15, deadline=None)
+@settings(max_examples=15 * SCALE, deadline=None)
 @given(overlays(max_n=6))
 def test_a_part_of_the_pairs_and_colours(case: Case) -> None:
     overlay = case.overlay

@@ -18,7 +18,7 @@ from momlint.analysers.temporal.vocabulary import SpecVocabulary, TopicEnds
 from momlint.base.errors import UsageError
 from momlint.model.topology.takeover import FailoverTargets
 from tests.analysers.routed.engines.nusmv import nusmv
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import Case, F, make_overlay, overlays
 
@@ -45,7 +45,7 @@ def names_for(overlay: Overlay, rng: random.Random) -> SpecVocabulary:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(60), deadline=None)
+@settings(max_examples=6 * SCALE, deadline=None)
 @given(overlays(max_n=6, max_colours=3), st.integers(0, 2**32))
 def test_all_model_variants_agree(case: Case, seed: int) -> None:
     """The default, literal and address models match the oracle on arrival and loops, even with unusual names."""

@@ -24,7 +24,7 @@ from momlint.analysers.routed.smt import witnessed
 from momlint.analysers.routed.smt.witnessed import WitnessedEngine
 from momlint.model.topology.resolved import Tolerate
 from tests.analysers.routed.engines.answers import failing
-from tests.support.budget import examples
+from tests.support.budget import SCALE, seeds
 from tests.support.failing import random_topology
 from tests.support.oracles import Oracle
 from tests.support.strategies import F, any_overlays, make_overlay, question
@@ -143,7 +143,7 @@ def test_wrong_parts_are_refused(kind: str, change: Callable[[Any], Any], monkey
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(1000), deadline=None, suppress_health_check=list(HealthCheck))
+@settings(max_examples=100 * SCALE, deadline=None, suppress_health_check=list(HealthCheck))
 @given(any_overlays(), st.integers(0, 6))
 def test_witnesses_give_the_failed_deliveries_of_brute_force(overlay: Overlay, bound: int) -> None:
     engine, oracle = WitnessedEngine(GraphWitnesses()), Oracle(overlay)
@@ -154,7 +154,7 @@ def test_witnesses_give_the_failed_deliveries_of_brute_force(overlay: Overlay, b
 
 @pytest.mark.slow
 def test_witnesses_give_the_single_points_of_failure_of_brute_force() -> None:
-    for seed in range(examples(600)):
+    for seed in seeds(60):
         topology = random_topology(seed, one_way=0.2 * (seed % 2))
         elements = range(len(topology.elements))
         cuts = ((element, topology.cut([element])) for element in elements)

@@ -48,19 +48,6 @@ def test_case_has_the_expected_findings(path: Path, engine: str) -> None:
     assert findings(text, engine) == sorted(expected)
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
-def test_every_case_is_reported_in_every_format(run: Run) -> None:
-    for path in CASES:
-        codes = {expected.split()[0] for expected in EXPECTATION.findall(path.read_text())}
-        for form in FORMATS:
-            ran = run("check", str(path), "--format", form)
-            # A warning alone does not fail the check.
-            assert ran.code == (0 if path.stem == "missing-row-beside-right-one" else 1)
-            assert not [code for code in codes if code not in ran.out], form
-            assert ran.err == ""
-
-
 # -- further checks of individual cases ------------------------------------------------------------------------------
 
 

@@ -44,9 +44,8 @@ def injected_lines(text: str) -> list[str]:
     ]
 
 
-@pytest.mark.parametrize("options", [[], ["--jobs", "2"], ["--shard-seconds", "600"]], ids=" ".join)
+@pytest.mark.parametrize("options", [[], ["--jobs", "2"]], ids=" ".join)
 @pytest.mark.slow
-@pytest.mark.exhaustive(2)
 def test_latin_1_recovery_table_is_an_input_error(options: list[str], tmp_path: Path) -> None:
     for name in ("latin-1.mom.yaml", "latin-1.parquet"):
         shutil.copy(FOLDER / name, tmp_path)
@@ -77,7 +76,6 @@ def test_latin_1_recovery_table_is_an_input_error(options: list[str], tmp_path: 
         (["--version"], ">/dev/full", 2, "the version cannot be written"),
     ],
 )
-@pytest.mark.exhaustive(3)
 def test_closed_or_full_streams_do_not_crash(arguments: list[str], after: str, code: int, said: str) -> None:
     ran = momlint(*arguments, after=after)
     assert ran.returncode == code

@@ -16,6 +16,7 @@ from momlint.cli import main
 from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
 from momlint.report.json import render
+from tests.support.budget import seeds
 from tests.support.paths import CHECKOUT
 from tests.support.verdicts import without_engines
 
@@ -69,9 +70,8 @@ def overlay(random: Random) -> str:
     return "\n".join([*lines, "simulation:", f"  pcrt: {{wrap: {random.choice(('naive', 'naive', 'serial'))}}}", ""])
 
 
-@pytest.mark.parametrize("seed", range(64))
-@pytest.mark.exhaustive(9)
 @pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(8))
 def test_engines_give_identical_reports(seed: int) -> None:
     """The reports are byte-identical, including traces."""
     text = overlay(Random(seed))

@@ -23,7 +23,7 @@ from momlint.analysers.routed.flooding.world import (
 from momlint.analysers.solving.limits import SolverLimits
 from momlint.base.errors import ReplayError
 from tests.analysers.routed.flooding.worlds import COMPLETE, MUTATIONS, PATH, SQUARE, TRIANGLE, random_world, world
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 LIMITS = SolverLimits(2_000_000_000)
 
@@ -130,21 +130,20 @@ def test_naive_wraparound_example() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("brokers", [False, True])
 @pytest.mark.parametrize("links", [PATH, TRIANGLE, SQUARE], ids=["path", "triangle", "square"])
-@pytest.mark.exhaustive(5)
 def test_small_networks_converge(links: tuple[tuple[int, int], ...], brokers: bool) -> None:
     assert explored(world(links, brokers=brokers)) == {}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("brokers", [False, True])
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_full_mesh_of_four_converges(brokers: bool) -> None:
     assert explored(world(COMPLETE, brokers=brokers)) == {}
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("links", [TRIANGLE, SQUARE], ids=["triangle", "square"])
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize(
+    "links", [TRIANGLE, pytest.param(SQUARE, marks=pytest.mark.release)], ids=["triangle", "square"]
+)
 def test_small_networks_converge_with_the_solver(links: tuple[tuple[int, int], ...]) -> None:
     assert solved(world(links)) == {}
 
@@ -154,19 +153,19 @@ def agree(seed: int, failures: int) -> None:
     assert set(explored(of)) == set(solved(of)), of
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", seeds(6))
 def test_engines_agree_on_random_models(seed: int) -> None:
     agree(seed, 1)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(100, 200 if ALL else 140))
-@pytest.mark.exhaustive(7)
-def test_engines_agree_on_more_random_models(seed: int) -> None:
-    agree(seed, 1 if seed % 2 else 2)
+@pytest.mark.parametrize("seed", seeds(3, first=100))
+@pytest.mark.parametrize("failures", [1, 2])
+def test_engines_agree_on_more_random_models(seed: int, failures: int) -> None:
+    agree(seed, failures)
 
 
-@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("seed", seeds(10))
 def test_state_reduction_preserves_faults(seed: int) -> None:
     of = random_world(Random(seed + 1000), 1)
     assert set(explored(of)) == set(explored(of, reduced=False)), of
@@ -219,7 +218,7 @@ def played(of: RecoveryWorld, random: Random) -> set[Fault]:
     return set()
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", seeds(12))
 @pytest.mark.slow
 def test_search_finds_every_fault_of_random_runs(seed: int) -> None:
     """The random runs use an interpreter that shares no code with the search."""

@@ -20,13 +20,13 @@ from momlint.analysers.routed.overlay.arcs import (
 )
 from momlint.analysers.routed.overlay.columns import LinkData
 from momlint.analysers.routed.overlay.tables import usable_hops
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import F, L, any_overlays, make_overlay
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(any_overlays(), st.sampled_from([1, 1 << 21]), st.sampled_from([-1, 1 << 21]))
 def test_reach_and_live_arcs_against_brute_force(overlay, block, searched):
     oracle = Oracle(overlay)
@@ -56,7 +56,7 @@ def test_reach_and_live_arcs_against_brute_force(overlay, block, searched):
                 assert table[d, s] == (entry if s != d and (s, entry) in near else -1)
 
 
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(any_overlays(), st.sampled_from([1, 1 << 21]))
 def test_separated_colours_against_brute_force(overlay, block):
     oracle = Oracle(overlay)

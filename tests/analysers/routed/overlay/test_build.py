@@ -19,7 +19,7 @@ from tests.analysers.routed.overlay.samples import (
     make_topology,
     place,
 )
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 
 X = NO_HOP
@@ -168,7 +168,7 @@ def topologies(draw):
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(400), deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @given(topologies())
 def test_next_hops_match_the_topology_in_every_colour(topology):
     overlay = build_overlay(topology)

@@ -12,7 +12,7 @@ from momlint.analysers.routed.overlay import healing as module
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.healing import heal, healed_deltas
 from momlint.analysers.routed.overlay.paths import solve
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import F, L, make_overlay, overlays
 
@@ -44,13 +44,13 @@ def agrees(overlay) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(overlays(max_colours=6, max_damage=0))
 def test_incremental_update_matches_full_recomputation(case):
     agrees(case.overlay)
 
 
-@settings(max_examples=examples(150), deadline=None)
+@settings(max_examples=15 * SCALE, deadline=None)
 @given(overlays(max_colours=6, max_damage=0), st.integers(1, 3), st.integers(1, 200))
 def test_block_size_does_not_change_the_result(case, colours, entries):
     with mock.patch.object(module, "_COLOURS", colours), mock.patch.object(module, "_ENTRIES", entries):

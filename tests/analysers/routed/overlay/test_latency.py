@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.latency import Timings, timings
 from momlint.model.topology.takeover import FailoverTargets
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import F, L, make_overlay, overlays, scrambles
 
@@ -52,9 +53,8 @@ def reported(found: Timings) -> dict[tuple[int, int], tuple[int, Fraction] | Non
 
 @pytest.mark.parametrize("block", [1, 7, 1 << 21])
 @given(data=st.data())
-@settings(max_examples=120, deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
 def test_latencies_match_brute_force(block: int, data: st.DataObject) -> None:
     overlay: Overlay = data.draw(
         scrambles(max_n=6, max_colours=4) | overlays(max_n=8, max_colours=5).map(lambda case: case.overlay)

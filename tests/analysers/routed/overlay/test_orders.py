@@ -12,7 +12,7 @@ from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.orders import Order, Precedence, update_order
 from momlint.analysers.routed.overlay.transients import Core, Phase, mixed_loops
 from tests.analysers.routed.overlay.mixes import Mixes, ring_of, ring_to_zero
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.strategies import overlays, scrambles
 
 
@@ -60,7 +60,7 @@ def check_orders(overlay: Overlay, phase: Phase) -> set[str]:
 
 
 @given(overlay=scrambles(max_n=6, max_colours=4) | overlays(max_n=7, max_colours=4).map(lambda case: case.overlay))
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 def test_update_order_matches_brute_force(overlay: Overlay) -> None:
     check_orders(overlay, "back")
     check_orders(overlay, "failed")
@@ -99,7 +99,7 @@ def loops(core: Core, changed: set[int]) -> bool:
 
 @pytest.mark.slow
 @given(cores=cores())
-@settings(max_examples=examples(600), deadline=None)
+@settings(max_examples=60 * SCALE, deadline=None)
 def test_update_order_of_random_cores_matches_brute_force(cores: list[Core]) -> None:
     order = update_order(cores)
 

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from momlint.analysers.routed.overlay import paths
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.paths import shortest_paths
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import L, make_overlay, overlays
 
@@ -33,7 +33,7 @@ def agrees(overlay) -> None:
     ]
 
 
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(overlays(max_colours=1, max_damage=0), st.booleans())
 def test_shortest_paths_match_exact_bellman_ford(case, large):
     with mock.patch.object(paths, "_RUSTWORKX_FROM", 0 if large else 10**9):
@@ -41,7 +41,7 @@ def test_shortest_paths_match_exact_bellman_ford(case, large):
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(overlays(max_colours=1, max_damage=0), st.randoms(use_true_random=False))
 def test_shortest_paths_to_selected_destinations(case, rng):
     o = case.overlay
@@ -55,7 +55,7 @@ def test_shortest_paths_to_selected_destinations(case, rng):
     ]
 
 
-@settings(max_examples=50, deadline=None)
+@settings(max_examples=50 * SCALE, deadline=None)
 @given(overlays(max_colours=1, max_damage=0), st.integers(1, 7))
 def test_block_size_does_not_change_the_result(case, block):
     with mock.patch.object(paths, "_BLOCK", block):

@@ -14,7 +14,7 @@ from momlint.analysers.routed.overlay.columns import LinkData, blocks
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.analysers.routed.overlay.potentials import Potentials, dead_base_entries
 from momlint.analysers.routed.overlay.ragged import Finder
-from tests.support.budget import ALL, examples
+from tests.support.budget import SCALE
 from tests.support.strategies import overlays, scrambles
 
 anything = st.one_of(overlays().map(lambda case: case.overlay), scrambles())
@@ -55,7 +55,7 @@ def cost_of_walk(o: Overlay, colour: int, dest: int, loc: int) -> Fraction | Non
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(anything)
 def test_potentials_are_the_costs_of_paths(o: Overlay) -> None:
     found = Potentials.of(o)
@@ -69,7 +69,7 @@ def test_potentials_are_the_costs_of_paths(o: Overlay) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(200), deadline=None)
+@settings(max_examples=20 * SCALE, deadline=None)
 @given(anything)
 def test_improvable_paths_are_not_shortest(o: Overlay) -> None:
     """Improvable paths are longer than Dijkstra's. With a correct base and none improvable, all are shortest."""
@@ -100,7 +100,7 @@ def test_improvable_paths_are_not_shortest(o: Overlay) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(200), deadline=None)
+@settings(max_examples=20 * SCALE, deadline=None)
 @given(anything, st.integers(1, 300))
 def test_blocks_do_not_change_the_answer(o: Overlay, size: int) -> None:
     whole, network = Potentials.of(o), LinkData(o)
@@ -128,7 +128,7 @@ def test_finder_matches_list_index(some: list[int], wanted: list[int]) -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=100 if ALL else 25, deadline=None)
+@settings(max_examples=25 * SCALE, deadline=None)
 @given(anything)
 def test_dead_base_entries(o: Overlay) -> None:
     everything = {(int(t), int(h)) for t, h in zip(o.arc_tail, o.arc_head, strict=True)}

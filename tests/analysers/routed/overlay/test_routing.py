@@ -17,7 +17,7 @@ from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_answers import declared_scenarios, first_hops
 from tests.reference.routed_generator import random_topology
 from tests.reference.routed_series import text_of
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 ESTATE = """\
 momlint: 1
@@ -30,7 +30,7 @@ topics:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(100)))
+@pytest.mark.parametrize("seed", seeds(10))
 def test_entries_can_be_added_in_any_order(seed):
     rng = Random(seed)
     topology = random_topology(rng, edges=True, static_rows=True, colours=True, tables=False, recovery=False)

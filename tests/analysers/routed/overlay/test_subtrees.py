@@ -7,6 +7,7 @@ import pytest
 
 from momlint.analysers.routed.overlay.form import NO_HOP
 from momlint.analysers.routed.overlay.subtrees import Subtrees, Upstream
+from tests.support.budget import seeds
 
 
 def first_mark(hop, row, loc, marked):
@@ -22,7 +23,7 @@ def first_mark(hop, row, loc, marked):
     return None
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(60))
 def test_the_entries_and_their_next_marks_are_those_of_the_paths(seed):
     rng = Random(seed)
     rows, n, groups = rng.randint(1, 3), rng.randint(1, 12), 5

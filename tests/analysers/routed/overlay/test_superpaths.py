@@ -12,7 +12,7 @@ from momlint.analysers.routed.overlay import superpaths as module
 from momlint.analysers.routed.overlay.build import build_overlay
 from momlint.analysers.routed.overlay.superpaths import super_paths
 from tests.analysers.routed.overlay.samples import SIX_LINKS, SIX_TOPICS, make_topology
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.oracles import super_paths as expected_super_paths
 from tests.support.strategies import any_overlays, make_overlay
@@ -49,7 +49,7 @@ def test_a_path_that_does_not_arrive_covers_nothing():
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(500), deadline=None)
+@settings(max_examples=50 * SCALE, deadline=None)
 @given(any_overlays(), st.sampled_from([1, 50, 1 << 21]))
 def test_super_paths_match_brute_force(overlay, block):
     oracle = Oracle(overlay)

@@ -11,7 +11,7 @@ from hypothesis import given, settings
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.transients import Phase, closes, mixed_loops
 from tests.analysers.routed.overlay.mixes import Mixes, ring_of, ring_to_zero
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.strategies import F, L, make_overlay, overlays, scrambles
 
 
@@ -43,7 +43,7 @@ def _follow_by_hand(overlay: Overlay, phase: Phase, colour: int, dest: int, cycl
 @pytest.mark.slow
 @pytest.mark.parametrize("phase", ["back", "failed"])
 @given(case=overlays(max_n=7, max_colours=3, max_damage=4))
-@settings(max_examples=examples(250), deadline=None)
+@settings(max_examples=25 * SCALE, deadline=None)
 def test_every_mix_of_planned_and_damaged_tables(phase: Phase, case: object) -> None:
     overlay: Overlay = case.overlay  # type: ignore[attr-defined]
     assert found(overlay, phase) == Mixes(overlay).expected(phase)
@@ -51,13 +51,13 @@ def test_every_mix_of_planned_and_damaged_tables(phase: Phase, case: object) -> 
 
 @pytest.mark.parametrize("phase", ["back", "failed"])
 @given(overlay=scrambles(max_n=6, max_colours=4))
-@settings(max_examples=examples(250), deadline=None)
+@settings(max_examples=25 * SCALE, deadline=None)
 def test_every_mix_of_wrong_tables(phase: Phase, overlay: Overlay) -> None:
     assert found(overlay, phase) == Mixes(overlay).expected(phase)
 
 
 @given(overlay=scrambles(max_n=6, max_colours=4) | overlays(max_n=8).map(lambda case: case.overlay))
-@settings(max_examples=examples(200), deadline=None)
+@settings(max_examples=20 * SCALE, deadline=None)
 def test_within_restricts_the_search_to_earlier_results(overlay: Overlay) -> None:
     back = mixed_loops(overlay)
     within = mixed_loops(overlay, "failed", back)

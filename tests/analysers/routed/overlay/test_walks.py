@@ -14,7 +14,7 @@ from momlint.analysers.routed.overlay.form import NO_HOP, NO_ROW
 from momlint.analysers.routed.overlay.paths import shortest_paths
 from momlint.analysers.routed.overlay.tables import NEVER, hop_count
 from tests.analysers.routed.overlay.samples import SIX_LINKS, SIX_TABLES, make_topology
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.oracles import Oracle
 from tests.support.strategies import F, L, any_overlays, make_overlay, overlays
 
@@ -49,7 +49,7 @@ def test_dropped_and_looping_messages():
     assert walk(overlay, 0, 3, 0) == MessagePath((3,), (NO_ROW,), "stopped", NO_HOP)
 
 
-@settings(max_examples=examples(400), deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @given(any_overlays())
 def test_replay_against_brute_force(overlay):
     oracle = Oracle(overlay)
@@ -74,7 +74,7 @@ def arcs_taken(overlay, colour, source, dest):
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(400), deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @given(any_overlays())
 def test_measures_and_hop_counts_against_brute_force(overlay):
     oracle = Oracle(overlay)
@@ -97,7 +97,7 @@ def test_measures_and_hop_counts_against_brute_force(overlay):
 
 
 @pytest.mark.slow
-@settings(max_examples=100, deadline=None)
+@settings(max_examples=100 * SCALE, deadline=None)
 @given(overlays(max_colours=1, max_damage=0))
 def test_shortest_path_cost_equals_the_distance_exactly(case):
     overlay = case.overlay

@@ -25,6 +25,7 @@ from momlint.model.topology.takeover import FailoverTargets
 from momlint.source import read_source
 from momlint.source.quoting import cell_name, split_names, yaml_name
 from tests.analysers.routed.recovery.topologies import NOWHERE, make_topology, random_topology, triangle
+from tests.support.budget import SCALE, seeds
 
 BROKERS = ["1", "2", "3"]
 COLOURS = ["1", "2", "3", "4"]
@@ -58,7 +59,7 @@ def named(made: RecoveryPlan) -> list[str]:
 
 
 @pytest.mark.slow
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60 * SCALE, deadline=None)
 @given(st.integers(0, 2**32), st.sampled_from(["csv", "parquet"]), st.sampled_from(["listed", "except", "auto"]))
 # rows survive a round trip
 def test_rows_come_back_as_they_were(tmp_path_factory, seed: int, ending: str, form) -> None:
@@ -123,7 +124,7 @@ def test_csv_lists_colours_with_a_space_between(tmp_path: Path) -> None:
     assert lines[:4] == ["broker,to,via,colours,except", "1,2,2,,2", "1,3,3,,3", "1,2,3,2,"]
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60 * SCALE, deadline=None)
 @given(st.integers(0, 2**32), st.sampled_from(["listed", "except"]), st.sampled_from([0, 1, 2]))
 # the failures section survives a round trip
 def test_the_section_is_read_back_by_the_language(seed: int, form, targets: int) -> None:
@@ -452,7 +453,7 @@ def test_writing_to_an_unsupported_extension_or_a_missing_folder(tmp_path: Path)
             write_recovery(str(tmp_path / "nowhere" / f"a.{ending}"), table, BROKERS, COLOURS)
 
 
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", seeds(40))
 def test_lines_without_quotes_read_as_the_csv_parser_reads_them(tmp_path: Path, monkeypatch, seed: int) -> None:  # type: ignore[no-untyped-def]
     rng = Random(seed)
     usual = ["1,2,2,1,", "2,1,1,,2", " 1 ,2,2, 1 2 ,", "2,1,1, , "]

@@ -35,12 +35,12 @@ from momlint.cli import main
 from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
 from tests.analysers.routed.certificate.models import COSTS, Entry, Model, damage
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
 FILE = Path("t.yaml")
-SEEDS = range(2000 if ALL else 25)
+SEEDS = seeds(25)
 STORES = """momlint: 1
 brokers: {hq: , hub-a: , hub-b: , "s-{n}": {for_each: {n: 1..14}, transit: false}}
 links: [[hq, "hub-*"], [hub-a, hub-b], ["s-*", hub-a], {between: ["s-*", hub-b], cost: 3}]
@@ -217,7 +217,6 @@ def test_a_leaf_gets_default_routes_in_csv() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--output", "t.csv"), ("--output", "t.parquet")])
-@pytest.mark.exhaustive(2)
 def test_the_plan_is_proved_with_progress(options: tuple[str, ...], capsys: pytest.CaptureFixture[str]) -> None:
     steps: list[str] = []
     LISTENERS.append(steps.append)
@@ -233,8 +232,7 @@ def test_the_plan_is_proved_with_progress(options: tuple[str, ...], capsys: pyte
     assert main(["verify", "t.cert"]) == 0
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_default_routes_change_no_finding_about_a_single_uplink() -> None:
     text = STORES.replace("{hq: ,", "{hq: , lone: {transit: false},").replace("links: [", "links: [[lone, hub-a], ")
     text = text.replace("[hq, hub-a], max_hops: 3", "[hq, hub-a, lone], max_hops: 2")

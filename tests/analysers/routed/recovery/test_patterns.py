@@ -20,7 +20,7 @@ from momlint.analysers.routed.recovery.write import short_yaml_rows
 from momlint.cli import main
 from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
-from tests.support.budget import examples
+from tests.support.budget import SCALE, seeds
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
@@ -112,7 +112,7 @@ def random_network(random: Random) -> dict[str, Any]:
 
 @pytest.mark.slow
 def test_patterns_mean_their_expansion() -> None:
-    for seed in range(examples(2000)):
+    for seed in seeds(200):
         random = Random(seed)
         document = random_network(random)
         brokers, colours, tables = document["brokers"], [*document["colours"]], defaultdict(list)
@@ -128,7 +128,7 @@ def test_patterns_mean_their_expansion() -> None:
 @pytest.mark.slow
 def test_short_plans_have_the_planned_next_hops() -> None:
     with_patterns = 0
-    for seed in range(examples(2000)):
+    for seed in seeds(200):
         document = random_network(Random(seed))
         planned = plan(loaded(document))
         table, brokers, colours = planned.table(), document["brokers"], [colour.name for colour in planned.colours]
@@ -145,7 +145,7 @@ def test_short_plans_have_the_planned_next_hops() -> None:
         document["failures"] = yaml.safe_load("".join(short_yaml_rows(short, colours, "colours")))
         assert expanded_hops(document) == expected, seed
         assert resolved_hops(loaded(document)) == expected, seed
-    assert with_patterns > examples(2000) / 2
+    assert with_patterns > 200 * SCALE / 2
 
 
 def findings(text: str) -> list[tuple[str, int]]:
@@ -230,7 +230,6 @@ def test_a_long_plan_suggests_a_file_of_its_own(capsys: pytest.CaptureFixture[st
         ('"*", via: standby, colours: [hub-down, hq--hub]', '"*", via: hub, colours: [hub-down, hq--hub]'),
     ],
 )
-@pytest.mark.exhaustive(3)
 def test_fix_overrides_a_pattern_with_exact_routes(old: str, new: str) -> None:
     text = planned_stores(12)
     assert old in text

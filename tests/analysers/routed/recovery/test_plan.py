@@ -22,7 +22,7 @@ from tests.analysers.routed.recovery.topologies import (
     random_topology,
     triangle,
 )
-from tests.support.budget import ALL, examples
+from tests.support.budget import SCALE
 
 PROMISES = [
     Tolerate(),
@@ -116,7 +116,7 @@ def test_too_many_colours_are_refused_with_the_limit_and_the_count() -> None:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(250), deadline=None)
+@settings(max_examples=25 * SCALE, deadline=None)
 @given(st.integers(0, 2**32), st.sampled_from(PROMISES))
 def test_expanded_tables_match_dijkstra_in_every_colour(seed: int, promise: Tolerate) -> None:
     topology = random_topology(seed, promise)
@@ -138,7 +138,7 @@ def test_expanded_tables_match_dijkstra_in_every_colour(seed: int, promise: Tole
     assert size.listed.sum() == len(found)
 
 
-@settings(max_examples=20 if ALL else 5, deadline=None)
+@settings(max_examples=5 * SCALE, deadline=None)
 @given(st.integers(0, 2**32))
 @pytest.mark.slow
 def test_larger_graphs_too(seed: int) -> None:

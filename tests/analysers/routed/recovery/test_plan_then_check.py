@@ -18,7 +18,7 @@ from tests.support.paths import CHECKOUT
 
 DATA = Path(topohub.__file__).parent / "data"
 NETWORKS = sorted([*DATA.glob("topozoo/*.json"), *DATA.glob("sndlib/*.json")])
-FEW = NETWORKS[::12]
+FEW = [DATA / f"{name}.json" for name in ("sndlib/abilene", "sndlib/di-yuan", "topozoo/Belnet2003", "topozoo/Peer1")]
 
 
 def load(path: Path) -> nx.Graph:
@@ -90,7 +90,6 @@ def judge(tmp_path: Path, graph: nx.Graph, tolerate: str, ending: str) -> None:
 @pytest.mark.parametrize("path", FEW, ids=lambda path: path.stem)
 @pytest.mark.parametrize(("tolerate", "ending"), [("single-link", "yaml"), ("single-broker", "parquet")])
 @pytest.mark.slow
-@pytest.mark.exhaustive(7)
 def test_a_few_networks(tmp_path: Path, path: Path, tolerate: str, ending: str) -> None:
     judge(tmp_path, load(path), tolerate, ending)
 
@@ -117,14 +116,12 @@ def documents(name: str) -> nx.Graph:
 @pytest.mark.parametrize("tolerate", ["single-link", "single-broker"])
 @pytest.mark.parametrize("ending", ["yaml", "csv", "parquet"])
 @pytest.mark.slow
-@pytest.mark.exhaustive(5)
 def test_the_published_example_networks(tmp_path: Path, name: str, tolerate: str, ending: str) -> None:
     judge(tmp_path, documents(name), tolerate, ending)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 @pytest.mark.parametrize("path", NETWORKS, ids=lambda path: path.stem)
 @pytest.mark.parametrize(("tolerate", "ending"), [("single-link", "csv"), ("single-broker", "yaml")])
-@pytest.mark.exhaustive(47)
 def test_every_network(tmp_path: Path, path: Path, tolerate: str, ending: str) -> None:
     judge(tmp_path, load(path), tolerate, ending)

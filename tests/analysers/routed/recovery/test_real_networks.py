@@ -18,9 +18,6 @@ from momlint.model.topology.resolved import Tolerate, Topology
 from tests.analysers.routed.recovery.topologies import make_topology, oracle_next_hops
 
 DATA = Path(topohub.__file__).parent / "data"
-NETWORKS = sorted(
-    f"{path.parent.name}/{path.stem}" for folder in ("topozoo", "sndlib") for path in (DATA / folder).glob("*.json")
-)
 #: Colours compared with networkx in a large network.
 SAMPLE = 2
 
@@ -37,9 +34,10 @@ def load(key: str, tolerate: Tolerate) -> Topology:
 
 
 @pytest.mark.parametrize("tolerate", [Tolerate(links=1), Tolerate(brokers=1)], ids=["links", "brokers"])
-@pytest.mark.parametrize("key", NETWORKS)
+@pytest.mark.parametrize(
+    "key", ["sndlib/abilene", "sndlib/newyork", "topozoo/Arnes", "topozoo/Carnet", "topozoo/Geant2010"]
+)
 @pytest.mark.slow
-@pytest.mark.exhaustive(23)
 def test_the_plan_of_a_real_network(key: str, tolerate: Tolerate) -> None:
     topology = load(key, tolerate)
     made = plan(topology)

@@ -18,7 +18,7 @@ from momlint.analysers.routed.recovery.planning import plan
 from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.resolved_tables import RecoveryRow
 from tests.analysers.routed.recovery.topologies import NOWHERE, expand, random_topology
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 
 def entry(entries: ExpandedTables, n: int, colour: int, dest: int, loc: int) -> tuple[int, int]:
@@ -104,7 +104,7 @@ def rows(draw: st.DrawFn) -> tuple[list[RecoveryRow], int, int]:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(400), deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @given(rows(), st.data())
 def test_any_rows(given_rows: tuple[list[RecoveryRow], int, int], data: st.DataObject) -> None:
     made, n, colours = given_rows
@@ -117,7 +117,7 @@ def test_any_rows(given_rows: tuple[list[RecoveryRow], int, int], data: st.DataO
 
 
 @pytest.mark.slow
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60 * SCALE, deadline=None)
 @given(st.integers(0, 2**32))
 def test_planned_rows_give_back_the_plan(seed: int) -> None:
     topology = random_topology(seed, Tolerate(links=1, brokers=1), most=6)

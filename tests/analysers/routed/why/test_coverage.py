@@ -11,7 +11,7 @@ import pytest
 
 from tests.analysers.routed.why.answers import MODES, answers
 from tests.analysers.routed.why.topologies import Mode, random_topology
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
 
@@ -21,7 +21,7 @@ from tests.support.paths import CHECKOUT
 def test_coverage_matches_why_for_all_pairs(run: Run, tmp_path: Path, mode: Mode) -> None:
     rng = random.Random(f"coverage {mode}")
     schema = json.loads(run("schema", "--of", "report").out)
-    for number in range(examples(20)):
+    for number in range(2 * SCALE):
         topology = random_topology(rng, mode, 4)
         path = tmp_path / f"{number}.yaml"
         path.write_text(topology.text())

@@ -12,7 +12,7 @@ from momlint.analysers.config_lines import ConfigLine
 from momlint.analysers.routed.why.answers import DeliveryExplanation
 from tests.analysers.routed.why.answers import MODES, answers
 from tests.analysers.routed.why.topologies import Mode, Topology, random_topology
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 
 def place_of(topology: Topology, line: ConfigLine) -> tuple[str, int]:
@@ -115,12 +115,11 @@ def check_topologies(rng: random.Random, mode: Mode, number: int, most: int) -> 
 @pytest.mark.slow
 @pytest.mark.parametrize("mode", MODES)
 def test_line_is_listed_if_changing_it_can_stop_delivery(mode: Mode) -> None:
-    check_topologies(random.Random(f"small {mode}"), mode, examples(30), 3)
+    check_topologies(random.Random(f"small {mode}"), mode, 3 * SCALE, 3)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mode", MODES)
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_line_is_listed_if_changing_it_can_stop_delivery_in_larger_topologies(mode: Mode) -> None:
     check_topologies(random.Random(f"lines {mode}"), mode, 6, 5)
 
@@ -128,7 +127,7 @@ def test_line_is_listed_if_changing_it_can_stop_delivery_in_larger_topologies(mo
 @pytest.mark.parametrize("mode", ["recovery", "tables", "links"])
 def test_smt_and_graph_list_the_same_lines(mode: Mode) -> None:
     rng = random.Random(f"cores {mode}")
-    for _ in range(examples(10)):
+    for _ in range(SCALE):
         topology = random_topology(rng, mode)
         for (*_, by_graph), (*_, by_smt) in zip(answers(topology), answers(topology, "smt"), strict=True):
             assert by_smt == by_graph

@@ -18,7 +18,7 @@ from momlint.units.opening import open_bytes
 from tests.reference.routed import Route, RoutedNetwork
 from tests.reference.routed_answers import declared_scenarios, first_path
 from tests.reference.routed_generator import random_topology
-from tests.support.budget import ALL
+from tests.support.budget import SCALE, seeds
 
 ABSENT = "shared_topics", "one_uplink", "recovery", "hop_budgets", "latency_budgets", "unprotected", "tables"
 
@@ -32,7 +32,7 @@ def delivered_path(network, scenario, homes):
 @pytest.mark.slow
 def test_paths_needed_links_and_overruns_agree_with_brute_force():
     seen = Counter()
-    for seed in range(2_300 if ALL else 12):
+    for seed in seeds(12):
         rng = Random(seed)
         written = random_topology(rng, topics=True, **dict.fromkeys(ABSENT, False))
         written["routing"].pop("uplinks", None)
@@ -64,5 +64,5 @@ def test_paths_needed_links_and_overruns_agree_with_brute_force():
         answers.prepare([route], scenarios)
         assert any(answers.of(route, other).status == "late" for other in scenarios) == is_late, seed
         seen["late"] += is_late
-    assert seen["partial"] >= (1_500 if ALL else 12)
+    assert seen["partial"] >= 12 * SCALE
     assert min(seen["needed"], seen["late"]) > 0
