@@ -7,7 +7,7 @@ from itertools import permutations
 import pytest
 
 from tests.brokers.activemq import Refused, broker, composite, connector, driver
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.repositories import check, inspect, write
 
 pytestmark = pytest.mark.slow
@@ -58,7 +58,7 @@ def random_network(seed):
     return files
 
 
-@pytest.mark.parametrize("seed", range(examples(100)))
+@pytest.mark.parametrize("seed", seeds(10))
 def test_queue_reachability(seed, activemq, findings):
     files = random_network(seed)
     queues = {
@@ -208,7 +208,7 @@ def test_a_late_consumer_of_a_local_virtual_topic_needs_its_queue_everywhere(loc
     assert delivered.total() == 1 + copies
 
 
-@pytest.mark.parametrize("seed", range(examples(60)))
+@pytest.mark.parametrize("seed", seeds(6))
 def test_random_composite_topics(seed, activemq, findings):
     draw, files = random.Random(seed), {}
     for name, peer in (("c", ""), "bc", "ab"):

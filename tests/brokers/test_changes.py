@@ -26,13 +26,13 @@ from tests.deployments.changes.effects.revisions import (
     shovel_entry,
     stream,
 )
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.ports import free_ports
 from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
 
-EDITS = 100 if ALL else 20
+EDITS = 20 * SCALE
 SECTIONS = ("exchanges", "queues", "bindings", "policies", "parameters")
 
 

@@ -20,10 +20,10 @@ from nats import connect
 import momlint
 from tests.brokers import mosquitto, nats
 from tests.brokers.processes import program, running
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.timing import HANG_SECONDS, stretched
 
-pytestmark = [pytest.mark.slow, pytest.mark.parametrize("seed", range(50 if ALL else 3))]
+pytestmark = [pytest.mark.slow, pytest.mark.parametrize("seed", seeds(3))]
 
 BROKERS = "abcd"
 

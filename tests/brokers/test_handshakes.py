@@ -27,12 +27,10 @@ from tests.readers.products.linked_pairs import (
     shovel,
 )
 from tests.readers.products.reported_faults import CERTAINLY_REFUSED, REFUSED, found
-from tests.support.budget import ALL
 from tests.support.ports import free_ports
 from tests.support.timing import stretched
 
 pytestmark = pytest.mark.slow
-full_run_only = pytest.mark.skipif(not ALL, reason="set MOMLINT_TEST_ALL=1 to start this broker with TLS")
 TLS = 'tls {cert_file: "KEYS/cert", key_file: "KEYS/key", ca_file: "KEYS/cert"}'
 VERIFY = TLS.replace("}", ", verify: true}")
 NONE = "nats://"
@@ -78,7 +76,7 @@ def keys(tmp_path_factory):
 def assert_verdict(files, connects):
     """Compare the findings with `connects(seconds)`. A link that should work gets time for a busy machine."""
     findings = found(files)
-    refusal_seconds = 2 if ALL else 0.3
+    refusal_seconds = 0.3
     seconds = refusal_seconds if findings else stretched(20)
     refused = CERTAINLY_REFUSED if "compose.yaml" in files else REFUSED
     assert findings == ([] if connects(seconds) else refused)
@@ -110,7 +108,7 @@ def nats_connects(configs, folder, seconds, flags="", payload=b""):
         return asyncio.run(delivers(local("hub:7003"), local("hub:7004"), seconds + delay, payload))
 
 
-@pytest.mark.parametrize("case", NATS_CASES if ALL else NATS_CASES[1::4])
+@pytest.mark.parametrize("case", NATS_CASES)
 def test_nats(case, keys, tmp_path, monkeypatch):
     monkeypatch.setenv("SSL_CERT_FILE", str(keys / "cert"))
     configs = nats_pair(*(template.replace("KEYS", str(keys)) for template in case))
@@ -159,7 +157,7 @@ def rabbitmq(keys, tmp_path_factory):
         yield rabbit, {5671: port, 5672: rabbit.amqp}
 
 
-@full_run_only
+@pytest.mark.release
 @pytest.mark.parametrize(("scheme", "port"), [("amqp", 5672), ("amqps", 5671), ("amqp", 5671), ("amqps", 5672)])
 def test_rabbitmq(scheme, port, rabbitmq):
     rabbit, ports = rabbitmq
@@ -185,7 +183,7 @@ def activemq(keys, tmp_path_factory):
         yield started
 
 
-@full_run_only
+@pytest.mark.release
 @pytest.mark.parametrize(
     ("used", "expected"),
     [

@@ -31,7 +31,7 @@ from tests.readers.products.nats.jetstream_sources import (
     across_accounts,
     restricted_leaf,
 )
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.ports import free_ports
 from tests.support.repositories import check, write
 from tests.support.timing import HANG_SECONDS, stretched
@@ -39,7 +39,7 @@ from tests.tools.flow.traced import traced
 
 pytestmark = pytest.mark.slow
 
-SETUPS = 200 if ALL else 10
+SETUPS = 10 * SCALE
 BATCH = 10
 SERVERS = ("hub", "edge")
 SUBJECTS = ("a.>", "a.x", "a.*.y", "b.>", "b.*", "c.x", "c.y.>", "d.>")

@@ -18,14 +18,13 @@ from tests.brokers.edits.kafka_images import Launch
 from tests.brokers.java import JavaProgram
 from tests.brokers.kafka import Console, cluster, running
 from tests.deployments.designs.kind_estates import KafkaEstate, design_of, flow_settings, topology_text
-from tests.support.budget import ALL
 from tests.support.repositories import check, run, write
 from tests.support.timing import HANG_SECONDS, stretched
 
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.usefixtures("repository"),
-    pytest.mark.skipif(not ALL, reason="runs with `scripts/check --all`"),
+    pytest.mark.release,
 ]
 
 CLUSTERS = ["east", "west", "north"]

@@ -53,8 +53,7 @@ def served(console: Console, running_ids: str) -> set[str]:
     return written
 
 
-@pytest.mark.exhaustive(2)
-@pytest.mark.parametrize("image", [KAFKA_4, KAFKA_3])
+@pytest.mark.parametrize("image", [KAFKA_4, pytest.param(KAFKA_3, marks=pytest.mark.release)])
 def test_a_cluster_serves_the_topics_that_momlint_proves(image: str) -> None:
     services = cluster("kafka-1", "kafka-2", "kafka-3", image=image)
     with running(services) as console:

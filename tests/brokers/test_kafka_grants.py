@@ -12,7 +12,7 @@ import pytest
 from tests.brokers.kafka import cluster, running
 from tests.readers.products.kafka.clients import client, hops, random_acl
 from tests.readers.products.kafka.strimzi_clusters import secured, user
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.repositories import write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
@@ -70,13 +70,10 @@ def predictions(acls: Acls, allows_unlisted: bool) -> Iterator[tuple[str, str, b
                 yield f"{name}@kafka:9094 write {use.name} ok", "topic", use.may_write
 
 
-@pytest.mark.exhaustive(2)
 @pytest.mark.parametrize("allows_unlisted", [False, True])
 def test_kafka_allows_what_momlint_expects(allows_unlisted: bool) -> None:
     chance = random.Random(f"grants {allows_unlisted}")
-    acls = {
-        f"u{number}": [random_acl(chance) for _ in range(chance.randint(1, 7))] for number in range(60 if ALL else 12)
-    }
+    acls = {f"u{number}": [random_acl(chance) for _ in range(chance.randint(1, 7))] for number in range(12 * SCALE)}
     if allows_unlisted:
         # The topic and the group `b` stay without any ACL.
         for entries in acls.values():

@@ -16,7 +16,6 @@ from tests.analysers.stores.oracle import subsets
 from tests.analysers.stores.racks import groups_of, hosts_of, servers, tolerating, with_topics
 from tests.brokers.java import JavaProgram, output_of
 from tests.brokers.kafka import running
-from tests.support.budget import ALL
 from tests.support.repositories import write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
@@ -28,7 +27,7 @@ EVERY_LAYOUT = [
     for sizes in combinations_with_replacement(range(1, 9), count)
     if sum(sizes) <= 9
 ]
-LAYOUTS = EVERY_LAYOUT if ALL else ["aabbcc", "abbb", "aaabbb", "abbcccc", "aaabbbccc"]
+FEW_LAYOUTS = ["aabbcc", "abbb", "aaabbb", "abbcccc", "aaabbbccc"]
 
 
 def read_cluster(layout: str, mode: str) -> Cluster:
@@ -54,8 +53,11 @@ def compare(layout: str, cluster: Cluster, copies: int, answer: str) -> None:
 
 
 @pytest.mark.parametrize("mode", ["kraft", "zookeeper"])
-def test_kafkas_placer_agrees(mode: str) -> None:
-    layouts = chain(LAYOUTS, ["aabb--", "a---"] if mode == "kraft" else [])
+@pytest.mark.parametrize(
+    "with_racks", [FEW_LAYOUTS, pytest.param(EVERY_LAYOUT, marks=pytest.mark.release)], ids=["few", "every"]
+)
+def test_kafkas_placer_agrees(mode: str, with_racks: list[str]) -> None:
+    layouts = chain(with_racks, ["aabb--", "a---"] if mode == "kraft" else [])
     clusters = {layout: read_cluster(layout, mode) for layout in layouts}
     cases = [(layout, copies) for layout in clusters for copies in range(1, len(layout) + 1)]
     placer = JavaProgram(Path(__file__).with_name("KafkaPlacer.java"), "kafka-3")
@@ -66,7 +68,7 @@ def test_kafkas_placer_agrees(mode: str) -> None:
     assert all(store.racks.is_known for store in stores if mode == "kraft" or store.copies <= 3)
 
 
-@pytest.mark.skipif(not ALL, reason="five servers are costly, so only `scripts/check --all` starts them")
+@pytest.mark.release
 def test_a_cluster_with_unequal_racks_agrees() -> None:
     layout = "aaab-"
     cluster = read_cluster(layout, "kraft")

@@ -20,7 +20,7 @@ from tests.brokers.edits import artemis
 from tests.support.repositories import check, write
 from tests.support.timing import HANG_SECONDS, stretched
 
-pytestmark = [pytest.mark.slow, pytest.mark.exhaustive, pytest.mark.usefixtures("repository")]
+pytestmark = [pytest.mark.slow, pytest.mark.release, pytest.mark.usefixtures("repository")]
 
 
 def proved(files, routes, suffix="xml"):

@@ -15,13 +15,12 @@ from tests.brokers.edits.kafka_images import Launch
 from tests.brokers.edits.kafka_project import STUCK_SECONDS
 from tests.brokers.java import JavaProgram
 from tests.brokers.kafka import KAFKA_3, Console, cluster, compose_file, running
-from tests.support.budget import ALL
 from tests.support.repositories import check, write
 
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.usefixtures("repository"),
-    pytest.mark.skipif(not ALL, reason="runs with `scripts/check --all`"),
+    pytest.mark.release,
 ]
 
 CLUSTERS = cluster("east") | cluster("west")

@@ -10,7 +10,7 @@ import pytest
 
 from tests.brokers.mosquitto import installed_version, observe, on_loopback
 from tests.brokers.predicted import Predicted
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.paths import TESTS
 
 OVERLAYS = 60
@@ -70,8 +70,7 @@ def agree(files: dict[str, str], folder: Path, topics: tuple[str, ...] = ()) -> 
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(OVERLAYS))
-@pytest.mark.exhaustive(9)
+@pytest.mark.parametrize("seed", seeds(7))
 def test_random_overlays(seed: int, tmp_path: Path) -> None:
     agree(random_overlay(seed), tmp_path)
 
@@ -120,8 +119,7 @@ def random_acl(draw: random.Random) -> str:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(40)))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(2))
 def test_random_overlays_with_acls_and_duplicates(seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     draw, files = random.Random(f"acl {seed}"), {}

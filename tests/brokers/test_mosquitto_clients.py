@@ -16,12 +16,12 @@ from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import program, running
 from tests.brokers.wire import Login, delivered
 from tests.readers.products.compose_clients import check_compose
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.ports import closed_port, free_ports
 
 pytestmark = pytest.mark.slow
 
-SEEDS = range(200 if ALL else 20)
+SEEDS = seeds(20)
 PASSWORDS = {"ann": "k3-Vw9q", "bob": "z8-Lp2r", "watcher": "m5-Td7x"}
 TOPICS = ["/".join(levels) for depth in (1, 2, 3) for levels in itertools.product(("a", "b", "ann", "z"), repeat=depth)]
 FILTERS = ["#", "a/#", "b/#", "+", "a", "b", "a/b", "+/b", "a/+", "ann/#", "m/#", "m/a/+"]

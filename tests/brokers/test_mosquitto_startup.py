@@ -15,10 +15,10 @@ from momlint.source.files import File
 from tests.brokers.mosquitto import installed_version
 from tests.brokers.processes import program
 from tests.readers.products.memory_files import MemoryFiles
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.ports import free_ports
 
-CONFIGS = 500 if ALL else 150
+CONFIGS = 150 * SCALE
 GENERAL = [
     "allow_anonymous true",
     "persistence false",

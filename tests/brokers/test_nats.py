@@ -12,10 +12,10 @@ from tests.brokers.nats import observe, on_loopback
 from tests.brokers.predicted import Predicted
 from tests.brokers.processes import program, refusal, running
 from tests.readers.products.told import verdict
+from tests.support.budget import seeds
 from tests.support.paths import TESTS
 from tests.support.timing import stretched
 
-OVERLAYS = 30
 CASES = TESTS / "readers" / "products" / "cases"
 DENIED = ["a.>", "a.b", "b", "*.c"]
 #: The subscriptions of `observe` that interact with deny lists.
@@ -65,8 +65,7 @@ def agree(files: dict[str, str], links: int, folder: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(OVERLAYS))
-@pytest.mark.exhaustive(9)
+@pytest.mark.parametrize("seed", seeds(4))
 def test_random_overlays(seed: int, tmp_path: Path) -> None:
     files, links = random_overlay(seed)
     agree(files, links, tmp_path)

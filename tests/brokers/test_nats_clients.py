@@ -16,12 +16,12 @@ from tests.brokers.comparing_clients import Tally, connects, make_certificate
 from tests.brokers.processes import program, running
 from tests.brokers.wire import Login, delivered
 from tests.readers.products.compose_clients import check_compose
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.ports import closed_port, free_ports
 
 pytestmark = pytest.mark.slow
 
-SEEDS = range(200 if ALL else 20)
+SEEDS = seeds(20)
 PASSWORDS = {"ann": "k3-Vw9q", "bob": "z8-Lp2r", "cat": "r6-Hs1d"}
 WATCHER_PASSWORD, TOKEN = "m5-Td7x", "t9-Fg3w"
 SUBJECTS = [".".join(tokens) for depth in (1, 2, 3) for tokens in itertools.product("abz", repeat=depth)]

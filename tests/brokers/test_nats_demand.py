@@ -21,6 +21,7 @@ from tests.brokers.nats_networks import certain_arrivals, relay_in
 from tests.readers.products.judging import copies
 from tests.readers.products.nats.jetstream import deployment, source, stream
 from tests.readers.products.nats.leaf_networks import LOSSES, Remote, importing, network, without_accounts
+from tests.support.budget import seeds
 from tests.support.repositories import check, write
 from tests.support.timing import HANG_SECONDS, stretched
 
@@ -42,7 +43,6 @@ def observed(files, brokers, folder):
     return alone, together
 
 
-@pytest.mark.exhaustive(3)
 @pytest.mark.parametrize("case", LOSSES)
 def test_lost_routes(case, tmp_path):
     files, lost = LOSSES[case]
@@ -51,7 +51,7 @@ def test_lost_routes(case, tmp_path):
     assert alone == {ends: 1 for ends in permutations(brokers, 2) if "".join(ends) not in lost.split()}
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_a_cycle_loses_messages(tmp_path):
     files = network("a h i", Remote("a", "h"), Remote("ah", "i"))
     # The connections that the servers close depend on the order in which they open.
@@ -83,8 +83,7 @@ def random_remote(draw, dialling_mesh, listening_mesh, accounts):
     return Remote(dialling[: draw.choice([1, 2, 2])], listening, more, login)
 
 
-@pytest.mark.exhaustive(20)
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(3))
 def test_random_networks(seed, tmp_path):
     files = random_network(seed)
     brokers = without_accounts(files)

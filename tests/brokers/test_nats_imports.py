@@ -6,7 +6,6 @@ import pytest
 
 from tests.brokers.nats_accounts import deliveries
 from tests.brokers.nats_networks import HUB, SUBJECTS, assert_each_subscriber_alone, cluster, leaf, predicted, servers
-from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
 
@@ -56,13 +55,13 @@ def brokers_of(case):
     return brokers
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 @pytest.mark.parametrize("case", CASES)
 def test_one_subscriber_at_a_time(case, tmp_path):
     assert_each_subscriber_alone(tmp_path, brokers_of(case), [">"])
 
 
-@pytest.mark.parametrize("case", list(CASES)[: None if ALL else 4])
+@pytest.mark.parametrize("case", CASES)
 def test_deliveries_between_accounts(case, tmp_path):
     brokers = brokers_of(case)
     files, ports = servers(brokers)

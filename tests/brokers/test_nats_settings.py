@@ -9,7 +9,6 @@ import pytest
 from tests.brokers.nats_accounts import deliveries
 from tests.brokers.nats_networks import HUB, SUBJECTS, assert_each_subscriber_alone, cluster, leaf, predicted, servers
 from tests.brokers.processes import program
-from tests.support.budget import ALL
 from tests.support.repositories import check, codes, write
 
 pytestmark = pytest.mark.slow
@@ -73,7 +72,7 @@ CASES = {
 }
 
 
-@pytest.mark.parametrize("case", list(CASES)[: None if ALL else 6])
+@pytest.mark.parametrize("case", CASES)
 def test_deliveries_between_brokers(case, tmp_path):
     brokers, filters = CASES[case]
     files, ports = servers(brokers)
@@ -83,7 +82,7 @@ def test_deliveries_between_brokers(case, tmp_path):
     assert predicted(tmp_path, files, brokers, filters, faults) == between != {}
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 @pytest.mark.parametrize("case", CASES)
 def test_one_subscriber_at_a_time(case, tmp_path):
     assert_each_subscriber_alone(tmp_path, *CASES[case], faults=["MOM830"] if case == "responses only" else [])

@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from tests.brokers.parsers.comparison import PARSERS, disagreements, observe
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", PARSERS)
 def test_momlint_refuses_what_the_parser_refuses(name):
-    cases = observe(PARSERS[name], range(400 if ALL else 80))
+    cases = observe(PARSERS[name], seeds(80))
     false_alarms, misses = disagreements(PARSERS[name], cases)
     refused = sum(bool(case.refusal) for case in cases)
     assert false_alarms == []

@@ -19,13 +19,13 @@ from tests.brokers.nats import on_loopback
 from tests.brokers.predicted import Predicted
 from tests.brokers.processes import program, running
 from tests.brokers.rabbitmq import Rabbit, server
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, write
 from tests.support.timing import HANG_SECONDS, stretched
 
 pytestmark = pytest.mark.slow
 
-SEEDS = range(200 if ALL else 16)
+SEEDS = seeds(16)
 
 
 def predict(files: dict[str, str], folder: Path, version: str) -> tuple[Predicted, list]:
@@ -110,15 +110,15 @@ def random_permissions(seed: int) -> dict[str, object]:
     return permissions
 
 
-def nats_files(seeds: range) -> dict[str, str]:
+def nats_files(batch: range) -> dict[str, str]:
     def accounts(*, with_leaves: bool) -> str:
         found = {}
-        for seed in seeds:
+        for seed in batch:
             leaf = {"user": f"leaf{seed}", "password": "p", "permissions": random_permissions(seed)}
             found[f"A{seed}"] = {"users": [{"user": f"u{seed}", "password": "p"}, *[leaf] * with_leaves]}
         return f"listen: 0.0.0.0:4222\naccounts: {json.dumps(found, indent=1)}\n"
 
-    remotes = [{"url": f"nats://leaf{seed}:p@hub.example:7422", "account": f"A{seed}"} for seed in seeds]
+    remotes = [{"url": f"nats://leaf{seed}:p@hub.example:7422", "account": f"A{seed}"} for seed in batch]
     return {
         "hub": accounts(with_leaves=True) + 'leafnodes {listen: "0.0.0.0:7422"}\n',
         "edge": accounts(with_leaves=False) + f"leafnodes {{\nremotes: {json.dumps(remotes, indent=1)}\n}}\n",
@@ -161,18 +161,18 @@ async def exchange_messages(seed: int, ports: dict[str, int]) -> tuple[set[tuple
     return crossed, has_reply
 
 
-def observe_leaves(seeds: range, folder: Path) -> list[tuple[set[tuple[str, str]], bool]]:
+def observe_leaves(batch: range, folder: Path) -> list[tuple[set[tuple[str, str]], bool]]:
     async def observe() -> list:
-        return await asyncio.gather(*(exchange_messages(seed, ports) for seed in seeds))
+        return await asyncio.gather(*(exchange_messages(seed, ports) for seed in batch))
 
     # By default, a server drops a client that has not logged in after two seconds.
     patience = f"authorization {{timeout: {HANG_SECONDS}}}\n"
-    files, ports = on_loopback({name: text + patience for name, text in nats_files(seeds).items()})
+    files, ports = on_loopback({name: text + patience for name, text in nats_files(batch).items()})
     with running([program("nats-server"), "-c"], files, ports, folder) as logs:
         for _ in range(300):
             time.sleep(0.1)
             log = logs["hub"].read_text()
-            if log.count("Leafnode connection created") - log.count("Leafnode connection closed") >= len(seeds):
+            if log.count("Leafnode connection created") - log.count("Leafnode connection closed") >= len(batch):
                 break
         return asyncio.run(observe())
 
@@ -180,7 +180,7 @@ def observe_leaves(seeds: range, folder: Path) -> list[tuple[set[tuple[str, str]
 def test_nats_leaf_nodes(tmp_path: Path) -> None:
     # More handshakes at once time out on a busy machine.
     batches = (SEEDS[start : start + 25] for start in range(0, len(SEEDS), 25))
-    observed = [result for seeds in batches for result in observe_leaves(seeds, tmp_path)]
+    observed = [result for batch in batches for result in observe_leaves(batch, tmp_path)]
     outcomes = Counter()
     for seed, (crossed, has_reply) in zip(SEEDS, observed, strict=True):
         predicted, problems = predict(nats_files(range(seed, seed + 1)), tmp_path, "2.15")

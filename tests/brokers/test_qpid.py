@@ -23,6 +23,7 @@ from momlint.tools.flow.topology import topologies_of
 from tests.brokers.processes import running
 from tests.readers.products.qpid.broker_links import auto, container, link_route, pull, push, rabbitmq
 from tests.readers.products.qpid.routers import section
+from tests.support.budget import seeds
 from tests.support.ports import free_ports
 from tests.tools.flow.traced import traced
 
@@ -136,7 +137,7 @@ def predicted(config: str, address: str, router_port: int, folder: Path) -> Coun
     )
 
 
-@pytest.mark.parametrize("seed", range(60))
+@pytest.mark.parametrize("seed", seeds(60))
 def test_a_real_router_delivers_as_predicted(seed: int, tmp_path: Path) -> None:
     draw = random.Random(f"qpid {seed}")
     router_port, broker_port = free_ports(2)

@@ -16,7 +16,7 @@ from typing import NamedTuple
 import pytest
 
 import momlint
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.timing import HANG_SECONDS, stretched
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("without_causes")]
@@ -144,7 +144,7 @@ def circles(rabbit, design, topic):
     return False
 
 
-@pytest.mark.parametrize("seed", range(20) if ALL else [3])
+@pytest.mark.parametrize("seed", seeds(1, first=3))
 def test_rabbitmq_agrees_with_a_design(seed, rabbit, record_property):
     design = Design(seed)
     predicted = {topic: design.predict(topic) for topic in design.routes}

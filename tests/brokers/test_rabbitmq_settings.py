@@ -22,7 +22,7 @@ from tests.readers.products.rabbitmq.scenarios import (
     mixed_policy,
     queue_chain,
 )
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.timing import stretched
 
 pytestmark = pytest.mark.slow
@@ -144,7 +144,7 @@ def test_a_federated_queue_does_not_pull_for_another_federation_link(rabbit):
 def test_random_clients_and_permissions(rabbit, tmp_path, monkeypatch):
     """Run with ``-s`` to see the number of each outcome."""
     monkeypatch.chdir(tmp_path)
-    outcomes = sum((compare(rabbit, seed) for seed in range(200 if ALL else 10)), Counter())
+    outcomes = sum((compare(rabbit, seed) for seed in seeds(10)), Counter())
     print(dict(sorted(outcomes.items())))
     assert outcomes.keys() >= {"connection refused", "name missing", "name permitted", "name refused", "readable equal"}
 

@@ -18,7 +18,7 @@ from tests.brokers.edits.compose import services_of
 from tests.brokers.edits.namespaces import Sandbox
 from tests.brokers.edits.records import Deployment
 from tests.brokers.kafka import compose_file
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
 
@@ -37,14 +37,19 @@ def test_an_unedited_deployment_is_proved(deployment: Deployment) -> None:
     assert report.verdict.status is Status.PROVED, report.findings
 
 
-@bases
-@pytest.mark.exhaustive(len(WORKING))
+@pytest.mark.parametrize(
+    "deployment",
+    [
+        pytest.param(case, id=case.base, marks=() if case.base == "anonymous" else pytest.mark.release)
+        for case in WORKING
+    ],
+)
 def test_an_unedited_deployment_delivers(deployment: Deployment) -> None:
     (observation,) = kafka.observe([deployment], 10 * PATIENCE)
     assert observation.outcome == "nothing fails", observation.log
 
 
-@pytest.mark.parametrize("seed", range(16) if ALL else SEEDS)
+@pytest.mark.parametrize("seed", sorted({*seeds(1), *SEEDS}))
 def test_an_edit_gives_no_false_alarm_and_no_false_proof(seed: int) -> None:
     deployment = kafka.deployment(seed)
     report = check(deployment)

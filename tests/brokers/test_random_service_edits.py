@@ -13,9 +13,10 @@ from tests.brokers.edits import dotnet, spring
 from tests.brokers.edits.client_comparison import ClientResult, breaks, client_results
 from tests.brokers.edits.client_edits import working
 from tests.brokers.edits.comparison import check, describe
-from tests.support.budget import ALL
 
 pytestmark = pytest.mark.slow
+#: One deployment for each broker, and one for each kind of host.
+UNEDITED = ("kafka-options", "rabbitmq-profile", "web-environment", "worker-environment")
 
 
 @pytest.mark.parametrize(
@@ -24,8 +25,7 @@ pytestmark = pytest.mark.slow
     ids=["spring", "dotnet"],
 )
 def test_an_edit_gives_no_false_error(product: str, oracle: ModuleType, seeds: range) -> None:
-    # The sample has one deployment for each broker, or for each kind of host.
-    unedited = working(product) if ALL else working(product)[::2]
+    unedited = [deployment for deployment in working(product) if deployment.base in UNEDITED]
     deployments = [*unedited, *map(oracle.deployment, seeds)]
     observations = list(oracle.observe(deployments))
     for deployment, observation in zip(deployments, observations, strict=True):

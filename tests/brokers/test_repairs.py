@@ -11,7 +11,7 @@ from tests.brokers.nats_repairs import NatsServers
 from tests.brokers.repairs import Design, Network
 from tests.deployments.designs.kind_estates import ClusteredEstate, design_of, topology_text
 from tests.reference.nats import faults_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, write
 
 pytestmark = pytest.mark.slow
@@ -90,7 +90,7 @@ def failures_named(report, design, topic):
     return [*dict.fromkeys(named)] or [None, *design.failing]
 
 
-@pytest.mark.parametrize("seed", range(50 if ALL else 2))
+@pytest.mark.parametrize("seed", seeds(2))
 def test_no_proved_route_is_lost_and_each_failing_route_is(seed, tmp_path):
     wrong, _ = compare(Design(seed), tmp_path)
     assert wrong == []
@@ -164,7 +164,7 @@ def nats_report(estate):
 
 
 @pytest.mark.usefixtures("repository", "without_causes")
-@pytest.mark.parametrize("seed", range(70 if ALL else 2))
+@pytest.mark.parametrize("seed", seeds(2))
 def test_nats_clusters_lose_only_the_failing_routes(seed, tmp_path, record_property):
     """The servers pick their hubs and gateways themselves. From seed 60 on, one hub has other permissions."""
     estate, draw = ClusteredEstate(seed, most_servers=12), random.Random(seed)

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from tests.deployments.changes.effects.revisions import compared, nats_server
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
 
@@ -67,7 +67,7 @@ def random_update(chance):
 
 def test_the_api_server_refuses_the_same_updates(plane, tmp_path):
     refusals, predictions = {}, {}
-    for seed in range(100 if ALL else 20):
+    for seed in seeds(20):
         before, after = random_update(random.Random(seed))
         changes = compared(tmp_path / str(seed), yaml.safe_dump(before), yaml.safe_dump(after)).changes
         predictions[seed] = any(change.effect == "refused" for change in changes)

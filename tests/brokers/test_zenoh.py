@@ -16,7 +16,7 @@ from momlint.model.topology.covering import TopicIndex, covers
 from tests.analysers.routed.uplinks.designs import random_design
 from tests.brokers.edits.namespaces import outer_namespace
 from tests.brokers.processes import program
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
@@ -64,7 +64,7 @@ def test_an_edge_keeps_the_uplink_to_a_hub_that_is_cut_off(is_linked):
     assert bool(proved(design)) == (not faults) == is_linked
 
 
-@pytest.mark.parametrize("first", range(0, examples(200), 20))
+@pytest.mark.parametrize("first", range(0, 20 * SCALE, 20))
 def test_no_proved_route_is_lost_or_late(first):
     designs = [random_design(seed) for seed in range(first, first + 20)]
     proofs = [*map(proved, designs)]
@@ -84,7 +84,7 @@ def random_key(draw):
 def test_key_expressions_match_as_in_zenoh():
     zenoh = imported_zenoh()
     draw = random.Random(0)
-    for _ in range(examples(2000)):
+    for _ in range(200 * SCALE):
         keys = [random_key(draw) for _ in range(8)]
         real = {key: zenoh.KeyExpr.autocanonize(key) for key in keys}
         index = TopicIndex(keys, "zenoh")
