@@ -8,13 +8,7 @@ import tempfile
 from collections.abc import Mapping
 from random import Random
 
-from tests.support.budget import ALL
 from tests.support.repositories import check, verdict, write
-
-
-def seeds(count: int, full: int = 200):
-    """Return `count` seeds as test parameters, or `full` with MOMLINT_TEST_ALL=1."""
-    return range(full if ALL else count)
 
 
 def unlisted_name(random: Random) -> str:

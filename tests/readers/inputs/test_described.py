@@ -11,7 +11,7 @@ import pytest
 import momlint
 from tests.readers.inputs.packagings import PRODUCTS
 from tests.readers.inputs.packagings.common import random_network
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
 from tests.support.verdicts import verdict_in
@@ -230,9 +230,8 @@ def test_a_process_pool_gives_the_same_report():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(20 if ALL else 1))
+@pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("product", PRODUCTS)
-@pytest.mark.exhaustive(6)
 def test_adding_the_file_removes_no_finding_in_any_packaging(product, seed):
     """The file has today's flows, so it adds no finding either. A manifest over the same files removes none."""
     network = random_network(random.Random(f"{product} {seed}"))

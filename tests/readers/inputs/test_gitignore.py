@@ -9,7 +9,7 @@ import pytest
 
 from momlint.base.git_index import tracked_files
 from momlint.readers.inputs.discovery.discover import discover
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.repositories import check, codes, mosquitto, run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -37,7 +37,7 @@ def test_random_rules_agree_with_git():
     write({folder + name: mosquitto() for folder in FOLDERS for name in NAMES})
     git("init")
     git("add", "a/b/x.conf")
-    for _ in range(examples(200)):
+    for _ in range(20 * SCALE):
         rules = {f"{folder}.gitignore": "".join(random_rule(rng) for _ in range(4)) for folder in FOLDERS[:3]}
         write(rules)
         listed = git("ls-files", "-zco", "--exclude-standard", "*.conf").decode().split("\0")[:-1]

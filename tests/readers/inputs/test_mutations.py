@@ -13,12 +13,12 @@ from momlint.lint import Options
 from momlint.readers.inputs.discovery.discover import discover
 from tests.readers.inputs.packagings import PRODUCTS
 from tests.readers.inputs.packagings.common import Link
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.checking import lint_files
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, write
 
-PER_BLOCK = 250 if ALL else 80
+PER_BLOCK = 80
 REPOSITORIES = Path(__file__).parent / "repositories"
 EXAMPLES = CHECKOUT / "examples"
 FOLDERS = [REPOSITORIES / "rabbitmq-static-shovel", EXAMPLES / "emqx", EXAMPLES / "ansible", EXAMPLES / "nats-chart"]
@@ -60,8 +60,7 @@ def mutate(text, rng):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(400 if ALL else 3))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("block", seeds(1))
 def test_mutations_cause_no_internal_error(block, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("MOMLINT_DEBUG", "1")

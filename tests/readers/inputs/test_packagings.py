@@ -8,7 +8,7 @@ import pytest
 
 from tests.readers.inputs.packagings import PRODUCTS
 from tests.readers.inputs.packagings.common import random_network
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, verdict, write
 
 RENDERED = ("helm", "kustomize")
@@ -25,7 +25,7 @@ def result(folder, files):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(40 if ALL else 1))
+@pytest.mark.parametrize("seed", seeds(1))
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_findings_do_not_depend_on_the_packaging(product, seed, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

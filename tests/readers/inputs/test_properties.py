@@ -20,13 +20,14 @@ from momlint.tools.fixing.fixer import Fixer
 from momlint.tools.lsp.folder import Folder
 from momlint.tools.view.gathering import gather
 from tests.readers.inputs.environments import PRODUCTS, environment
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, inspect, mosquitto, run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
 every_product = pytest.mark.parametrize(
     "kind", [kind for kind in registry.LINKING_KINDS if not registry.PRODUCTS[kind].family.is_client]
 )
-seeded = pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 8))])
+seeded = pytest.mark.parametrize("seed", seeds(1))
 
 
 def findings_in(folder, findings):
@@ -40,7 +41,6 @@ def findings_in(folder, findings):
 @seeded
 @every_product
 @pytest.mark.slow
-@pytest.mark.exhaustive(7)
 def test_a_copied_environment_repeats_every_finding(kind, seed):
     files = environment(kind, Random(f"copy {kind} {seed}"))
     write(files, "prod")
@@ -58,7 +58,6 @@ def test_a_copied_environment_repeats_every_finding(kind, seed):
 @seeded
 @every_product
 @pytest.mark.slow
-@pytest.mark.exhaustive(5)
 def test_an_unrelated_deployment_changes_no_finding(kind, seed):
     random = Random(f"unrelated {kind} {seed}")
     write(environment(kind, random), "prod")
@@ -71,7 +70,6 @@ def test_an_unrelated_deployment_changes_no_finding(kind, seed):
 
 @seeded
 @every_product
-@pytest.mark.exhaustive(7)
 @pytest.mark.slow
 def test_every_command_sees_the_same_deployments(kind, seed, repository):
     random = Random(f"commands {kind} {seed}")
@@ -104,9 +102,10 @@ def test_every_command_sees_the_same_deployments(kind, seed, repository):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "runner", [["--jobs", "2"], ["--runner", "spark", "--spark", "local[2]"]], ids=["jobs", "spark"]
+    "runner",
+    [["--jobs", "2"], pytest.param(["--runner", "spark", "--spark", "local[2]"], marks=pytest.mark.release)],
+    ids=["jobs", "spark"],
 )
-@pytest.mark.exhaustive(2)
 def test_workers_see_the_same_deployments(runner):
     if "spark" in runner and not os.environ.get("MOMLINT_TEST_SPARK"):
         pytest.skip("needs Spark")
@@ -122,7 +121,6 @@ def test_workers_see_the_same_deployments(runner):
 @seeded
 @every_product
 @pytest.mark.slow
-@pytest.mark.exhaustive(5)
 def test_the_host_environment_and_dns_are_not_used(kind, seed, monkeypatch):
     files = environment(kind, Random(f"host {kind} {seed}"))
     hidden = next(iter(files)).partition("/")[0]

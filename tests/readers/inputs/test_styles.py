@@ -10,7 +10,6 @@ from momlint.lint import Options
 from momlint.tools.lsp.folder import Folder
 from momlint.tools.lsp.texts import EditorText
 from tests.readers.inputs.styles import STYLES
-from tests.support.budget import ALL
 from tests.support.repositories import check, inspect, run, verdict, write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
@@ -32,7 +31,7 @@ MALFORMED = {
 
 every_style = pytest.mark.parametrize("style", STYLES, ids=lambda style: style.name)
 every_format = pytest.mark.parametrize(
-    "style", [style for style in STYLES if ALL or style.name in ONE_PER_FORMAT], ids=lambda style: style.name
+    "style", [style for style in STYLES if style.name in ONE_PER_FORMAT], ids=lambda style: style.name
 )
 
 

@@ -41,7 +41,6 @@ def planted(report):
 
 @pytest.mark.parametrize("packaging", READ)
 @pytest.mark.parametrize("name", PRODUCTS)
-@pytest.mark.exhaustive(3)
 def test_a_wrong_port_is_found_or_the_broker_is_named(name, packaging):
     product = PRODUCTS[name]
     clean = checked(packaging(product.broker, product.client()))
@@ -114,7 +113,6 @@ def write_all(name):
         write(packaging(product.broker, product.client(port=7001)), packaging.__name__)
 
 
-@pytest.mark.exhaustive(3)
 @pytest.mark.parametrize("name", PRODUCTS)
 def test_the_keyword_filters_change_no_report(name, monkeypatch):
     write_all(name)

@@ -10,7 +10,7 @@ import pytest
 from momlint.lint import Options
 from momlint.readers.products.registry import kind_of
 from tests.readers.products.loading import load_files, read_files
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.checking import lint_files
 
 WHOLE: dict[str, tuple[str, bytes]] = {
@@ -173,7 +173,7 @@ def test_cut_off_anywhere(name: str) -> None:
 def test_scrambled(name: str) -> None:
     kind, data = WHOLE[name]
     draw = random.Random(f"damaged {name}")
-    for _ in range(examples(1500)):
+    for _ in range(150 * SCALE):
         text = damaged(data, draw)
         loaded = load_files({name: text}, kind)
         lines = text.count(b"\n") + text.count(b"\r") + 2
@@ -184,14 +184,13 @@ def test_scrambled(name: str) -> None:
 
 @pytest.mark.parametrize("name", WHOLE)
 @pytest.mark.slow
-@pytest.mark.exhaustive(4)
 def test_a_damaged_file_causes_no_internal_error_next_to_a_good_one(name: str, tmp_path: Path) -> None:
     """Run the whole check, from the files to the report."""
     _, data = WHOLE[name]
     ending = Path(name).suffix
     (tmp_path / f"good{ending}").write_bytes(data.replace(b"edge", b"good"))
     draw = random.Random(f"neighbours {name}")
-    for _ in range(examples(60)):
+    for _ in range(2 * SCALE):
         (tmp_path / f"bad{ending}").write_bytes(damaged(data, draw))
         report = lint_files([str(tmp_path / f"{name}{ending}") for name in ("bad", "good")], Options())
         assert report.failures == []

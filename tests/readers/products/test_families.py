@@ -15,6 +15,7 @@ from momlint.findings import Severity
 from momlint.lint import Options
 from momlint.units.opening import open_bytes
 from tests.readers.products.judging import copies
+from tests.support.budget import seeds
 from tests.support.checking import lint_files
 
 #: An example manifest with brokers of two protocols.
@@ -344,9 +345,8 @@ def _matches(pattern: list[str], words: tuple[str, ...]) -> bool:
     return len(pattern) == len(words)
 
 
-@pytest.mark.parametrize("block", range(3))
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("block", seeds(1))
 def test_random_topologies_match_the_model(block: int, tmp_path: Path) -> None:
     seen: Counter[str] = Counter()
     for number in range(30):

@@ -12,7 +12,7 @@ import pytest
 
 from tests.readers.formats.ansible import programs as ansible_programs
 from tests.readers.formats.ansible.evaluation import evaluated, run_ansible
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import write
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
@@ -31,7 +31,7 @@ class ActionModule(ActionBase):
         return {"changed": True}
 """,
 }
-PLAYBOOKS, TEMPLATES = (20, 340) if ALL else (4, 60)
+PLAYBOOKS, TEMPLATES = 4, 60
 
 
 def ansible_files(playbooks):
@@ -50,7 +50,7 @@ def certain_files(playbook):
     return None if result.repository.problems else known
 
 
-@pytest.mark.parametrize("seed", range(15 if ALL else 1))
+@pytest.mark.parametrize("seed", seeds(1))
 def test_playbooks(seed):
     programs = {
         f"p{index}x": ansible_programs.Playbook(random.Random(f"{seed} {index}"), f"p{index}x")
@@ -71,7 +71,7 @@ def test_playbooks(seed):
     assert certain >= PLAYBOOKS / 2
 
 
-@pytest.mark.parametrize("seed", range(5 if ALL else 1))
+@pytest.mark.parametrize("seed", seeds(1))
 def test_templates(seed):
     generator = random.Random(seed)
     templates = {

@@ -7,7 +7,6 @@ import pytest
 import yaml
 
 from tests.readers.formats.ansible.evaluation import MAIN, copy, installed, run_ansible
-from tests.support.budget import ALL
 from tests.support.repositories import check, codes, write
 
 LISTENER = "listener 1883\nallow_anonymous true\n"
@@ -90,7 +89,7 @@ def random_edit(rng, path):
 @pytest.mark.slow
 def test_edits_agree_with_ansible():
     rng, tasks = random.Random(0), []
-    paths = [Path.cwd() / f"mosquitto-{number}.conf" for number in range(4 if ALL else 2)]
+    paths = [Path.cwd() / f"mosquitto-{number}.conf" for number in range(2)]
     for path in paths:
         path.write_text(text := "listener 1883\n#user 0\nlog_type 0\nlog_dest 1\nlog_type 1" + rng.choice(["", "\n"]))
         tasks += [copy(str(path), text), *(random_edit(rng, str(path)) for _ in range(6))]

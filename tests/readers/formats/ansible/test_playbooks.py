@@ -11,7 +11,7 @@ from momlint.base.access import Access
 from momlint.readers.formats.ansible.projects import read
 from momlint.readers.inputs.packagings import known_products
 from tests.readers.formats.ansible.evaluation import installed
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.repositories import check, codes, inspect, run, verdict, write
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
@@ -196,7 +196,7 @@ def test_mutations_keep_problems_inside_their_files():
     files[TASKS] += SHOVELS + INSTALL.replace("b.conf.j2", "t.j2")
     write(files)
     generator = random.Random(27)
-    for _ in range(1_000 if ALL else 20):
+    for _ in range(20 * SCALE):
         name = generator.choice([TASKS, "site.yml", "inventory/hosts", "roles/r/templates/t.j2"])
         text = files[name]
         start, other = generator.randrange(len(text)), generator.randrange(len(text))

@@ -8,7 +8,8 @@ import yaml
 
 from momlint.readers.formats.allow_lists import allow_lists
 from tests.readers.formats.ansible.evaluation import run_ansible
-from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, seeds, unlisted_name
+from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, unlisted_name
+from tests.support.budget import seeds
 
 PLACES = (
     *("play", "block", "task", "loop", "loop_control", "template", "role_meta", "include_tasks", "include_vars"),
@@ -63,11 +64,11 @@ PROVED = {
 }
 
 
-@pytest.mark.parametrize("seed", seeds(len(PLACES)))
-@pytest.mark.exhaustive(3)
 @pytest.mark.slow
-def test_an_unlisted_name_decides_only_on_the_path_to_a_link(seed):
-    place, name = PLACES[seed % len(PLACES)], unlisted_name(Random(seed))
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize("place", PLACES)
+def test_an_unlisted_name_decides_only_on_the_path_to_a_link(place, seed):
+    name = unlisted_name(Random(seed))
     assert_decides(PROVED, role_files("relay", place, name))
     assert_irrelevant(PROVED, role_files("web", place, name))
 

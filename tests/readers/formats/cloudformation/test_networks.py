@@ -9,7 +9,7 @@ import pytest
 
 from momlint.findings import OWN_FAULT
 from tests.readers.formats.token_mutation import mutated
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, codes, inspect, run, verdict, write
 
@@ -101,7 +101,7 @@ def test_json_and_its_secrets(data, start):
 @pytest.mark.slow
 @pytest.mark.parametrize("files", [{"stack.yaml": EXAMPLE}, {"stack.json": as_json({"Fn::Base64": {"Fn::Sub": XML}})}])
 def test_mutations_cause_no_internal_error(files):
-    for seed in range(examples(250)):
+    for seed in seeds(25):
         write(mutated(files, random.Random(seed)))
         report = check()
         assert all("no topology or broker" in failure for failure in report.failures), seed

@@ -7,7 +7,8 @@ import pytest
 
 from momlint.readers.formats.allow_lists import allow_lists
 from tests.readers.formats.terraform.insertions import inserted
-from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, seeds, unlisted_name, verdict_of
+from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, unlisted_name, verdict_of
+from tests.support.budget import seeds
 
 #: ``#path`` marks the places that can reach a link, and ``#aside`` those that cannot. ``Conduit=false`` duplicates.
 TEMPLATE = """

@@ -14,6 +14,7 @@ from momlint.base.access import Access
 from momlint.readers.formats.compose.projects import read
 from momlint.readers.inputs.packagings import known_products
 from tests.readers.formats.support import environment, write
+from tests.support.budget import seeds
 
 SERVICES = 8
 VARIABLES = {"GIVEN": "given", "BOTH": "command-line"}
@@ -102,8 +103,7 @@ def generate(random: Random) -> dict[str, str]:
     return files
 
 
-@pytest.mark.parametrize("seed", [*range(3), *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(3, 100))])
-@pytest.mark.exhaustive(9)
+@pytest.mark.parametrize("seed", seeds(12))
 def test_services_match_docker_compose(compose: str, seed: int) -> None:
     files = generate(Random(seed))
     write(files)

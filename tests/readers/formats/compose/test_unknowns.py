@@ -7,7 +7,8 @@ from random import Random
 import pytest
 import yaml
 
-from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, seeds, unlisted_name, verdict_of
+from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, unlisted_name, verdict_of
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, inspect, mosquitto, write
 
 CONFIG = "/mosquitto/config/mosquitto.conf"

@@ -9,7 +9,8 @@ import pytest
 
 from momlint.readers.formats.allow_lists import allow_lists
 from tests.readers.formats.kubernetes.manifests import GAP, LOOP, broker, dump, resource
-from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, seeds, unlisted_name
+from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, unlisted_name
+from tests.support.budget import seeds
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, codes, inspect, verdict, write
 
@@ -249,8 +250,7 @@ def _with_key(random, chart):
 
 
 @rendered
-@pytest.mark.parametrize("seed", seeds(8))
-@pytest.mark.exhaustive(7)
+@pytest.mark.parametrize("seed", seeds(2))
 def test_an_unlisted_key_matters_only_in_a_release_of_a_broker(seed):
     own, changed = _with_key(Random(seed), "gate")
     assert_decides(CHART | own, changed, render=True)

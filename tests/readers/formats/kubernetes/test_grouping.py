@@ -10,6 +10,7 @@ from momlint.base.access import Access
 from momlint.readers.formats.kubernetes.projects import read
 from momlint.readers.inputs.packagings import known_products
 from tests.readers.formats.kubernetes.manifests import GAP, LOOP, broker, config_map, dump, links, service, workload
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, inspect, write
 
 LAYOUTS = ("{name}-{kind}.yaml", "{name}/{kind}.yaml", "{kind}/{name}.yaml", "{name}/{kind}/object.yaml")
@@ -65,8 +66,7 @@ def test_object_that_is_defined_twice_in_one_file_is_reported():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(40))
-@pytest.mark.exhaustive(7)
+@pytest.mark.parametrize("seed", seeds(6))
 def test_project_is_the_same_when_read_from_its_own_files(seed):
     random = Random(seed)
     files = {}

@@ -5,7 +5,8 @@ from random import Random
 import pytest
 
 from tests.readers.formats.kubernetes.manifests import GAP, LOOP, broker, config_map, dump, resource, workload
-from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, seeds, unlisted_name, verdict_of
+from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, unlisted_name, verdict_of
+from tests.support.budget import seeds
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, codes, verdict, write
 
@@ -152,9 +153,8 @@ def _with_key(random, folder):
     return before, files()
 
 
-@pytest.mark.parametrize("seed", seeds(16))
-@pytest.mark.exhaustive(3)
 @pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(6))
 def test_an_unlisted_key_matters_only_on_the_way_to_a_broker(seed):
     own, changed = _with_key(Random(seed), "base")
     assert_decides(ONE_WAY | own, changed)

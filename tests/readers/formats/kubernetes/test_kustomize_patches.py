@@ -14,7 +14,7 @@ from momlint.readers.inputs.packagings import known_products
 from momlint.source.values import Table
 from tests.readers.formats.kubernetes.manifests import GAP, LOOP, broker, config_map, dump, marked, resource, service
 from tests.readers.formats.unlisted import verdict_of
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, codes, mosquitto, verdict, write
 
@@ -245,7 +245,7 @@ def content(body):
 @pytest.mark.slow
 def test_random_patches_give_the_objects_of_kustomize(tmp_path, monkeypatch):
     require_renderers()
-    count, applied = 1500 if ALL else 25, 0
+    count, applied = 25 * SCALE, 0
     for seed in range(count):
         (tmp_path / str(seed)).mkdir()
         monkeypatch.chdir(tmp_path / str(seed))

@@ -1,7 +1,6 @@
 """Objects with a field of the wrong type or with an odd value never cause an internal error."""
 
 import copy
-import os
 from random import Random
 
 import pytest
@@ -9,6 +8,7 @@ import pytest
 from momlint.readers.inputs.reading.brokers import read_projects
 from momlint.source.workspace import Workspace
 from tests.readers.formats.kubernetes.manifests import broker, config_map, dump, resource, service, workload
+from tests.support.budget import seeds
 from tests.support.repositories import check, write
 
 ODD = (
@@ -79,7 +79,7 @@ def places(value):
 )
 def test_mutations(kind, file, documents):
     write({"all.yaml": dump(*OBJECTS), "f": "c=d\n"})
-    for seed in range(400 if os.environ.get("MOMLINT_TEST_ALL") else 6):
+    for seed in seeds(6):
         random, changed = Random(seed), copy.deepcopy(documents)
         for parent, key in random.sample([*places(changed)], 2):
             parent[key] = random.choice(ODD)

@@ -13,6 +13,7 @@ from momlint.readers.formats.reachability import Creator, Direction, Namespace, 
 from momlint.source.decoding import Text
 from momlint.source.value_parsing import parse
 from momlint.source.values import PackagingFile
+from tests.support.budget import seeds
 
 NAMESPACES = {"default": {}, "mine": {"project": "myproject", "user": "alice"}, "other": {"user": "bob"}}
 PORT_NAMES = {"mqtt": ("TCP", 1883), "syslog": ("UDP", 1884)}
@@ -167,7 +168,7 @@ def random_spec(rng):
     return spec
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", seeds(4))
 @pytest.mark.slow
 def test_random_policies_agree_with_the_oracle(seed):
     rng, seen = random.Random(seed), set()

@@ -21,6 +21,7 @@ from tests.readers.formats.kubernetes.manifests import (
     service,
     workload,
 )
+from tests.support.budget import seeds
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
 
@@ -117,7 +118,7 @@ def test_cycle_of_bases():
 
 
 @real
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", seeds(8))
 def test_direct_reading_agrees_with_kustomize(seed):
     random = Random(seed)
     write({"in/base/kustomization.yaml": "resources: [all.yaml]\n", "in/base/all.yaml": dump(*broker("mq"))})

@@ -5,7 +5,8 @@ from random import Random
 import pytest
 
 from tests.readers.formats.kubernetes.manifests import broker, config_map, dump, resource, service, workload
-from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, seeds, unlisted_name, verdict_of
+from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, unlisted_name, verdict_of
+from tests.support.budget import seeds
 from tests.support.repositories import mosquitto
 
 HOST = "iot.example.org"

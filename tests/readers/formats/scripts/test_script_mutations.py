@@ -15,7 +15,7 @@ from momlint.readers.formats.scripts.containers import evaluate_containers
 from momlint.readers.formats.scripts.shell import state
 from momlint.readers.inputs.packagings import known_products
 from tests.readers.formats.scripts.shell_evaluation import CASES, PRELUDE
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.paths import TESTS
 from tests.support.repositories import check, write
 
@@ -42,7 +42,7 @@ def test_a_mutated_script_causes_no_internal_error(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(state, "MAX_STEPS", 5_000)  # Many mutations loop forever.
     write({"other/mosquitto.conf": "listener 1883\n"})  # A folder without any broker is a usage error.
-    for seed in range(15_000 if ALL else 100):
+    for seed in seeds(100):
         write({"a.sh": mutated(seed), "compose.yaml": COMPOSE if seed % 2 else "services: {}"})
         if seed % 25 == 0:
             assert check().failures == [], seed

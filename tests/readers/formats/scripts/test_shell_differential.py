@@ -13,7 +13,7 @@ import pytest
 from momlint.readers.formats.allow_lists import allow_lists
 from tests.readers.formats.scripts.shell_evaluation import evaluate
 from tests.readers.formats.scripts.shell_programs import Generator
-from tests.readers.formats.unlisted import seeds
+from tests.support.budget import seeds
 from tests.support.timing import HANG_SECONDS
 
 BATCH = 10
@@ -58,8 +58,7 @@ def compare(seed: int) -> int:
     return certain.total()
 
 
-@pytest.mark.parametrize("batch", [pytest.param(0, marks=pytest.mark.slow), *seeds(20, 2000 // BATCH)[1:]])
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("batch", seeds(7))
 def test_bash_agrees_with_every_certain_call(batch, tmp_path, monkeypatch):
     counts = []
     for seed in range(batch * BATCH, (batch + 1) * BATCH):

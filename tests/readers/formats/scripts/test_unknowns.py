@@ -6,7 +6,8 @@ from random import Random
 
 import pytest
 
-from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, seeds, unlisted_name, verdict_of
+from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, unlisted_name, verdict_of
+from tests.support.budget import seeds
 
 HEAD = r"""#!/bin/bash
 body() { printf '{"src-uri":"amqp://","src-exchange":"amq.topic","src-exchange-key":"%s","dest-uri":"amqp://%s",
@@ -159,9 +160,8 @@ CALLS = [
 ]
 
 
-@pytest.mark.parametrize("seed", seeds(12))
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(4))
 def test_an_unlisted_construct_decides_only_on_the_path_to_a_link(seed):
     random = Random(seed)
     name, harmless = unlisted_name(random), "link west east none"

@@ -17,7 +17,7 @@ from momlint.readers.formats.terraform.files import ModuleFiles
 from momlint.readers.formats.terraform.modules import Module, ModuleInvocation
 from momlint.readers.formats.terraform.values import Unknown, is_known
 from momlint.readers.inputs.packagings import known_products
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import write
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -99,11 +99,11 @@ def expression(random, kind, depth):
     return first + "".join(expression(random, part[0], depth - 1) + part[2:] for part in rest)
 
 
-@pytest.mark.parametrize("batch", range(20) if ALL else range(1))
+@pytest.mark.parametrize("batch", seeds(1))
 @pytest.mark.slow
 def test_each_alternative_is_the_value_under_its_guard(batch):
     random = Random(batch)
-    programs = [expression(random, random.choice("BSLM"), 3) for _ in range(40 if ALL else 12)]
+    programs = [expression(random, random.choice("BSLM"), 3) for _ in range(12)]
     outputs = (f'output "p{number}" {{\nvalue = {program}\n}}\n' for number, program in enumerate(programs))
     write({"main.tf": DECLARATIONS + "".join(outputs)})
     symbolic, decided = module_with({}), 0

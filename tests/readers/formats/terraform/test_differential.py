@@ -1,4 +1,4 @@
-"""Compares the evaluator with OpenTofu on random programs. ``MOMLINT_TEST_ALL=1`` runs 2,000 of them."""
+"""Compares the evaluator with OpenTofu on random programs."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from momlint.readers.formats.terraform.values import Unknown
 from momlint.readers.inputs.packagings import known_products
 from tests.readers.formats.terraform.programs import ERROR, MODULE, program
 from tests.readers.formats.terraform.tofu import plan
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import write
 
 BATCH = 200
@@ -24,10 +24,10 @@ BATCH = 200
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("repository")
-@pytest.mark.parametrize("batch", range(10) if ALL else (14, 20))
+@pytest.mark.parametrize("batch", [14, *seeds(1, first=20)])
 def test_opentofu_agrees_with_every_certain_value(batch):
-    seeds = range(batch * BATCH, (batch + 1) * BATCH)
-    write({"main.tf": "".join(map(program, seeds)), "child/main.tf": MODULE})
+    batch_seeds = range(batch * BATCH, (batch + 1) * BATCH)
+    write({"main.tf": "".join(map(program, batch_seeds)), "child/main.tf": MODULE})
     outputs = json.loads(plan())["planned_values"]["outputs"]
     files = ModuleFiles(Access("."))
     module = Module(
@@ -37,7 +37,7 @@ def test_opentofu_agrees_with_every_certain_value(batch):
         ModuleInvocation({}),
     )
     assert not module.declared.problems
-    values = {seed: module[f"p{seed}"] for seed in seeds}
+    values = {seed: module[f"p{seed}"] for seed in batch_seeds}
     certain = {seed: value for seed, value in values.items() if not isinstance(value, Unknown) and not value.unknown}
     print(f"{len(certain)} certain, of which {list(certain.values()).count(ERROR)} are errors")
     expected = {seed: outputs[f"p{seed}"].get("value") for seed in certain}

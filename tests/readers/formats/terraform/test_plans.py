@@ -22,7 +22,7 @@ from momlint.readers.formats.terraform.planned import PlannedModule, declares
 from momlint.readers.formats.terraform.plans import TerraformPlan
 from momlint.readers.inputs.packagings import known_products
 from tests.readers.formats.terraform import tofu
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -268,7 +268,7 @@ def test_a_truncated_plan_is_a_gap():
 
 @pytest.mark.slow
 def test_values_of_other_types_cause_no_internal_error():
-    for seed in range(examples(400)):
+    for seed in seeds(40):
         random = Random(seed)
         plan = json.loads(random.choice([shovels(), amazon_mq(False), amazon_mq(True)]))
         parents = [plan]

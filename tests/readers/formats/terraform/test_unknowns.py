@@ -10,7 +10,8 @@ from momlint.readers.formats.terraform.functions import FUNCTIONS
 from momlint.readers.formats.terraform.text_functions import TEXT_FUNCTIONS
 from tests.readers.formats.terraform.insertions import inserted
 from tests.readers.formats.terraform.tofu import tofu
-from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, seeds, unlisted_name, verdict_of
+from tests.readers.formats.unlisted import assert_decides, assert_irrelevant, unlisted_name, verdict_of
+from tests.support.budget import seeds
 
 
 def shovel(own, peer, key, meta=""):

@@ -13,7 +13,7 @@ from momlint.readers.formats.request_bodies import plain_value
 from momlint.readers.formats.terraform.reading import read
 from momlint.readers.inputs.packagings import known_products
 from tests.readers.formats.token_mutation import mutated
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, inspect, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -362,7 +362,7 @@ def test_limits(name):
     "files", [PAIR | {"terraform.tfvars": "back = true"}, MACHINES, AMAZON_MQ, {"main.tf": POLICY}]
 )
 def test_mutations_cause_no_internal_error(files):
-    for seed in range(examples(250)):
+    for seed in seeds(25):
         write(mutated(files, random.Random(seed)))
         report = check()
         assert all("no topology or broker" in failure for failure in report.failures), seed

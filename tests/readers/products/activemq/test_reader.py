@@ -18,7 +18,7 @@ from tests.readers.products.activemq.configs import broker, listed, mixed, to
 from tests.readers.products.judging import copies, relay_of_files
 from tests.readers.products.memory_files import read_bytes
 from tests.readers.products.told import codes, verdict
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.checking import lint_files
 
 
@@ -398,9 +398,8 @@ def _random_name(rng: random.Random, *, wild: bool) -> str:
     return ".".join(words)
 
 
-@pytest.mark.parametrize("seed", range(examples(300)))
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(10))
 def test_copies_match_the_simulation(seed: int) -> None:
     rng = random.Random(f"activemq {seed}")
     names = [f"n{number}" for number in range(rng.randint(2, 5))]
@@ -492,9 +491,8 @@ class _Listening(_Simulated):
             self.connectors = kept
 
 
-@pytest.mark.parametrize("seed", range(examples(300)))
-@pytest.mark.exhaustive(3)
 @pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(10))
 def test_subscriptions_propagate_up_to_the_consumer_ttl(seed: int) -> None:
     rng = random.Random(f"consumers {seed}")
     names = [f"n{number}" for number in range(rng.randint(2, 5))]

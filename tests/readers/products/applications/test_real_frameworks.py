@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from tests.readers.products.applications.reading import addresses, built_sessions
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.jars import class_path
 from tests.support.timing import HANG_SECONDS
 
@@ -169,8 +169,8 @@ def nested(values):
 @pytest.mark.slow
 def test_the_real_frameworks_agree_on_the_effective_address(tmp_path):
     java = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", class_path("frameworks")]
-    applications = {f"spring-{seed}": SpringApplication(seed) for seed in range(200 if ALL else 60)}
-    applications |= {f"quarkus-{seed}": QuarkusApplication(seed) for seed in range(100 if ALL else 30)}
+    applications = {f"spring-{seed}": SpringApplication(seed) for seed in seeds(60)}
+    applications |= {f"quarkus-{seed}": QuarkusApplication(seed) for seed in seeds(30)}
     ours = {name: application.address_in_momlint(tmp_path / name) for name, application in applications.items()}
     command = [*java, Path(__file__).with_name("EffectiveAddress.java"), *(tmp_path / name for name in applications)]
     run = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=HANG_SECONDS, check=False)

@@ -19,7 +19,7 @@ from tests.readers.products.judging import copies, relay_of_files
 from tests.readers.products.memory_files import read_bytes
 from tests.readers.products.told import codes, verdict
 from tests.readers.products.told import told as told_in
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.checking import lint_files
 
 #: The line where a test's XML starts.
@@ -543,7 +543,7 @@ def test_copies_match_the_simulation() -> None:
     """Compare each message's copies in random networks of federations, bridges and clusters."""
     rng = random.Random("artemis")
     seen: Counter[str] = Counter()
-    for _ in range(examples(200)):
+    for _ in range(20 * SCALE):
         made = random_topology(rng)
         files = files_of(made)
         relay = relay_of_files(files, "artemis")
@@ -554,8 +554,8 @@ def test_copies_match_the_simulation() -> None:
                 found = copies(relay, name, address, twice=sum(expected[1].values()) < 8)
                 assert found == expected, (files, name, address)
                 seen[expected[0]] += 1
-    assert seen["loops"] >= examples(20)
-    assert seen["ends"] >= examples(200)
+    assert seen["loops"] >= 2 * SCALE
+    assert seen["ends"] >= 20 * SCALE
 
 
 def diverting(name: str, target: str) -> str:

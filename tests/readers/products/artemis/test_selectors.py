@@ -7,7 +7,7 @@ import pytest
 
 from tests.readers.products.artemis.configs import bridge, broker, cluster, federation, policy
 from tests.readers.products.artemis.reports import faults, report, sent
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, inspect, verdict, write
 
 pytestmark = pytest.mark.slow
@@ -70,11 +70,11 @@ def test_filters_stay_open_beyond_the_address_limit(monkeypatch):
     assert [entry["status"] for entry in inspect()[0]["inputs"]] == ["partial", "read"]
 
 
-@pytest.mark.parametrize("seed", range(examples(150)))
-@pytest.mark.exhaustive(2)
-def test_a_verdict_holds_whether_the_filter_passes_everything_or_nothing(seed):
+@pytest.mark.parametrize("seed", seeds(4))
+@pytest.mark.parametrize("has_cluster", [False, True])
+def test_a_verdict_holds_whether_the_filter_passes_everything_or_nothing(seed, has_cluster):
     draw = random.Random(seed)
-    bodies = {"a": cluster("b"), "b": cluster("a"), "c": ""} if seed % 2 else dict.fromkeys("abc", "")
+    bodies = {"a": cluster("b"), "b": cluster("a"), "c": ""} if has_cluster else dict.fromkeys("abc", "")
     steps = draw.sample([*itertools.permutations(itertools.product("abc", "xy"), 2)], 4)
     for number, ((name, source), (peer, target)) in enumerate(steps):
         more = FILTER if number == 3 else ""

@@ -20,7 +20,7 @@ from momlint.readers.products.aws.filters.matching import matches
 from momlint.readers.products.aws.filters.model import FilteredMessage, FilterScope, MessagePattern, Value
 from momlint.readers.products.aws.filters.parsing import MalformedPattern, parse_pattern
 from momlint.readers.products.aws.filters.values import classes_of, classify
-from tests.support.budget import ALL
+from tests.support.budget import SCALE, seeds
 
 
 def rule(value: object) -> MessagePattern:
@@ -185,11 +185,12 @@ def filled(value: Any, text: str) -> Any:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(40 if ALL else 4))
-@pytest.mark.exhaustive(4)
-def test_z3_agrees_with_the_matcher(seed: int) -> None:
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize("event", [False, True])
+@pytest.mark.parametrize("symbols", [False, True])
+def test_z3_agrees_with_the_matcher(seed: int, event: bool, symbols: bool) -> None:
     """Each example matches, and no random message refutes a proof, whatever text replaces the symbol."""
-    rng, event, symbols = random.Random(seed), seed % 2 == 0, seed % 4 == 3 or seed % 8 == 2
+    rng = random.Random(seed)
     scopes = [FilterScope.EVENT] * 3 + [FilterScope.ATTRIBUTES] if event else [FilterScope.BODY, FilterScope.ATTRIBUTES]
     outcomes: Counter[str] = Counter()
     for _ in range(100):
@@ -230,7 +231,7 @@ def test_every_short_value_has_a_class() -> None:
     values: list[Value] = ["".join(chars) for size in range(5) for chars in itertools.product("aAbc", repeat=size)]
     values += [*(number / 4 for number in range(-8, 17)), *(f"10.0.0.{host}" for host in range(17)), True, False, None]
     complete = 0
-    for _ in range(1_000 if ALL else 150):
+    for _ in range(150 * SCALE):
         patterns = [
             parse_pattern(random_pattern(rng, FilterScope.BODY, symbols=False), FilterScope.BODY) for _ in range(2)
         ]

@@ -14,7 +14,7 @@ from momlint.readers.products.aws.filters.model import FieldAbsent, FilterScope,
 from momlint.readers.products.aws.filters.parsing import parse_pattern
 from tests.readers.products.aws.deployments import EVENTS, SNS, Deployment, allow
 from tests.readers.products.aws.large_filters import LISTS, fan, long_pattern
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.repositories import check, codes, write
 
 pytestmark = [pytest.mark.usefixtures("repository"), pytest.mark.slow]
@@ -30,7 +30,7 @@ ENTRIES = [
 
 def test_a_list_accepts_what_one_of_its_tests_accepts():
     rng = random.Random(0)
-    for _ in range(2_000 if ALL else 200):
+    for _ in range(200 * SCALE):
         (condition,) = parse_pattern({"field": rng.sample(ENTRIES, 4)}, FilterScope.EVENT).conditions
         tests = tuple(test for test in condition.tests if not isinstance(test, FieldAbsent | UnknownTest))
         for value in (*TEXTS, "AB", "bab", "10.0.0.1", -1, 0, 1, 2, 2.5, 3, True, None):

@@ -1,6 +1,5 @@
 """The verdict on each kind of link, in every format. The expected values follow AWS's documentation."""
 
-import os
 import random
 
 import pytest
@@ -15,6 +14,7 @@ from tests.readers.products.aws.deployments import (
     allow,
     random_deployment,
 )
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -210,7 +210,6 @@ def assert_verdict(deployment, form, expected):
 
 @pytest.mark.parametrize("form", FORMATS)
 @pytest.mark.parametrize("name", CASES)
-@pytest.mark.exhaustive(3)
 def test_every_format_gives_the_verdict(name, form):
     (build, expected), deployment = CASES[name], Deployment()
     build(deployment)
@@ -270,10 +269,10 @@ def test_a_variable_names_the_account(form, account, expected):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(100 if os.environ.get("MOMLINT_TEST_ALL") else 15))
-@pytest.mark.exhaustive(2)
-def test_removing_a_needed_grant_gives_a_finding(seed):
-    form, (clean, grants) = FORMATS[seed % len(FORMATS)], random_deployment(seed)
+@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.parametrize("form", FORMATS)
+def test_removing_a_needed_grant_gives_a_finding(form, seed):
+    clean, grants = random_deployment(seed)
     assert_verdict(clean, form, [])
     write(random_deployment(seed, without=random.Random(seed).randrange(grants))[0].files(form))
     assert codes(check()) in (ERROR, ["MOM811 warning"])

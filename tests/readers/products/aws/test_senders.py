@@ -297,7 +297,6 @@ def files_of(name, form):
     return deployment.files(form)
 
 
-@pytest.mark.exhaustive(3)
 @pytest.mark.parametrize("form", FORMATS)
 @pytest.mark.parametrize("name", CASES)
 def test_every_format_gives_the_verdict(name, form):

@@ -8,7 +8,7 @@ import yaml
 
 from tests.readers.products.kafka.clients import client, hops, random_acl
 from tests.readers.products.kafka.strimzi_clusters import acl, resource, secured, user
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, write
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -134,9 +134,7 @@ def authorises(entries, kind, name, operation, address):
 @pytest.mark.slow
 def test_random_grants_agree_with_the_oracle():
     generator, names = random.Random(1), ["a", "ab", "a.b", "a.bc", "b", "A"]
-    users = {
-        f"u{n}": [random_acl(generator) for _ in range(generator.randint(0, 7))] for n in range(1000 if ALL else 80)
-    }
+    users = {f"u{n}": [random_acl(generator) for _ in range(generator.randint(0, 7))] for n in seeds(80)}
     uses = {"TOPICS": ",".join(names)}
     write({
         "all.yaml": secured() + "".join(user(name, *entries) for name, entries in users.items()),

@@ -19,7 +19,7 @@ from tests.readers.products.judging import copies, relay_of_files
 from tests.readers.products.kafka.mirror_flows import IDENTITY, accepted, clusters, flow
 from tests.readers.products.memory_files import read_bytes
 from tests.readers.products.told import codes, verdict
-from tests.support.budget import examples
+from tests.support.budget import SCALE, seeds
 from tests.support.checking import lint_files
 from tests.support.repositories import check, write
 from tests.support.verdicts import verdict_text
@@ -69,7 +69,7 @@ def test_wildcards_for_regular_expressions(expression: str, expected: list[str] 
 def test_wildcards_match_what_the_expressions_match() -> None:
     rng = random.Random("globs")
     said = 0
-    for _ in range(examples(4000)):
+    for _ in range(400 * SCALE):
         expression = "".join(
             rng.choice(["a", "b", ".", ".*", ".+", "|", "(", ")", "?", "[ab]", r"\.", "-", "(a|b)"])
             for _ in range(rng.randint(1, 7))
@@ -314,9 +314,8 @@ def _simulate(rules: list[Rule], at: str, topic: str) -> tuple[str, dict[tuple[s
     return ended, dict(arrived) if ended == "ends" else {}
 
 
-@pytest.mark.parametrize("seed", range(examples(200)))
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(7))
 def test_copies_match_the_simulation(seed: int) -> None:
     rng = random.Random(f"mm2 {seed}")
     names = ["A", "B", "C", "D"][: rng.randint(2, 4)]

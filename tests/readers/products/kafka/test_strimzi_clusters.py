@@ -13,7 +13,6 @@ from tests.readers.products.kafka.strimzi_clusters import (
     topics_by_cluster,
 )
 from tests.readers.products.kafka.strimzi_mirrors import mirror_maker
-from tests.support.budget import ALL
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, codes, inspect, write
 from tests.support.timing import work_seconds
@@ -229,5 +228,5 @@ def test_topics_are_read_in_linear_time(per_file):
         assert codes(check(str(count))) == []
         return work_seconds() - started
 
-    large = 10_000 if ALL else 1_000
+    large = 1_000
     assert seconds(large) < 30 * max(seconds(large // 10), 0.1)

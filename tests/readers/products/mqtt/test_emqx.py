@@ -19,7 +19,7 @@ from tests.readers.products.judging import copies, relay_of_files
 from tests.readers.products.memory_files import read_bytes
 from tests.readers.products.told import codes, verdict
 from tests.reference.bridged_topics import matches
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.checking import lint_files
 
 
@@ -340,7 +340,7 @@ def _simulate(bridges: list[_Bridge], at: str, topic: str) -> tuple[str, dict[tu
     return "ends", dict(arrived)
 
 
-@pytest.mark.parametrize("seed", range(examples(250)))
+@pytest.mark.parametrize("seed", seeds(25))
 def test_copies_are_those_of_a_simulation(seed: int) -> None:
     rng = random.Random(f"nanomq {seed}")
     names = ["n1", "n2", "n3", "n4"][: rng.randint(2, 4)]

@@ -11,7 +11,7 @@ from collections import Counter
 import pytest
 
 import momlint
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.repositories import codes, mosquitto, run, write
 
 LOOP, TWICE, INCOMPLETE, MAY_LOOP = ["MOM801 error"], ["MOM804 warning"], ["MOM816 note"], ["MOM816 warning"]
@@ -184,7 +184,7 @@ def deliveries(rules, topic, path=()):
     return copies
 
 
-@pytest.mark.parametrize("seed", range(examples(200)))
+@pytest.mark.parametrize("seed", seeds(20))
 @pytest.mark.slow
 def test_random_rules_agree_with_a_simulation(seed, found):
     chance, topics = random.Random(seed), [f"{first}/{second}" for first in "abc" for second in "xy"]

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from momlint.readers.products.mqtt import unknown_topics
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, mosquitto, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -139,7 +139,7 @@ def faults(report):
 @pytest.mark.slow
 def test_each_claim_holds_for_concrete_values():
     claims = Counter()
-    for seed in range(800 if ALL else 13):
+    for seed in seeds(13):
         rng = random.Random(seed)
         files = {f"{name}.conf": random_broker(rng, name) for name in "pqr"}
         if "$" not in "".join(files.values()):

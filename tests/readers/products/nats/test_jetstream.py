@@ -115,10 +115,9 @@ def checked(*arguments, **options):
     return check()
 
 
-@pytest.mark.parametrize("form", [FORMS[0], *(pytest.param(form, marks=pytest.mark.slow) for form in FORMS[1:])])
+@pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("name", TWINS)
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
 def test_a_fault_is_reported_and_its_twin_is_proved(name, form):
     expected, faulty, corrected = TWINS[name]
     report = checked(*faulty, form)

@@ -18,9 +18,8 @@ from tests.readers.products.nats.refused_streams import (
 from tests.support.repositories import check, codes, write
 
 
-@pytest.mark.parametrize("form", [FORMS[0], *(pytest.param(form, marks=pytest.mark.slow) for form in FORMS[1:])])
+@pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("case", CASES)
-@pytest.mark.exhaustive(3)
 def test_a_refused_stream_is_an_error(case, form, tmp_path):
     servers, streams, reason = CASES[case]
     write(deployment(servers, [(f"{login_for(servers)}n1", config) for config in streams], form), tmp_path)

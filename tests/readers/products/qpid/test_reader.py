@@ -19,6 +19,7 @@ from momlint.run.reading import ReadingOptions
 from momlint.run.workers.inventory import tables_of
 from tests.readers.products.qpid.routers import check, codes, manifest, router, section, to
 from tests.readers.products.told import verdict
+from tests.support.budget import seeds
 from tests.support.checking import lint_files
 from tests.support.paths import CHECKOUT, TESTS
 from tests.support.verdicts import verdict_text
@@ -185,8 +186,7 @@ def distances(graph: nx.Graph) -> dict[tuple[str, str], int]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(40))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(14))
 def test_routes_and_cuts_agree_with_networkx(seed: int, tmp_path: Path) -> None:
     graph, files = random_network(seed)
     report = check(tmp_path, {"topology.yaml": manifest(graph, "failures: {tolerate: single-link}"), **files})

@@ -12,7 +12,7 @@ from momlint.readers.products.rabbitmq.syntax.patterns import safe_pattern
 from tests.readers.products.rabbitmq.applications import client_hops, compose_files
 from tests.readers.products.rabbitmq.definitions import binding, exchange, queue
 from tests.readers.products.rabbitmq.objects import COMPLETE, member, operator_objects
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.repositories import check, verdict, write
 
 URL = "amqp://packer:example-only@mq"
@@ -195,7 +195,7 @@ def test_the_index_finds_what_a_search_finds():
         "|",
     ]
     atoms += ["(ab|-c)", "(abc)?", "(?:b|abc)", "(?!abc)", "(a(bc|b))", "[ab|]", "^", "$", "(|ab)", "{", "(?i:ABC)"]
-    for _ in range(examples(5_000)):
+    for _ in range(500 * SCALE):
         pattern = "".join(choose.choices(atoms, k=choose.randint(1, 5)))
         if safe_pattern(pattern):
             assert index.matching(pattern) == sorted(filter(re.compile(pattern).search, names)), pattern

@@ -103,8 +103,7 @@ def test_a_client_of_a_node_with_small_frames_may_use_amqp_1_0():
     assert (finding.severity, "refuses every AMQP 0-9-1" in finding.message) == (Severity.WARNING, True)
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_real_nodes_agree():
     deployments = [deployment_of(name) for name in CASES]
     for deployment, observation in zip(deployments, rabbitmq.observe(deployments, patience=3), strict=True):

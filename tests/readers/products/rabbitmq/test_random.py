@@ -13,15 +13,13 @@ import pytest
 from tests.analysers.bridged import brute
 from tests.readers.products.rabbitmq.model import KEYS, definitions, published, random_clusters
 from tests.readers.products.rabbitmq.predictions import Judged, name_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 A_BLOCK = 20
-BLOCKS = (40, 3)
 
 
-@pytest.mark.parametrize("block", range(BLOCKS[0] if ALL else BLOCKS[1]))
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("block", seeds(1))
 def test_copies_match_the_simulation(block: int) -> None:
     rng = random.Random(f"rabbit {block}")
     seen: Counter[str] = Counter()
@@ -55,5 +53,5 @@ def test_copies_match_the_simulation(block: int) -> None:
                     assert again.many or again.arrivals == landed, where
                     seen["copies" if max(landed.values(), default=0) > 1 else "single"] += 1
     assert {"copies", "single"} <= set(seen)
-    # About one block in four has no loop. The blocks of the fast run each have one.
-    assert "loops" in seen or block >= BLOCKS[1]
+    # About one block in four has no loop. The first block has one.
+    assert "loops" in seen or block > 0
