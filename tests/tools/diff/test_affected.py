@@ -15,7 +15,7 @@ from momlint.analysers.bridged.model.form import relay_of
 from momlint.tools.fixing import deliveries
 from tests.analysers.bridged.brute import published
 from tests.analysers.bridged.engines import topology_of
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.repositories import run
 
 TOPICS = ["a", "a/a", "a/b", "b", "b/a", "b/a/b", "b/b", "c"]
@@ -74,7 +74,7 @@ def arrivals(text, origin, topic, exchange=None):
 def test_the_reductions_agree_with_simulation(steps, monkeypatch):
     monkeypatch.setattr(affected, "_STEPS", steps)
     rng, seen = random.Random(steps), Counter()
-    for _ in range(300 if ALL else 25):
+    for _ in range(25 * SCALE):
         before = edited(rng, random_fleet(rng))
         texts = [json.dumps(before), json.dumps(edited(rng, before))]
         relays = [relay_of(topology_of(text)) for text in texts]

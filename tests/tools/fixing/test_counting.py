@@ -12,17 +12,16 @@ import pytest
 from momlint.findings import Severity
 from momlint.lint import Options
 from tests.analysers.routed.checks.recovery_topologies import Row, plan
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.tools.fixing.counting import DAMAGES, fewest, outcomes
 from tests.tools.fixing.damaged_tables import DOUBLE, SINGLE, damaged, fix, found
 
 #: The number of topologies per fault count.
-_TOPOLOGIES = 100 if ALL else 3
+_TOPOLOGIES = 3 * SCALE
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("times", DAMAGES)
-@pytest.mark.exhaustive(2)
 def test_fixes_are_verified_and_minimal(times: int) -> None:
     results = list(islice(outcomes(random.Random(f"share {times}"), times), _TOPOLOGIES))
     assert not [result for result in results if result.is_worse]
@@ -38,7 +37,7 @@ def test_the_minimum_matches_exhaustive_search(times: int) -> None:
     """Validate the oracle itself against a slower exhaustive search."""
     rng = random.Random(f"measure {times}")
     counts = []
-    for recovery, oracle, _ in islice(damaged(rng, times, most=4), 40 if ALL else 6):
+    for recovery, oracle, _ in islice(damaged(rng, times, most=4), 6 * SCALE):
         colours = sorted(recovery.failures)
         if len(colours) > 5:
             continue

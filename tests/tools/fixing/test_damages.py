@@ -12,7 +12,7 @@ from collections import Counter
 import pytest
 
 from momlint.lint import Options
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.tools.fixing.damaged_tables import (
     DOUBLE,
     SINGLE,
@@ -23,14 +23,12 @@ from tests.tools.fixing.damaged_tables import (
     rows_of,
 )
 
-A_BLOCK = 20 if ALL else 6
-BLOCKS = 8 if ALL else 1
+A_BLOCK = 6
 
 
 @pytest.mark.parametrize(("times", "share"), [(1, SINGLE), (2, DOUBLE), (4, DOUBLE)])
-@pytest.mark.parametrize("block", range(BLOCKS))
+@pytest.mark.parametrize("block", seeds(1))
 @pytest.mark.slow
-@pytest.mark.exhaustive(2)
 def test_damaged_tables_are_fixed(times: int, share: float, block: int) -> None:
     rng = random.Random(1000 * times + block)
     correct = 0
@@ -53,7 +51,7 @@ def test_damaged_tables_are_fixed(times: int, share: float, block: int) -> None:
     assert correct >= share * A_BLOCK, (correct, A_BLOCK)
 
 
-@pytest.mark.parametrize("block", range(BLOCKS))
+@pytest.mark.parametrize("block", seeds(1))
 @pytest.mark.slow
 def test_fix_changes_the_fewest_routes(block: int) -> None:
     """Compare with exhaustive search on small topologies."""

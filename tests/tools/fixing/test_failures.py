@@ -15,6 +15,7 @@ import yaml
 from momlint.lint import Options
 from momlint.tools.fixing.fixer import Fixer
 from tests.analysers.routed.checks.recovery_topologies import Recovery, Row
+from tests.support.budget import seeds
 from tests.support.checking import lint_files
 from tests.tools.fixing.damaged_tables import RouteOracle, changed_rows, damaged, fix, random_plan, rows_of
 
@@ -45,7 +46,6 @@ def rows_in(text: str, delimiter: str) -> list[Row]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("delimiter", "line_end"), [(",", "\n"), (";", "\r\n")])
-@pytest.mark.exhaustive(2)
 def test_routes_in_csv_are_fixed(
     delimiter: str, line_end: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -106,9 +106,8 @@ def without_a_colour(recovery: Recovery, rng: random.Random) -> tuple[str, int]:
     return text.replace(declared[0], "", 1), colour
 
 
-@pytest.mark.parametrize("block", range(2))
 @pytest.mark.slow
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize("block", seeds(1))
 def test_a_colour_is_added(block: int) -> None:
     rng = random.Random(70 + block)
     for _ in range(5):

@@ -17,11 +17,10 @@ from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_answers import lost_routes, topology_with_tables
 from tests.reference.routed_generator import add_random_row, remove_random_row
 from tests.reference.routed_series import text_of
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.tools.fixing.damaged_tables import DOUBLE, SINGLE, fix, found
 
-A_BLOCK = 20 if ALL else 4
-BLOCKS = 8 if ALL else 1
+A_BLOCK = 4
 
 
 def problems(text):
@@ -33,8 +32,7 @@ def problems(text):
 @pytest.mark.slow
 @pytest.mark.parametrize(("times", "share"), [(1, SINGLE), (2, DOUBLE)])
 @pytest.mark.parametrize("sparse", [False, True])
-@pytest.mark.parametrize("block", range(BLOCKS))
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize("block", seeds(1))
 def test_damaged_tables_are_fixed(times, share, sparse, block):
     rng, tried, fully_fixed = random.Random(f"{times} {sparse} {block}"), 0, 0
     while tried < A_BLOCK:

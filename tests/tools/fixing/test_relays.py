@@ -15,11 +15,10 @@ import yaml
 from momlint.lint import Options, lint_bytes
 from tests.analysers.bridged.brute import Found, published, random_filter, random_overlay, random_topic
 from tests.reference.bridged_topics import matches
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.tools.fixing.damaged_tables import fix
 
 A_BLOCK = 30
-BLOCKS = 8 if ALL else 1
 
 
 def with_subscriptions(rng: random.Random, text: str) -> str:
@@ -67,7 +66,7 @@ def codes(text: str) -> list[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(BLOCKS))
+@pytest.mark.parametrize("block", seeds(1))
 def test_never_worse(block: int) -> None:
     rng = random.Random(4200 + block)
     gone = 0
@@ -122,7 +121,6 @@ def is_right(text: str, names: list[str]) -> bool:
 
 @pytest.mark.parametrize("more", [1, 2, 3])
 @pytest.mark.slow
-@pytest.mark.exhaustive(2)
 def test_fix_removes_the_fewest_links(more: int) -> None:
     """No smaller set of removed links fixes the topology."""
     rng = random.Random(more)

@@ -18,9 +18,10 @@ import yaml
 from momlint.findings import Severity
 from momlint.lint import Options
 from tests.analysers.bridged.brute import published
+from tests.support.budget import seeds
 from tests.tools.fixing.damaged_tables import fix, found
 
-A_BLOCK, BLOCKS = 6, 6
+A_BLOCK = 6
 #: One topic for each class that the filters distinguish.
 _TOPICS = ("a/x", "b/x", "c/x")
 _FILTERS = ("#", "#", "a/#", "b/#")
@@ -120,9 +121,8 @@ def smaller(links: list[Link], size: int) -> Iterator[tuple[int, list[Link]]]:
             yield lost, [changed.get(number, link) for number, link in enumerate(links)]
 
 
-@pytest.mark.parametrize("block", range(BLOCKS))
-@pytest.mark.exhaustive(2)
 @pytest.mark.slow
+@pytest.mark.parametrize("block", seeds(3))
 def test_no_smaller_fix_exists(block: int) -> None:
     rng = random.Random(f"smallest {block}")
     sizes: Counter[int] = Counter()

@@ -21,15 +21,15 @@ from momlint.findings.change_records import TopicDescription
 from tests.analysers.bridged.brute import GENERATORS, published, random_filter, random_topic
 from tests.analysers.bridged.engines import topology_of
 from tests.reference.bridged_topics import SEPARATORS, matches
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.tools.flow.traced import traced
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.parametrize("block", range(12 if ALL else 1)),
+    pytest.mark.parametrize("block", seeds(1)),
     pytest.mark.parametrize("generate", GENERATORS),
 ]
-PER_BLOCK = 25 if ALL else 12
+PER_BLOCK = 12
 
 
 def versions(rng: random.Random, generate: Callable[..., str]) -> tuple[str, str, dict[str, Any]]:

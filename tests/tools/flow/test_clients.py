@@ -19,7 +19,7 @@ from momlint.run.reading import ReadingOptions
 from momlint.tools.diff.matching import RepositoryVersion, match
 from momlint.tools.diff.review import review
 from momlint.tools.flow.topology import OpenedTopology, topologies_of
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 EDGES = ("e1", "e2", "e3")
 FILTERS = ("#", "a/#", "b/#", "a/+", "+/b", "a/b", "b/a/#")
@@ -69,7 +69,7 @@ def covers(change: ClientChange, topic: str) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(50)))
+@pytest.mark.parametrize("seed", seeds(5))
 def test_changed_rights_are_exactly_the_reported_topics(tmp_path: Path, seed: int) -> None:
     generator = random.Random(seed)
     rights = [tuple((pattern, generator.random() < 0.3) for pattern in generator.sample(FILTERS, 3)) for _ in range(2)]
@@ -85,7 +85,7 @@ def test_changed_rights_are_exactly_the_reported_topics(tmp_path: Path, seed: in
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(50)))
+@pytest.mark.parametrize("seed", seeds(5))
 def test_changed_deliveries_are_those_of_single_messages(tmp_path: Path, seed: int) -> None:
     generator = random.Random(seed)
     wanted = {node: generator.choice(FILTERS) for node in ("hub", *EDGES)}

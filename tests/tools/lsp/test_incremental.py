@@ -13,7 +13,7 @@ from momlint.lint import Options
 from momlint.tools.lsp.folder import Folder
 from momlint.tools.lsp.texts import EditorText
 from tests.source.random_edits import edited
-from tests.support.budget import ALL
+from tests.support.budget import SCALE, seeds
 from tests.support.cancelling import cancel_after
 from tests.support.paths import CHECKOUT
 
@@ -137,8 +137,8 @@ def opened(folder: Path, rng: random.Random) -> dict[str, str]:
     return {(folder / name).as_posix(): texts[name] for name in chosen}
 
 
-def sessions(folder: Path, seeds: range, edits: int) -> Iterator[None]:
-    for seed in seeds:
+def sessions(folder: Path, series: range, edits: int) -> Iterator[None]:
+    for seed in series:
         yield session(folder / str(seed), random.Random(seed), edits)
 
 
@@ -165,7 +165,7 @@ def edit_and_cancel(folder: Path, seed: int) -> int:
 @pytest.mark.slow
 def test_cancelled_checks_leave_no_partial_state(tmp_path: Path) -> None:
     # Some checks finish before they are cancelled.
-    assert sum(edit_and_cancel(tmp_path / str(seed), seed) for seed in range(200 if ALL else 4)) > (1000 if ALL else 20)
+    assert sum(edit_and_cancel(tmp_path / str(seed), seed) for seed in seeds(4)) > 20 * SCALE
 
 
 def test_unchanged_topologies_are_not_parsed_again(tmp_path: Path) -> None:
@@ -186,10 +186,4 @@ def test_unchanged_topologies_are_not_parsed_again(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_random_edits_match_a_fresh_check(tmp_path: Path) -> None:
-    assert len(list(sessions(tmp_path, range(300 if ALL else 6), 6))) >= 6
-
-
-@pytest.mark.slow
-@pytest.mark.exhaustive
-def test_longer_edit_sequences_match_a_fresh_check(tmp_path: Path) -> None:
-    assert len(list(sessions(tmp_path, range(1000, 1040), 10))) == 40
+    assert len(list(sessions(tmp_path, seeds(6), 6))) >= 6

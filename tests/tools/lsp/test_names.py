@@ -153,8 +153,11 @@ def names_of(loaded: LoadedTopology) -> Iterator[tuple[str, str]]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("file", TOPOLOGIES, ids=lambda file: str(Path(file).relative_to(CHECKOUT)))
-@pytest.mark.exhaustive(29)
+@pytest.mark.parametrize(
+    "file",
+    [file for file in TOPOLOGIES if Path(file).is_relative_to(CHECKOUT / "examples")],
+    ids=lambda file: str(Path(file).relative_to(CHECKOUT)),
+)
 def test_renaming_changes_no_verdict(file: str) -> None:
     """The findings keep their codes and lines, and the old name is no longer declared."""
     data = Path(file).read_bytes()

@@ -8,7 +8,7 @@ import pytest
 
 from momlint.findings import Position, Span
 from momlint.tools.lsp.texts import EditorEdit, EditorText, Spot, Stretch
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 ALPHABET = ["a", "ö", "𝕃", "🇬🇧", "\u2028", "\f", " ", "\n", "\r\n", "\r"]
 CODECS = {"utf-8": ("utf-8", 1), "utf-16": ("utf-16-le", 2), "utf-32": ("utf-32-le", 4)}
@@ -33,7 +33,7 @@ def index_of(text: str, spot: Spot, encoding: str) -> int:
 @pytest.mark.parametrize("encoding", CODECS)
 def test_positions_round_trip(encoding: str) -> None:
     rng = random.Random(encoding)
-    for _ in range(examples(300)):
+    for _ in range(30 * SCALE):
         text = random_text(rng)
         held = EditorText(text, encoding)
         for line, letters in enumerate(held.lines):
@@ -50,7 +50,7 @@ def test_positions_round_trip(encoding: str) -> None:
 @pytest.mark.parametrize("encoding", CODECS)
 def test_edits_make_the_new_text(encoding: str) -> None:
     rng = random.Random(encoding)
-    for _ in range(examples(300)):
+    for _ in range(30 * SCALE):
         old, new = random_text(rng), random_text(rng)
         text = old
         for edit in reversed(EditorText(old, encoding).edits(new)):

@@ -14,7 +14,7 @@ import yaml
 from momlint.base.access import Access
 from momlint.tools.studio.editing import Editing
 from momlint.units.opening import open_bytes
-from tests.support.budget import examples
+from tests.support.budget import SCALE, seeds
 
 ROUTED = """\
 momlint: 1
@@ -393,7 +393,7 @@ def bare(value: Any, key: str = "") -> Any:
 @pytest.mark.slow
 def test_removal_agrees_with_the_oracle() -> None:
     tried = 0
-    for seed in range(examples(300)):
+    for seed in seeds(30):
         rng = random.Random(seed)
         topology = topology_of(rng)
         text = dumped(topology, rng) + "\n"
@@ -413,7 +413,7 @@ def test_removal_agrees_with_the_oracle() -> None:
             (wanted if section == "brokers" else wanted["failures"]).setdefault(section, {})
         assert _filled(found) == _filled(wanted), f"seed {seed}: {kind} {name}\n{text}\n{after}"
         tried += 1
-    assert tried > examples(270)
+    assert tried > 27 * SCALE
 
 
 def _filled(topology: dict[str, Any]) -> dict[str, Any]:

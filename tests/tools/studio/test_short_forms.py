@@ -13,7 +13,7 @@ from momlint.source.patching import Unpatchable
 from momlint.tools.studio.editing import Editing
 from tests.model.topology.forms import FORMS, Data, as_yaml, long_form
 from tests.model.topology.marks import load_one
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.tools.studio.editing import edited
 
 LISTS = "momlint: 1\nbrokers: [a, b, c]  # all\nlinks:\n  - [a, b]  # old\ncolours: {green: [], red: [a -- b]}\n"
@@ -116,14 +116,14 @@ def meaning_after(text: str, change: Callable[[Editing], None]) -> object:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(60 if ALL else 10))
-@pytest.mark.exhaustive(3)
-def test_an_edit_means_the_same_in_every_form(seed: int) -> None:
+@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.parametrize("is_block", [False, True])
+def test_an_edit_means_the_same_in_every_form(seed: int, is_block: bool) -> None:
     rng = random.Random(seed)
     data = long_form(rng)
     data.get("failures", {}).pop("recovery", None)
     for change in random_edits(rng, data):
         expected = meaning_after(as_yaml(data), change)
         for form in FORMS:
-            text = as_yaml(form(data), block=seed % 2 == 0)
+            text = as_yaml(form(data), block=is_block)
             assert meaning_after(text, change) == expected, (change, text)

@@ -13,7 +13,7 @@ from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import PageOptions, SimulatedFailure, gather
 from tests.analysers.bridged.brute import published
 from tests.reference.bridged_topics import matches
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.tools.view.random_bridges import Topology, random_topology
 
 
@@ -147,9 +147,8 @@ def served(topology: Topology) -> tuple[dict[tuple[str, str, str], bool], bool]:
     return found, True
 
 
-@pytest.mark.parametrize("block", range(30 if ALL else 4))
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("block", seeds(2))
 def test_losses_agree_with_brute_force(block: int) -> None:
     rng = random.Random(f"relayed failures {block}")
     tried = something = 0

@@ -256,7 +256,7 @@ def test_everything_has_a_name_for_screen_readers(show: Open) -> None:
         assert set(named) <= set(ids)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_five_hundred_brokers_stay_responsive(show: Open, tmp_path: Path) -> None:
     rng = random.Random(3)
     n = 500

@@ -18,7 +18,7 @@ from momlint.tools.view import bridged, routed
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.results import RequirementSummary
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
 
@@ -85,7 +85,6 @@ def longest(topology: dict[str, Any], topic: dict[str, Any], failed: Sequence[st
 
 @pytest.mark.parametrize("is_sampled", [False, True], ids=["all-failures", "some-failures"])
 @pytest.mark.parametrize("is_bridged", [False, True], ids=["routed", "bridged"])
-@pytest.mark.exhaustive(3)
 def test_cells_agree_with_shortest_paths(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_bridged: bool, is_sampled: bool
 ) -> None:
@@ -93,7 +92,7 @@ def test_cells_agree_with_shortest_paths(
         monkeypatch.setattr(routed, "MAX_PROMISED", 0)
         monkeypatch.setattr(routed, "_SAMPLED", 1)
         monkeypatch.setattr(scenarios, "_MOST", 3)
-    for seed in range(examples(20 if is_bridged else 100)):
+    for seed in seeds(1 if is_bridged else 5):
         topology = random_ring(seed, is_bridged=is_bridged)
         picture = drawn(tmp_path, json.dumps(topology, indent=1))
         assert len(picture.requirements) == 3

@@ -9,7 +9,7 @@ from momlint.lint import Options
 from momlint.tools.view import routed_samples
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.page import page, svg
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.timing import HANG_SECONDS
 from tests.tools.view.browsers import find, needed, open_browser, text
 from tests.tools.view.case_series import DRAWINGS, candidates, compared
@@ -53,7 +53,6 @@ def texts(shapes):
 
 @pytest.mark.parametrize("has_mistake", [False, True])
 @pytest.mark.parametrize("name", ESTATES)
-@pytest.mark.exhaustive(3)
 def test_the_opening_picture_is_legible(browser, estate, name, has_mistake):
     content, address = estate(name, has_mistake=has_mistake)
     assert bool(content.report.summary.errors) == has_mistake
@@ -145,7 +144,7 @@ def test_a_topology_that_is_too_large_to_trace_keeps_its_overview(tmp_path, monk
 
 def test_each_error_of_generated_files_draws_its_case(browser, tmp_path):
     files, errors = candidates(), []
-    for _ in range(10 if ALL else 1):
-        errors += compared(browser, tmp_path, islice(files, 30 if ALL else 14))
+    for _ in range(SCALE):
+        errors += compared(browser, tmp_path, islice(files, 14))
     assert {name.partition("-")[0] for name, _, _ in errors} == {"bridged", "routed"}
     assert [(name, finding.code, flaws) for name, finding, flaws in errors if flaws] == []

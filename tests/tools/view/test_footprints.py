@@ -9,6 +9,7 @@ from momlint.analysers.bridged.answers import footprints
 from momlint.lint import Options
 from momlint.tools.view import bridged
 from momlint.tools.view.gathering import PageOptions, SimulatedFailure, gather
+from tests.support.budget import seeds
 
 FILTERS = [{"filter": "a/#"}, {"filter": "a/+/x"}, {"filter": "b/#"}, {"filter": "a/#", "strip": "a/", "add": "b/"}]
 FILTERS += [{"filter": "b/#", "add": "c/"}, {"filter": "#"}]
@@ -57,13 +58,13 @@ def contents(picture):
     return sorted(flows), sorted(deliveries), sorted(picture.topics)
 
 
-@pytest.mark.parametrize("seed", range(40))
-@pytest.mark.exhaustive(13)
 @pytest.mark.slow
-def test_sharing_changes_no_flow_and_no_path(seed, tmp_path, monkeypatch):
+@pytest.mark.parametrize("seed", seeds(2))
+@pytest.mark.parametrize("has_failure", [False, True])
+def test_sharing_changes_no_flow_and_no_path(seed, has_failure, tmp_path, monkeypatch):
     file = tmp_path / "topology.yaml"
     file.write_text(json.dumps(random_fleet(random.Random(seed))))
-    looking = PageOptions(SimulatedFailure(0, ("l0",), ()) if seed % 3 == 0 else None)
+    looking = PageOptions(SimulatedFailure(0, ("l0",), ()) if has_failure else None)
     options = Options(engine="graph", select=("MOM1",))
     (exact,) = gather([str(file)], options, looking=looking).pictures
     monkeypatch.setattr("momlint.analysers.bridged.answers.patterns.REDUCE_FROM", 0)
@@ -85,8 +86,7 @@ def test_the_leaves_of_a_hub_share_one_search(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(5))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(2))
 def test_topics_keep_their_receivers_beyond_the_limit_of_paths(seed, tmp_path, monkeypatch):
     file = tmp_path / "fleet.mom.yaml"
     file.write_text(json.dumps(random_fleet(random.Random(seed))))

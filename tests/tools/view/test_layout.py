@@ -32,7 +32,6 @@ PARTS = [(0, 1), (1, 2), (3, 4), (6, 7), (7, 8), (8, 6)]
         (3, [(0, 1), (0, 1), (1, 2), (2, 2)]),
     ],
 )
-@pytest.mark.exhaustive(3)
 def test_brokers_are_separate_and_inside_the_frame(brokers: int, links: list[tuple[int, int]]) -> None:
     layout = lay_out(((160, 28),) * brokers, tuple(Edge(*link, (60, 20)) for link in links))
     assert len(layout.centres) == brokers

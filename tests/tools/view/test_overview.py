@@ -114,7 +114,7 @@ def test_listed_brokers_share_a_box_by_their_first_word(tmp_path: Path) -> None:
     [
         pytest.param(STORES.replace("ms: 60", "ms: 53"), id="late"),
         pytest.param(PLANTS.replace("data/{n}", "date/{n}"), id="lost"),
-        pytest.param(ROUTERS, id="routers", marks=pytest.mark.exhaustive),
+        pytest.param(ROUTERS, id="routers", marks=pytest.mark.release),
     ],
 )
 def test_the_opening_picture_is_readable(browser: Browser, tmp_path: Path, topology: str) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import os
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -13,6 +12,7 @@ from paho.mqtt.client import topic_matches_sub
 from momlint.lint import Options
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.page import page
+from tests.support.budget import seeds
 from tests.tools.view.browsers import Browser, choose, find, links, needed, open_browser, text
 from tests.tools.view.topologies import mesh, ring
 
@@ -58,7 +58,7 @@ def show(browser: Browser, files: list[str]) -> None:
 
 
 @pytest.mark.parametrize("bridged", [False, True])
-@pytest.mark.parametrize("seed", range(15 if os.environ.get("MOMLINT_TEST_ALL") else 2))
+@pytest.mark.parametrize("seed", seeds(2))
 def test_fifty_long_names_have_no_collisions(browser: Browser, tmp_path: Path, seed: int, bridged: bool) -> None:
     show(browser, [str(mesh(tmp_path, seed, bridged=bridged))])
     assert browser.execute_script(COLLISIONS) == [50, 68, []]
@@ -104,7 +104,6 @@ def test_a_typed_topic_follows_its_route(browser: Browser, tmp_path: Path) -> No
 
 
 @pytest.mark.parametrize("remap", ["", ", add: x-"], ids=["levels", "characters"])
-@pytest.mark.exhaustive(2)
 def test_typed_topics_match_filters_as_in_paho(browser: Browser, tmp_path: Path, remap: str) -> None:
     filters = ["#", "a/#", "+/b", "a/+/ab", "+", "b/a", "$s/#"]
     lines = ["momlint: 1", "brokers: {a: , b: }", "routing: {protocol: relay, syntax: mqtt}", "links:"]

@@ -15,7 +15,7 @@ from momlint.lint import Options
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.page import svg
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.tools.view.deployments import TAKEOVER, fleet, gathered
 from tests.tools.view.random_bridges import random_topology
 
@@ -73,7 +73,7 @@ def test_a_large_fleet_shows_the_failure_and_the_route_at_fault(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(30 if ALL else 1))
+@pytest.mark.parametrize("block", seeds(1))
 def test_random_topologies_agree_with_the_verdict(block: int) -> None:
     rng = random.Random(f"drawn requirements {block}")
     for _ in range(8):

@@ -15,7 +15,7 @@ from momlint.tools.view import routed
 from momlint.tools.view.form import DrawnPath, DrawOptions, PairDelivery, Picture, SourceLocations
 from momlint.tools.view.gathering import gather
 from momlint.units.opening import open_bytes
-from tests.support.budget import examples
+from tests.support.budget import SCALE, seeds
 from tests.support.oracles import Oracle
 from tests.support.paths import CHECKOUT
 
@@ -201,7 +201,7 @@ def _fares(picture: Picture, state: int) -> dict[tuple[int, int], tuple[str, lis
 def test_tracing_one_scenario_agrees_with_tracing_all() -> None:
     """Check that on-demand tracing and reused paths give the same results as a full diagram."""
     seen = 0
-    for seed in range(examples(50)):
+    for seed in seeds(5):
         loaded, places = _loaded(_random_topology(seed).encode(), "random.yaml"), SourceLocations()
         whole = routed.draw(loaded, (), places)
         before = routed.draw(loaded, (), places, DrawOptions(None, 0))
@@ -218,7 +218,7 @@ def test_tracing_one_scenario_agrees_with_tracing_all() -> None:
             assert (picture.states[at].links, picture.states[at].brokers) == failure
             assert _fares(picture, at) == _fares(whole, number)
             seen += 1
-    assert seen > examples(50)
+    assert seen > 5 * SCALE
 
 
 @pytest.mark.parametrize("name", EXAMPLES)
@@ -231,7 +231,7 @@ def test_examples_agree_with_the_oracle(name: str) -> None:
 @pytest.mark.slow
 def test_random_topologies_agree_with_the_oracle() -> None:
     met: dict[str, int] = {}
-    for seed in range(examples(150)):
+    for seed in seeds(15):
         for status, times in _hold(_loaded(_random_topology(seed).encode(), "random.yaml")).items():
             met[status] = met.get(status, 0) + times
     assert {status for status, times in met.items() if times > 50} == {"ok", "moved", "lost", "cut"}
