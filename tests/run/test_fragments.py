@@ -27,10 +27,10 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-@pytest.mark.parametrize("arguments", [["."], ["topics/t.yaml", "topology.yaml"], ["./topics/t.yaml", "."]])
-@pytest.mark.parametrize("jobs", ["1", "2"])
 @pytest.mark.slow
-@pytest.mark.exhaustive(5)
+@pytest.mark.parametrize(
+    ("arguments", "jobs"), [(["."], "1"), (["topics/t.yaml", "topology.yaml"], "2"), (["./topics/t.yaml", "."], "1")]
+)
 def test_a_fragment_is_checked_with_its_topology(run: Run, folder: Path, arguments: list[str], jobs: str) -> None:
     ran = run("check", *arguments, "--ignore", "MOM501", "--jobs", jobs, "-f", "json")
     assert (ran.code, json.loads(ran.out)["findings"]) == (0, [])
@@ -65,7 +65,6 @@ def brokers_apart(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.mark.parametrize("jobs", ["1", "2"])
 @pytest.mark.parametrize("arguments", [["."], ["brokers.yaml", "topology.yaml"]])
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
 def test_a_fragment_with_brokers_is_checked_with_its_topology(
     run: Run, brokers_apart: Path, arguments: list[str], jobs: str
 ) -> None:

@@ -10,12 +10,11 @@ import pytest
 from momlint.lint import Options
 from momlint.tools.studio.session import StudioSession
 from tests.installation.hook_projects import commit, repository
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
-SHEETS = 500
 MARKER = "Zq7xKv"
 TOPOLOGY = """momlint: 1
 brokers:
@@ -126,7 +125,7 @@ def commands():
 
 @pytest.mark.slow
 def test_unused_columns_change_no_finding_and_no_verdict():
-    for seed in range(SHEETS if ALL else 20):
+    for seed in seeds(20):
         plain, noisy, marked = random_sheets(seed)
         assert outcome(plain) == outcome(noisy) == outcome(marked), seed
 
@@ -134,7 +133,7 @@ def test_unused_columns_change_no_finding_and_no_verdict():
 @pytest.mark.slow
 def test_an_unused_cell_reaches_no_output_and_no_cache_file(capsys, monkeypatch):
     monkeypatch.delenv("MOMLINT_NO_CACHE")
-    for seed in range(SHEETS if ALL else 4):
+    for seed in seeds(4):
         write({"topology.yaml": TOPOLOGY, "shops.csv": random_sheets(seed)[2]})
         assert MARKER not in outputs(capsys, commands()), seed
     assert "shop-1" in Path("page.html").read_text()

@@ -15,7 +15,7 @@ from momlint.run.checking import Run
 from momlint.version import __version__
 from tests.findings.masking.deployments import HALVES, PRODUCTS, deployment
 from tests.run.cache.cached_runs import BRIDGE, CHAIN, COMPOSE, LISTENER, mutate, write
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 from tests.support.verdicts import MIXED_STATES
 
@@ -256,12 +256,12 @@ MORE = "cloudformation", "ecs", "helm", "instructions", "kustomize", "mirrormake
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("example", FORMATS + MORE if ALL else FORMATS)
+@pytest.mark.parametrize("example", [*FORMATS, *(pytest.param(name, marks=pytest.mark.release) for name in MORE)])
 def test_reports_are_identical_after_random_changes(check, example):
     rng, hits = random.Random(example), 0
     shutil.copytree(CHECKOUT / "examples" / example, ".", dirs_exist_ok=True)
     write({"README.md": ""})
-    for _ in range(25 if ALL else 2):
+    for _ in range(2 * SCALE):
         check("-f", "json")
         hits += check.hit
         check("--changed", str(mutate(rng)))

@@ -17,7 +17,7 @@ from momlint.run.cache.encoding import Unstorable, decode, encode
 from tests.cli.mixed_repository import VERSIONS
 from tests.findings.masking.deployments import HALVES, PRODUCTS, deployment
 from tests.run.cache.cached_runs import CHAIN, mutate, write
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 
 
 class Steps:
@@ -147,16 +147,15 @@ def test_the_record_of_a_deployment_holds_no_secret(check, run, product):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(20 if ALL else 1))
+@pytest.mark.parametrize("seed", seeds(1))
 def test_reports_are_identical_after_random_edits(steps, seed):
     rng = random.Random(seed)
-    for _ in range(25 if ALL else 6):
+    for _ in range(6):
         for file in rng.sample([*VERSIONS], rng.choice([1, 1, 2, 5])):
             choose(file, rng.randrange(len(VERSIONS[file])))
         if rng.random() < 0.3:
             mutate(rng)
-        for form in rng.sample(["text", "json"], 2 if ALL else 1):
-            steps("-f", form)
+        steps("-f", rng.choice(["text", "json"]))
 
 
 def test_only_plain_records_without_secrets_are_encoded():

@@ -13,6 +13,7 @@ from momlint.run.cache.answers import MALFORMED
 from momlint.run.cache.quotations import QuotedSources
 from momlint.run.cache.snapshots import restored
 from tests.run.cache.cached_runs import LISTENER, mutate, write
+from tests.support.budget import seeds
 
 WORD = "qzvxkwjh"
 POD = """apiVersion: v1
@@ -119,7 +120,7 @@ def test_the_cache_holds_no_password_of_a_script(check, evaluated, conversion, p
     assert password not in stored
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", seeds(3))
 def test_random_edits_of_scripts(check, evaluated, seed):
     chance = random.Random(seed)
     reports = {str(check())}

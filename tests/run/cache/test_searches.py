@@ -9,7 +9,7 @@ import pytest
 from momlint.base import progress
 from momlint.readers.inputs.discovery import discover
 from tests.run.cache.cached_runs import CHAIN, mutate, write
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.evidence import client, compose
 from tests.support.paths import TESTS
 
@@ -123,7 +123,7 @@ def test_the_reports_of_a_journey_are_identical_after_random_changes(check, jour
         Path(file).unlink()
     shutil.copytree(TESTS / "journeys" / journey, ".", dirs_exist_ok=True)
     write({"tools/lint.sh": "gofmt .\n", "tools/prices.json": "[1]\n"})
-    for _ in range(25 if ALL else 3):
+    for _ in range(3 * SCALE):
         check("-f", "json")
         mutate(chance)
     assert check.entries()

@@ -17,7 +17,7 @@ from tests.reference.routed_generator import sound_topology
 from tests.reference.routed_series import text_of
 from tests.run.workers.gated import Copying
 from tests.run.workers.reports import rendered
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
 
@@ -45,7 +45,7 @@ def compare(tmp_path, monkeypatch):
 
 def test_random_specifications(compare):
     codes = set()
-    for seed in range(examples(150)):
+    for seed in seeds(15):
         runner = Copying(2)
         found = compare(text_of(with_specs(seed)), runner)
         if runner.units["CheckDestinations"]:
@@ -66,7 +66,7 @@ def test_latencies_of_dense_routes(compare, monkeypatch):
     monkeypatch.setattr(search, "_DENSE_ROUTES", 0)
     monkeypatch.setattr(search, "_FEW_TWINS", float("inf"))
     codes = set()
-    for seed in range(examples(100)):
+    for seed in seeds(10):
         rng, runner = Random(seed), Copying(3)
         topology = sound_topology(rng, topics=True, shared_topics=False, one_uplink=False, recovery=False)
         set_budgets(topology, rng)

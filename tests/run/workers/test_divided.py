@@ -27,7 +27,7 @@ from tests.run.workers.estates import bridged_estate, routed_estate, tree_with_s
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.run.workers.works import ScriptedWork
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.checking import lint_files
 
 FORMS = ("text", "json", "gitlab")
@@ -78,7 +78,7 @@ def notes_of_equal_check(file: Path, runner, driver: ChildSupervisor) -> list[st
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(150 if ALL else 3))
+@pytest.mark.parametrize("seed", seeds(3))
 def test_random_topologies_give_the_serial_report(guards, tmp_path: Path, seed: int) -> None:
     rng, file = Random(seed), tmp_path / "topology.yaml"
     if seed % 3 == 0:

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 
-@pytest.fixture(scope="module", params=["classic", pytest.param("connect", marks=pytest.mark.exhaustive)])
+@pytest.fixture(scope="module", params=["classic", pytest.param("connect", marks=pytest.mark.release)])
 def session(request: pytest.FixtureRequest, spark: OnSpark) -> Iterator[Any]:
     if request.param == "classic":
         yield spark.session.spark
@@ -51,7 +51,7 @@ def estate(tmp_path: Path) -> Path:
     return file
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_two_checks_share_a_session_and_leave_it_unchanged(session: Any, spark: OnSpark, estate: Path) -> None:
     settings = session.conf.getAll
     for has_mistake in (True, False):
@@ -92,7 +92,7 @@ def test_the_job_in_the_guide(
     assert capsys.readouterr().out == f"{estate} {error.code} 1\n"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_each_inventory_keeps_its_rows_on_the_executors(session: Any, estate: Path) -> None:
     first = momlint.inventory(estate, spark=session)
     estate.write_text("momlint: 1\nbrokers: [a, b]\nlinks: [[a, b]]\n")
@@ -124,7 +124,7 @@ def test_an_inventory_refuses_a_missing_input(session: Any, estate: Path) -> Non
         momlint.inventory([estate, estate.with_name("gone.yaml")], spark=session)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_a_missing_dependency_is_one_error(session: Any, estate: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(REQUIREMENTS, "absent", "absent-solver>=4")
     with pytest.raises(
@@ -133,7 +133,7 @@ def test_a_missing_dependency_is_one_error(session: Any, estate: Path, monkeypat
         momlint.check(estate, spark=session, engine="smt")
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_an_interrupt_cancels_the_job_and_keeps_the_session(session: Any, spark: OnSpark) -> None:
     interrupted = threading.Event()
 

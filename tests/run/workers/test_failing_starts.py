@@ -60,7 +60,7 @@ def test_a_setting_that_spark_refuses(needs_spark: None, tmp_path: Path) -> None
         ("spark.serializer=no.such.Class", "java.lang.ClassNotFoundException: no.such.Class"),
     ],
 )
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_settings_that_spark_refuses_once_it_has_started(
     setting: str, words: str, needs_spark: None, tmp_path: Path
 ) -> None:
@@ -73,9 +73,15 @@ def test_settings_that_spark_refuses_once_it_has_started(
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
-@pytest.mark.parametrize(("how", "code"), [("SIGTERM", 143), ("SIGHUP", 129), ("SIGINT", 130)])
-@pytest.mark.parametrize("at_work", [False, True])
-@pytest.mark.exhaustive(6)
+@pytest.mark.parametrize(
+    ("how", "code", "at_work"),
+    [
+        ("SIGTERM", 143, False),
+        pytest.param("SIGTERM", 143, True, marks=pytest.mark.release),
+        pytest.param("SIGHUP", 129, True, marks=pytest.mark.release),
+        pytest.param("SIGINT", 130, False, marks=pytest.mark.release),
+    ],
+)
 def test_a_signal_leaves_no_processes_or_files(
     how: str, code: int, at_work: bool, needs_spark: None, tmp_path: Path
 ) -> None:
@@ -145,7 +151,7 @@ def _parent_command(pid: int) -> bytes:
         return b""
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_workers_without_the_packages(needs_spark: None, tmp_path: Path) -> None:
     venv.create(tmp_path / "bare", with_pip=False)
     ran = check(tmp_path, PYSPARK_PYTHON=str(tmp_path / "bare" / "bin" / "python"))
@@ -168,12 +174,12 @@ print(threading.active_count())
 """
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_no_thread_outlives_its_session(needs_spark: None) -> None:
     assert subprocess.check_output([sys.executable, "-c", ENDED_SESSION, str(HANG_SECONDS)], text=True) == "1\n"
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_the_property_chooses_the_python_of_the_workers(needs_spark: None, tmp_path: Path) -> None:
     venv.create(tmp_path / "bare", with_pip=False)
     setting = f"spark.pyspark.python={tmp_path / 'bare' / 'bin' / 'python'}"

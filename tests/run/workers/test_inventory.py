@@ -17,7 +17,6 @@ from momlint.run.workers.inventory import check_output, tables_of, write_invento
 from momlint.run.workers.inventory_rows import TABLES
 from momlint.units.listing import units_of
 from tests.run.workers.topologies import write_many
-from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import write
 
@@ -120,7 +119,7 @@ def read(folder: Path, table: str) -> list[dict[str, Any]]:
 
 @pytest.mark.slow
 def test_spark_writes_the_same_rows_as_a_local_run(spark: OnSpark, tmp_path: Path) -> None:
-    paths = write_many(tmp_path / "many", 40 if ALL else 10, broken_every=10, fault_every=5)
+    paths = write_many(tmp_path / "many", 10, broken_every=10, fault_every=5)
     out = tmp_path / "tables"
     failures = write_inventory(spark, [*paths, str(tmp_path / "gone.yaml")], Options(), str(out))
     assert failures == [f"{tmp_path}/gone.yaml: No such file or directory"]

@@ -14,7 +14,7 @@ from tests.support.paths import CHECKOUT
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.exhaustive,
+    pytest.mark.release,
     pytest.mark.skipif(sys.platform != "linux", reason="reads /proc"),
 ]
 

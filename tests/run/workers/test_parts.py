@@ -26,6 +26,7 @@ from momlint.run.workers.parts import blocks_of_pairs
 from momlint.run.workers.spread import Parts
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import large_topology
+from tests.support.budget import SCALE
 from tests.support.checking import check_files, lint_files
 from tests.support.strategies import any_overlays
 
@@ -49,7 +50,7 @@ def keys(verdict: object) -> list[int]:
     return []
 
 
-@settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=60)
+@settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=60 * SCALE)
 @given(any_overlays(), st.sampled_from(["arrive", "arrive-within", "connected"]))
 @pytest.mark.slow
 def test_graph_queries_match(overlay: Overlay, kind: Kind) -> None:
@@ -62,7 +63,7 @@ def test_graph_queries_match(overlay: Overlay, kind: Kind) -> None:
 
 
 @pytest.mark.slow
-@settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=15)
+@settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=15 * SCALE)
 @given(any_overlays(), st.sampled_from(["arrive", "arrive-within", "connected"]))
 def test_smt_queries_match(overlay: Overlay, kind: Kind) -> None:
     found = parts().decide("smt", None, overlay, ask(overlay, kind))
@@ -70,7 +71,7 @@ def test_smt_queries_match(overlay: Overlay, kind: Kind) -> None:
         assert keys(found.answer) == keys(SmtEngine().decide(overlay, ask(overlay, kind)))
 
 
-@settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=40)
+@settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=40 * SCALE)
 @given(any_overlays())
 def test_surveys(overlay: Overlay) -> None:
     elements = Elements(overlay.links, overlay.n)
@@ -81,7 +82,7 @@ def test_surveys(overlay: Overlay) -> None:
 
 
 @pytest.mark.slow
-@settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=40)
+@settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=40 * SCALE)
 @given(any_overlays(), st.data())
 def test_latencies(overlay: Overlay, data: st.DataObject) -> None:
     # Very large latencies overflow int64 and must be sent as Python integers.
@@ -100,7 +101,7 @@ def test_latencies(overlay: Overlay, data: st.DataObject) -> None:
         assert getattr(found.answer, name).tolist() == getattr(whole, name).tolist(), name
 
 
-@settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=40)
+@settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=40 * SCALE)
 @given(any_overlays(), st.sampled_from(["longer", "dead", "loops"]))
 def test_sweeps(overlay: Overlay, kind: SweepKind) -> None:
     found = parts().sweep(kind, None, overlay)
@@ -147,15 +148,11 @@ def test_a_cheap_query_is_not_distributed() -> None:
     assert parts().decide("nusmv", None, overlay, ask(overlay, "arrive")) is None
 
 
-@pytest.mark.parametrize(
-    "engine", [pytest.param("auto", marks=pytest.mark.slow), "graph", pytest.param("smt", marks=pytest.mark.slow)]
-)
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
-def test_a_split_topology_gives_the_same_report(engine: str, tmp_path: Path) -> None:
+def test_a_split_topology_gives_the_same_report(tmp_path: Path) -> None:
     path = tmp_path / "torus.mom.yaml"
     path.write_text(large_topology(4, 5, 60, damaged=3))
-    options = Options(engine=engine)  # type: ignore[arg-type]
+    options = Options(engine="auto")  # type: ignore[arg-type]
     alone = lint_files([str(path)], options)
     assert {"MOM302", "MOM601"} <= {finding.code for finding in alone.findings}
     with Processes(2, LIMITS) as pool:

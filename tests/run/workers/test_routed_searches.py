@@ -28,13 +28,11 @@ from tests.reference.routed_answers import disconnected_topics, set_budgets
 from tests.reference.routed_generator import sound_topology
 from tests.run.workers.gated import Copying
 from tests.run.workers.reports import rendered
-from tests.support.budget import ALL, examples
+from tests.support.budget import seeds
 from tests.support.checking import check_files, lint_files
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
-#: All 2,000 inputs take about ten minutes, so a plain run checks a hundredth of them.
-SEEDS = 2000 if ALL else 20
 BUDGET_RULES = {"MOM601": "latency", "MOM602": "hops", "MOM604": None}
 
 
@@ -61,8 +59,7 @@ def add_redundancy(topology, rng):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(SEEDS))
-@pytest.mark.exhaustive(5)
+@pytest.mark.parametrize("seed", seeds(4))
 def test_workers_and_one_process_agree_with_a_brute_force(monkeypatch, seed):
     rng = Random(seed)
     topology = random_estate(rng)
@@ -101,19 +98,19 @@ def test_workers_and_one_process_agree_with_a_brute_force(monkeypatch, seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(60)))
-@pytest.mark.exhaustive(2)
-def test_workers_follow_static_routes_and_recovery_tables(run, monkeypatch, seed):
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize("is_planned", [False, True])
+@pytest.mark.parametrize("is_short_run", [False, True])
+def test_workers_follow_static_routes_and_recovery_tables(run, monkeypatch, seed, is_planned, is_short_run):
     rng = Random(seed)
     topology = sound_topology(rng, topics=True, shared_topics=False, one_uplink=False, recovery=False)
-    is_planned = seed % 3 == 0
     if is_planned:
         topology["routing"], topology["failures"]["tolerate"] = {}, {"links": 1}
     set_budgets(topology, rng)
     write(topology)
     if is_planned:
         run("plan", "t.yaml", "--in-place")
-    if seed % 2:
+    if is_short_run:
         monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
     runner, options = Copying(3), Options(stops_early=False)  # After an error, no worker would confirm a budget.
     assert rendered(sharded(runner, options)) == rendered(lint_files(["t.yaml"], options))

@@ -31,7 +31,7 @@ COMMANDS = {
 
 @pytest.mark.usefixtures("needs_spark")
 @pytest.mark.parametrize("kind", COMMANDS)
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_many_seeds_on_spark_are_the_same_as_in_processes(kind: str, tmp_path: Path) -> None:
     outputs = []
     for number, workers in enumerate([[], ["--jobs", "2"], ["--spark", "local[2]"]]):

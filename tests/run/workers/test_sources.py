@@ -83,8 +83,7 @@ def test_a_worker_gets_the_contents_links_and_errors_of_the_driver(folder: Path)
     assert "sesame" not in repr(sources_of(JobInputs(files, options)).snapshot.answers)
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_the_examples_need_no_folder_unless_their_sources_say_so(folder: Path) -> None:
     shutil.copytree(CHECKOUT / "examples", "examples", ignore=shutil.ignore_patterns("estates"))
     options = Options(engine="graph")
@@ -117,8 +116,7 @@ def test_text_beyond_the_limit_stays_in_the_folder(folder: Path, monkeypatch: py
     assert (sent.is_complete, sent.snapshot.size) == (False, len("momlint: 1\n"))
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_spark_needs_no_shared_folder(spark, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     collect, session = type(spark).collect, spark.session.spark
 

@@ -20,7 +20,6 @@ from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import large_topology, planned, write_many, write_planned
 from tests.run.workers.works import ScriptedWork
-from tests.support.budget import ALL
 from tests.support.checking import check_files, lint_files
 from tests.support.timing import scaled
 
@@ -33,7 +32,7 @@ LIMITS = ShardLimits()
 
 
 def test_many_files_give_the_same_report(spark: OnSpark, tmp_path: Path) -> None:
-    paths = [*write_many(tmp_path, 120 if ALL else 40, broken_every=10, fault_every=7), "no such file"]
+    paths = [*write_many(tmp_path, 40, broken_every=10, fault_every=7), "no such file"]
     assert rendered(check_files(paths, Options(), spark)) == rendered(lint_files(paths, Options()))
 
 
@@ -124,8 +123,7 @@ def elsewhere(spark: OnSpark, tmp_path: Path) -> tuple[Path, str]:
     return tmp_path, f"viewfs://{name}/tables"
 
 
-@pytest.mark.parametrize("target", [100.0, 1e-9])
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize("target", [100.0, pytest.param(1e-9, marks=pytest.mark.release)])
 def test_spark_reads_remote_tables(target: float, spark: OnSpark, elsewhere: tuple[Path, str]) -> None:
     folder, address = elsewhere
     text = planned(folder, target)

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.exhaustive,
+    pytest.mark.release,
     pytest.mark.skipif(sys.platform != "linux", reason="reads /proc"),
 ]
 

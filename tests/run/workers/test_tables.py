@@ -26,7 +26,7 @@ from momlint.source.collector import collector_paused
 from tests.run.workers.gated import Copying
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import write_planned
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.checking import check_files, lint_files
 
 FILE = "planned.mom.yaml"
@@ -115,8 +115,7 @@ def write_damaged(rng: random.Random) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(150)))
-@pytest.mark.exhaustive(9)
+@pytest.mark.parametrize("seed", seeds(2))
 def test_blocks_give_the_same_report(seed: int) -> None:
     rng = random.Random(seed)
     write_damaged(rng)
@@ -159,7 +158,6 @@ def test_the_last_stage_reads_only_the_faulty_destination(monkeypatch: pytest.Mo
 
 @pytest.mark.slow
 @pytest.mark.parametrize("column", ["to", "via", None])
-@pytest.mark.exhaustive(3)
 def test_invalid_tables_give_the_same_report(column: str | None) -> None:
     part = write_planned(Path(FILE), RING)[1]
     if column is None:

@@ -40,7 +40,7 @@ from tests.run.workers.estates import tree_with_standbys
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import fleet_with_colours
-from tests.support.budget import ALL, examples
+from tests.support.budget import SCALE, seeds
 from tests.support.checking import check_files, lint_files
 
 if TYPE_CHECKING:
@@ -55,8 +55,7 @@ def ring(folder: Path, families: int) -> list[str]:
     return sorted(map(str, write_ring(folder / "ring", families, levels=1, loop=True).iterdir()))
 
 
-@pytest.mark.parametrize("families", [2, 160], ids=["by origin", "by family"])
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize("families", [2, pytest.param(160, marks=pytest.mark.release)], ids=["by origin", "by family"])
 def test_a_pool_gives_the_same_report(tmp_path: Path, families: int) -> None:
     files = ring(tmp_path, families)
     expected = lint_files(files, OPTIONS)
@@ -88,7 +87,6 @@ def assert_equal_reports(files: list[str], runner: Runner) -> None:
 
 
 @pytest.mark.parametrize("shape", ["standby", "dual-homed", "loop"])
-@pytest.mark.exhaustive(3)
 def test_colours_in_a_pool_give_the_same_report(tmp_path: Path, shape: str) -> None:
     files = fleet_with_colours(tmp_path, shape)
     with Processes(1, ShardLimits()) as pool:
@@ -144,7 +142,7 @@ def checked(file: Path, runner: Copying | None, engine: EngineChoice = "graph") 
 
 def test_faulty_colours_and_tolerated_failures_give_the_serial_report(tmp_path: Path) -> None:
     runner, file = Copying(), tmp_path / "topology.yaml"
-    for seed in range(examples(200)):
+    for seed in seeds(20):
         generate = tree_with_standbys if seed % 10 else random_estate
         file.write_text(json.dumps(generate(Random(seed))))
         distributed, serial = checked(file, runner), checked(file, None)
@@ -159,7 +157,7 @@ def test_the_failures_that_the_solver_selects_give_the_serial_report(
 ) -> None:
     monkeypatch.setattr("momlint.analysers.bridged.failure_search.suspects.FEW_FAILURES", 0)
     runner = Copying()
-    for seed in range(examples(120)):
+    for seed in seeds(12):
         rng = Random(seed)
         deployment = replace(layered(rng), tolerate={"brokers": 2}) if seed % 2 else hubs_with_leaves(rng)
         file = write(deployment, tmp_path)
@@ -175,7 +173,7 @@ def test_publications_in_blocks_give_the_serial_report_and_agree_with_the_walker
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("momlint.analysers.bridged.propagation.outcomes.REDUCE_FROM", 0)
-    runner, count, follow = Watching(Copying()), 2_000 if ALL else 20, PublicationCoverage.__init__
+    runner, count, follow = Watching(Copying()), 20 * SCALE, PublicationCoverage.__init__
 
     def in_blocks(coverage: PublicationCoverage, relay: Any, _: Any = None) -> None:
         follow(coverage, relay, Parts(runner, least=0))
@@ -210,13 +208,12 @@ def assert_solver_is_sharded(folder: Path, runner: Runner, *, has_mistake: bool)
 
 
 @pytest.mark.parametrize("has_mistake", [False, True])
-@pytest.mark.exhaustive(2)
 def test_the_solver_and_its_replays_in_a_pool(tmp_path: Path, has_mistake: bool) -> None:
     with Processes(2, ShardLimits()) as pool:
         assert_solver_is_sharded(tmp_path, pool, has_mistake=has_mistake)
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_the_solver_and_its_replays_on_spark(spark: OnSpark, spark_notes: list[str], tmp_path: Path) -> None:
     assert_solver_is_sharded(tmp_path, spark, has_mistake=True)
     assert any(note.endswith("shards by topic and tolerated failure") for note in spark_notes)
