@@ -9,7 +9,7 @@ import z3
 
 from momlint.analysers.bridged.answers.routes import BridgedAnswers
 from momlint.analysers.routed.answers.routes import RoutedAnswers
-from momlint.analysers.solving import nusmv
+from momlint.analysers.solving.nusmv import run as run_nusmv
 from momlint.api import check_text
 from momlint.findings.verdict import Status
 from momlint.lint import Options
@@ -19,6 +19,7 @@ from momlint.source import read_source
 from momlint.tools.lsp.completing import DeclaredNames, offers
 from momlint.tools.lsp.hovering import on_topic
 from momlint.tools.studio.requests import parse_edit
+from tests.analysers.routed.engines.nusmv import nusmv
 from tests.analysers.stores.racks import strimzi
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import run, write
@@ -223,11 +224,10 @@ def test_z3_refutes_the_export_only_in_the_failures_of_an_entry(name, logs):
 
 
 @slow
-@pytest.mark.skipif(nusmv.find_nusmv() is None, reason="needs NuSMV")
 @pytest.mark.parametrize("name", ["triangle", "planned"])
 @pytest.mark.parametrize("logs", [None, "single-link"])
 def test_nusmv_refutes_the_export_only_in_the_failures_of_an_entry(name, logs):
-    answers = nusmv.run(nusmv.find_nusmv(), exported(name, logs, "smv"), traces=False)
+    answers = run_nusmv(nusmv(), exported(name, logs, "smv"), traces=False)
     assert all(answer.holds for answer in answers) == (not logs)
 
 

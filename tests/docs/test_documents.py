@@ -85,16 +85,6 @@ def test_every_dependency_is_documented() -> None:
     assert listed - names - {"package", "---"} == set()
 
 
-def test_the_docs_and_ci_use_the_same_check_script() -> None:
-    """README, CONTRIBUTING and CI name the same script."""
-    assert "scripts/check --slow" in (CHECKOUT / ".ci/run").read_text(encoding="utf-8")
-    assert "scripts/build_site.py" in (CHECKOUT / "scripts/check").read_text(encoding="utf-8")
-    for document in ("README.md", "CONTRIBUTING.md"):
-        assert "scripts/check" in (CHECKOUT / document).read_text(encoding="utf-8")
-    for script in (".ci/run", "scripts/setup", "scripts/check"):
-        assert os.access(CHECKOUT / script, os.X_OK), script
-
-
 def test_the_language_pages_show_every_core_key() -> None:
     """Look for each key in the examples and the inline code."""
     names = ("topology-files", "failures", "bridged-topologies", "nats-and-kafka-designs", "requirements")

@@ -140,9 +140,8 @@ def test_the_site_has_all_rules_commands_and_keys(site: Path) -> None:
         )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("link", ["[x](nowhere.md)", "[x](index.md#nothing-is-called-so)"])
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_a_broken_link_is_an_error(link: str, tmp_path: Path) -> None:
     pytest.importorskip("zensical", reason="the extra `docs` is not installed")
     made = script()

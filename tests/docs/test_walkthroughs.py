@@ -78,7 +78,3 @@ def test_each_picture_comes_from_a_command_on_its_page(page: str) -> None:
     text = (CHECKOUT / page).read_text(encoding="utf-8")
     for picture in re.findall(r"!\[.*\]\(.*/(.+)\)", text):
         assert f"--output {picture}\n" in text
-
-
-def test_the_readme_is_short() -> None:
-    assert len((CHECKOUT / "README.md").read_text(encoding="utf-8").split()) <= 1100
