@@ -1,4 +1,4 @@
-"""Set up all tests: their tiers and their shared fixtures."""
+"""Set up all tests: their stages and their shared fixtures."""
 
 import gc
 import io
@@ -15,10 +15,10 @@ from hypothesis.internal.conjecture import providers
 from momlint.base import spreading
 from momlint.cli import main
 from tests.cli.topologies import BLACK_HOLE, GOOD, WARNING
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 from tests.support.commands import Ran, Run
 
-#: The fast tier runs this many cases of a test.
+#: The fast stage runs this many cases of a test.
 FAST_CASES = 2
 #: A costly session fixture → the group of the tests that use it. A group runs in one process.
 FIXTURE_GROUPS = {"needs_spark": "spark", "hooks": "pre-commit"}
@@ -34,13 +34,14 @@ os.environ["MOMLINT_NO_CACHE"] = "1"
 # The speed of the machine must not decide where a test's work runs. Tests of the workers set this themselves.
 spreading.SPREAD_SECONDS = float("inf")
 
-# Only a run of all tests looks for new examples. The others repeat a sample, so that a commit has one result.
-settings.register_profile("momlint", deadline=None, derandomize=not ALL, suppress_health_check=[HealthCheck.too_slow])
+# Each run draws the same examples, so that a commit has one result.
+settings.register_profile(
+    "momlint", max_examples=100 * SCALE, deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow]
+)
 settings.load_profile("momlint")
-if not ALL:
-    # Hypothesis also draws the constants of all imported modules. It must parse each module for that, and the
-    # examples of a test then depend on the tests that ran before it.
-    pytest.MonkeyPatch().setattr(providers, "_get_local_constants", providers.Constants)
+# Hypothesis also draws the constants of all imported modules. It must parse each module for that, and the
+# examples of a test then depend on the tests that ran before it.
+pytest.MonkeyPatch().setattr(providers, "_get_local_constants", providers.Constants)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -55,29 +56,19 @@ def pytest_collection():
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(config, items):
-    """Assign each case to its tier. CONTRIBUTING.md describes the tiers."""
-    cases, fast_cases, kept, left_out = Counter(), Counter(), [], []
+def pytest_collection_modifyitems(items):
+    """Give each case its group, and move the further cases of a quick test from the fast stage to the slow one."""
+    fast_cases = Counter()
     for item in items:
-        series = item.get_closest_marker("exhaustive")
-        is_in_sample = series is None or (series.args and cases[item.function] % series.args[0] == 0)
-        cases[item.function] += 1
-        if not (ALL or is_in_sample):
-            left_out.append(item)
-            continue
-        kept.append(item)
-        if item.get_closest_marker("slow") or item.get_closest_marker("every_case"):
+        # tests/brokers has its own groups.
+        if not item.nodeid.startswith("tests/brokers/"):
+            item.add_marker(pytest.mark.xdist_group(_group_of(item)))
+        if any(item.get_closest_marker(name) for name in ("slow", "release", "every_case")):
             continue
         fast_cases[item.function] += 1
         # Hypothesis needs several seconds to start in each process.
         if fast_cases[item.function] > FAST_CASES or is_hypothesis_test(item.function):
             item.add_marker(pytest.mark.slow)
-    config.hook.pytest_deselected(items=left_out)
-    items[:] = kept
-    for item in kept:
-        # tests/brokers has its own groups.
-        if not item.nodeid.startswith("tests/brokers/"):
-            item.add_marker(pytest.mark.xdist_group(_group_of(item)))
 
 
 def pytest_terminal_summary(terminalreporter, config):

@@ -4,12 +4,12 @@ import re
 from random import Random
 
 from momlint.base.name_patterns import NameIndex, NamePattern
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 
 def test_matches_equal_those_of_a_lazy_regular_expression():
     rng = Random(0)
-    for _ in range(examples(3_000)):
+    for _ in range(300 * SCALE):
         names = list(dict.fromkeys("".join(rng.choices("ab/-", k=rng.randint(1, 8))) for _ in range(60)))
         parts = rng.choices(["a", "b", "/", "-", "ab", "*", "*", "{}", "{}"], k=rng.randint(1, 5))
         text = expression = ""

@@ -13,12 +13,11 @@ from tests.cli.bridged_sites import as_json
 from tests.cli.random_environments import ALWAYS, NORMAL, Environment
 from tests.cli.view_data import page_data, states
 from tests.run.changed_files import write_files
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.commands import Run
 
 #: The results of a route that a diagram or a query tells apart, and the generator does not.
 ALIKE = {"moved": "ok", "refused": "lost", "stalled": "lost"}
-SEEDS = {"": 48, "never": 6, "durable": 4, "exempt": 9} if ALL else {"": 1, "never": 1, "durable": 1, "exempt": 1}
 
 
 def drawn_statuses(page: Any, key: str) -> dict[tuple[str, str], str]:
@@ -44,7 +43,8 @@ def selections(environment: Environment, scenario: str) -> list[str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("aspect", "seed"), [(aspect, seed) for aspect in SEEDS for seed in range(SEEDS[aspect])])
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize("aspect", ["", "never", "durable", "exempt"])
 def test_the_five_commands_agree(
     aspect: str, seed: int, run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

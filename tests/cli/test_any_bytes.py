@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from momlint.cli import main
 from tests.cli.topologies import BLACK_HOLE, GOOD
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 FULL = (
     GOOD
@@ -91,7 +91,7 @@ def check(data: bytes) -> tuple[int, str, str]:
 
 
 @pytest.mark.slow
-@settings(deadline=None, max_examples=examples(150), suppress_health_check=[HealthCheck.too_slow])
+@settings(deadline=None, max_examples=15 * SCALE, suppress_health_check=[HealthCheck.too_slow])
 @given(data=st.one_of(mutated(), st.binary(max_size=60)))
 def test_any_bytes(data: bytes) -> None:
     code, out, err = check(data)

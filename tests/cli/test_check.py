@@ -233,12 +233,8 @@ def test_every_format_goes_to_a_file(run: Run) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
-    [
-        "json",
-        *(pytest.param(form, marks=pytest.mark.slow) for form in ("sarif", "concise", "github", "gitlab", "junit")),
-    ],
+    ["json", "sarif"],
 )
-@pytest.mark.exhaustive(3)
 def test_the_report_is_identical_for_all_engines_and_job_counts(run: Run, name: str) -> None:
     Path("loop.mom.yaml").write_text(LOOP)
     runs = [

@@ -55,7 +55,6 @@ def test_a_zone_is_one_scenario_for_all_products(run: Run) -> None:
 
 
 @pytest.mark.parametrize("part", ["prod/kafka", "prod/kafka-clusters"])
-@pytest.mark.exhaustive(2)
 def test_the_name_of_a_part_selects_only_that_part(run: Run, part: str) -> None:
     platform()
     assert as_json(run, f"trace {BOOKINGS} --deployment {part}", 0)["estate"] == "prod"

@@ -122,7 +122,6 @@ def test_the_table_lists_every_command() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", INPUTS)
-@pytest.mark.exhaustive(3)
 def test_every_command(run: Run, folder: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     category, files, path, product, message = INPUTS[name]
     (folder / "in").mkdir()

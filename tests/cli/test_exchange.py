@@ -18,7 +18,7 @@ from momlint.cli.converting.exchange import graphml, read_topology, topology_tex
 from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
 from momlint.units.opening import open_file
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
 
@@ -135,7 +135,7 @@ def graph_data(topology: Topology) -> tuple[object, object]:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(300))
+@settings(max_examples=30 * SCALE)
 @given(st.integers(0, 2**32))
 def test_random_round_trip(seed: int) -> None:
     topology = topology_of(random_topology(random.Random(seed)))
@@ -153,7 +153,6 @@ def test_random_round_trip(seed: int) -> None:
 @pytest.mark.parametrize(
     "file", sorted((CHECKOUT / "examples").glob("*/topology.yaml")), ids=lambda path: path.parent.name
 )
-@pytest.mark.exhaustive(3)
 def test_example_round_trip(file: Path, folder: Path, run: Run) -> None:
     rendered = run("render", str(file), "--to", "graphml", "-o", "x.graphml")
     assert rendered.code == 0, rendered.err
@@ -220,7 +219,7 @@ def test_invalid_graphs_are_reported(data: bytes, words: str, folder: Path, run:
     assert len(ran.err.splitlines()) == 1
 
 
-@settings(max_examples=examples(400))
+@settings(max_examples=40 * SCALE)
 @given(st.data())
 @pytest.mark.slow
 def test_damaged_files_import_or_give_a_usage_error(data: st.DataObject) -> None:

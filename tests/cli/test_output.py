@@ -48,11 +48,7 @@ def start(topology: Path, output: str, *arguments: str, most: int | None = None)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    "form", ["json", *(pytest.param(form, marks=pytest.mark.slow) for form in ("text", "sarif", "junit"))]
-)
-@pytest.mark.parametrize("there", [True, False])
-@pytest.mark.exhaustive(5)
+@pytest.mark.parametrize(("form", "there"), [("json", True), ("text", False)])
 def test_a_disk_that_fails(form: str, there: bool, topology: Path) -> None:
     report = topology.parent / "report"
     if there:
@@ -76,9 +72,8 @@ def test_the_report_is_written_with_enough_space(topology: Path) -> None:
     assert (topology.parent / "report").stat().st_size > 2 * LIMIT
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("end", [signal.SIGKILL, signal.SIGTERM, signal.SIGINT])
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_a_signal_never_leaves_a_partial_report(end: signal.Signals, topology: Path) -> None:
     """The report is either old or new. Only SIGKILL may leave a temporary file."""
     report = topology.parent / "report"

@@ -37,13 +37,16 @@ DESIGN = {
     "faults.txt": "at 1 fail hq--shop-1\n",
 }
 #: Each command line ends with an option that names a file to write.
-WRITERS = [
+CHECKING_WRITERS = [
     "check . --output=",
     "check . --certificate=",
     "check . --also=json=",
     "baseline write . --output=",
     "view . --output=",
     "view . --svg --output=",
+]
+WRITERS = [
+    *CHECKING_WRITERS,
     "render . --to graphml --output=",
     "diff . . --output=",
     "simulate . --failures faults.txt --output=",
@@ -81,7 +84,6 @@ def test_no_part_of_a_design_is_overwritten(run: Run, command: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", WRITERS)
-@pytest.mark.exhaustive(3)
 def test_an_earlier_output_is_replaced(run: Run, command: str) -> None:
     write_design()
     for _ in range(2):
@@ -89,7 +91,7 @@ def test_an_earlier_output_is_replaced(run: Run, command: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", [*WRITERS[:6], "diff . . --output=", "import . --output="])
+@pytest.mark.parametrize("command", [*CHECKING_WRITERS, "diff . . --output=", "import . --output="])
 @pytest.mark.parametrize(
     ("example", "files"),
     [

@@ -70,7 +70,6 @@ def codes(run: Run, *arguments: str, base: str = "HEAD") -> list[str]:
     return [finding["code"] for finding in findings(run, *arguments, base=base)]
 
 
-@pytest.mark.exhaustive(2)
 @pytest.mark.parametrize(
     ("folder", "path"),
     [(".", "."), (".", "./eu/"), (".", "eu/topics.tf"), (".", "*/*.tf"), ("eu", ".."), ("..", "shop"), ("..", "{top}")],
@@ -111,7 +110,6 @@ def test_a_removed_block_is_reported_at_a_line_that_exists(run: Run) -> None:
     assert codes(run) == []
 
 
-@pytest.mark.exhaustive(2)
 @pytest.mark.parametrize(
     ("root", "file", "text"),
     [
@@ -216,7 +214,6 @@ def test_the_first_commit_has_no_base(run: Run) -> None:
     assert "every file is new" in ran.err
 
 
-@pytest.mark.exhaustive(2)
 @pytest.mark.parametrize(
     ("option", "ref"),
     [

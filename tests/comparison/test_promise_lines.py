@@ -216,7 +216,6 @@ def rename(old, new):
     ],
     ids=lambda value: "" if TOPOLOGY in value else "-".join(value),
 )
-@pytest.mark.exhaustive(3)
 def test_a_consistent_rename_weakens_nothing(files, renames):
     start(files)
     for old, new in renames.items():

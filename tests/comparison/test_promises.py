@@ -69,7 +69,6 @@ def edit(file, old, new):
     write({file: Path(file).read_text().replace(old, new)})
 
 
-@pytest.mark.exhaustive(3)
 @pytest.mark.parametrize("links", [ROUTED, BRIDGED], ids=["routed", "bridged"])
 @pytest.mark.parametrize(
     ("file", "old", "new", "expected"),

@@ -64,7 +64,6 @@ def test_a_baseline_hides_every_finding(name: str) -> None:
     assert report.known
 
 
-@pytest.mark.exhaustive(2)
 @every_edit
 def test_the_released_codes_select_every_finding(name: str) -> None:
     EDITS[name].write(Path())

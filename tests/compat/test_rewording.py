@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 
 from tests.compat.recorded_messages import RECORDING
-from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT
 
 LISTENER = "listener 1883\nallow_anonymous true\n"
@@ -111,6 +110,6 @@ def test_decisions_do_not_depend_on_wording(tmp_path: Path) -> None:
 def test_recorded_findings_do_not_depend_on_wording(tmp_path: Path) -> None:
     cases = {
         str(number): {"files": case["files"], "check": case["check"], "fix": False}
-        for number, case in enumerate(RECORDING if ALL else RECORDING[::25])
+        for number, case in enumerate(RECORDING)
     }
     assert any(seen["findings"] for seen in compare(tmp_path, cases).values())

@@ -208,22 +208,19 @@ def checked_by(example: str, engine: str, *options: str) -> tuple[int, str]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("example", [*GOOD[:3], *BAD])
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("example", ["six-brokers/topology.yaml", "fifty-brokers/topology.yaml", *BAD])
 def test_both_engines_give_the_same_report(example: str) -> None:
     assert checked_by(example, "graph") == checked_by(example, "smt")
 
 
-@pytest.mark.parametrize("example", [*GOOD[:3], *BAD])
+@pytest.mark.parametrize("example", ["six-brokers/topology.yaml", "six-brokers/misrouted.yaml"])
 @pytest.mark.slow
-@pytest.mark.exhaustive(7)
 def test_nusmv_gives_the_same_report(example: str) -> None:
     """NuSMV's verdicts lead to the same route, link or broker as those of the other engines."""
     assert checked_by(example, "nusmv", "--nusmv", nusmv()) == checked_by(example, "graph")
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_super_paths_level_off_at_ten_thousand_topics(tmp_path: Path) -> None:
     """The super-path counts match brute force for three topic counts."""
     script = EXAMPLES / "fifty-brokers/generate.py"

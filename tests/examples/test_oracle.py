@@ -246,8 +246,7 @@ def test_fifty_brokers_without_tables_at_17_fails_on_paths_through_17(fifty: Top
     assert bad.broken()
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_super_path_count_levels_off() -> None:
     """The published counts are 30, 120, 200, 468, 550, 570 and 588.
 

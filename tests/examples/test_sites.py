@@ -17,9 +17,8 @@ def test_seven_sites() -> None:
     assert "No violation with up to 3 events of 2 publishers and 2 crashes" in printed
 
 
-@pytest.mark.parametrize("engine", ["graph", "smt"])
+@pytest.mark.parametrize("engine", ["graph", pytest.param("smt", marks=pytest.mark.release)])
 @pytest.mark.slow
-@pytest.mark.exhaustive(2)
 def test_a_shared_counter_starves_a_subscriber(engine: str) -> None:
     """Topics A and B both reach s6, so subscriber2 sees every number. B does not reach s5."""
     code, printed = momlint("check", "--format", "json", "--engine", engine, "examples/sites/seven-sites-starving.yaml")

@@ -268,8 +268,7 @@ def test_an_overlay_that_is_never_built(monkeypatch: pytest.MonkeyPatch) -> None
 
 
 @pytest.mark.parametrize("options", [[], ["--shard-seconds", "600"]])
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_a_large_topology(options: list[str], tmp_path: Path) -> None:
     """Check 700 brokers with all-to-all traffic, budgets and 2,000 tolerated failures."""
     draw = random.Random(1)

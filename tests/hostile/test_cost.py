@@ -19,7 +19,7 @@ from momlint.cli import main
 from momlint.run.workers import expected
 from momlint.run.workers.expected import expected_seconds
 from momlint.source import read_source
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS, work_seconds
 
@@ -109,7 +109,6 @@ def test_estimating_work_opens_no_file(tmp_path: Path, monkeypatch: pytest.Monke
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--jobs", "2"], ["--shard-seconds", "600"]])
-@pytest.mark.exhaustive(2)
 def test_standard_input_works_with_workers(options: list[str]) -> None:
     ran = subprocess.run(
         [sys.executable, "-m", "momlint", "check", "-", "--format", "json", *options],
@@ -129,7 +128,6 @@ def test_standard_input_works_with_workers(options: list[str]) -> None:
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGHUP, signal.SIGINT, signal.SIGKILL])
 @pytest.mark.parametrize("options", [[], ["--shard-seconds", "60"]])
 @pytest.mark.slow
-@pytest.mark.exhaustive(3)
 def test_nusmv_stops_with_momlint(tmp_path: Path, how: signal.Signals, options: list[str]) -> None:
     """A stand-in for NuSMV writes its process id and then sleeps."""
     program = tmp_path / "NuSMV"
@@ -201,7 +199,7 @@ def never_fails(folder: Path, *options: str) -> None:
     assert work_seconds() - started < 10
 
 
-FUZZ = settings(deadline=None, max_examples=examples(200), suppress_health_check=list(HealthCheck))
+FUZZ = settings(deadline=None, max_examples=20 * SCALE, suppress_health_check=list(HealthCheck))
 
 
 @pytest.mark.slow

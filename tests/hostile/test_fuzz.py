@@ -10,23 +10,22 @@ from pathlib import Path
 import pytest
 
 from tests.hostile.fuzzing import KINDS
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
-COUNT = 400
+COUNT = 20 * SCALE
 MAX_BYTES = 1_000_000_000
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the peak memory comes from /proc")
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.slow
-@pytest.mark.exhaustive(2)
 def test_damaged(kind: str, tmp_path: Path) -> None:
     if kind == "parquet":
         pytest.importorskip("pyarrow")
     ran = subprocess.run(
-        [sys.executable, "-m", "tests.hostile.fuzzing", kind, "1", str(examples(COUNT))],
+        [sys.executable, "-m", "tests.hostile.fuzzing", kind, "1", str(COUNT)],
         cwd=tmp_path,
         env={**os.environ, "PYTHONPATH": str(CHECKOUT)},
         capture_output=True,

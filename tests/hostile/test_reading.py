@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from momlint.base import globs
 from momlint.base.access import Access, Refused
 from momlint.cli import main
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 from tests.support.timing import work_seconds
 
 HEAD = "momlint: 1\nbrokers: {1: , 2: }\nlinks: [{between: [1, 2]}]\n"
@@ -183,7 +183,6 @@ COMMANDS = [
 
 @pytest.mark.parametrize("command", COMMANDS, ids=lambda command: command[0])
 @pytest.mark.slow
-@pytest.mark.exhaustive(7)
 def test_every_command_reads_below_the_root(command: list[str], tree: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tree.parent / "more.yaml").write_text("topics: {weather: {publishers: [1], subscribers: [2]}}\n" + "#" * 1_500_000)
     Path("x.mom.yaml").write_text(f"{HEAD}include: [../more.yaml]\nfailures: {{tolerate: {{links: 0}}}}\n")
@@ -215,8 +214,7 @@ def test_every_command_refuses_large_files(command: list[str], tree: Path, capsy
     assert "x.mom.yaml: it cannot be read: it is larger than 1 MB" in capsys.readouterr().err
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_the_inventory_refuses_large_files(tree: Path) -> None:
     pytest.importorskip("pyspark")
     Path("x.mom.yaml").write_text(HEAD + "#" * 1_500_000)
@@ -271,7 +269,7 @@ def expression(pattern: str) -> re.Pattern[str]:
 
 
 @pytest.mark.slow
-@settings(max_examples=examples(2000), deadline=None)
+@settings(max_examples=200 * SCALE, deadline=None)
 @example(["./", "./", "a"], ["a"])
 @given(
     st.lists(st.sampled_from(["a", "b", "/", "*", "**", "**/", "?", "[ab]", "[!a]", "."]), min_size=1, max_size=7),

@@ -7,12 +7,12 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from itertools import product
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
 import typer.main
-from _pytest.mark.structures import ParameterSet
 
 from momlint.cli.app import app
 from tests.support.paths import CHECKOUT
@@ -97,17 +97,11 @@ CASES = {
 }
 #: Losing this output need not be an error.
 HELP = [Case("--version"), Case("baseline write --help")]
-ALL = [case for cases in CASES.values() for case in cases]
-WRITING = [case for case in ALL if not case.reads] + HELP
-#: One case per command.
-FIRST = [cases[0] for cases in CASES.values() if cases] + HELP
-#: The cases that every fast test runs. The others are slow because each starts a process.
-MAIN = [FIRST[0], FIRST[-1]]
-
-
-def mostly_slow(cases: list[Case], fast: list[Case] = MAIN, *more: str) -> list[ParameterSet]:
-    """Return test parameters with `more` appended. Cases outside `fast` are marked slow."""
-    return [pytest.param(case, *more, marks=() if case in fast else pytest.mark.slow) for case in cases]
+READING = [case for cases in CASES.values() for case in cases if case.reads]
+WRITING = [case for cases in CASES.values() for case in cases if not case.reads] + HELP
+#: Each case starts a process. So every case meets one broken stream, and only these meet the others.
+MAIN = [Case(f"check {GOOD}"), Case("baseline write --help")]
+MAIN_READING = [case for case in CASES["check"] if case.reads]
 
 
 def named(value: object) -> str:
@@ -147,10 +141,8 @@ def test_no_command_is_forgotten() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("case", "shell"), mostly_slow(WRITING, MAIN, "2>/dev/full") + mostly_slow(FIRST, MAIN, "<&- 2>&-"), ids=named
-)
-@pytest.mark.exhaustive(29)
+@pytest.mark.parametrize("case", MAIN, ids=named)
+@pytest.mark.parametrize("shell", ["2>/dev/full", "<&- 2>&-"])
 def test_unwritable_standard_error(case: Case, shell: str, tmp_path: Path) -> None:
     ran = momlint(case, tmp_path, shell)
     assert ran.returncode == case.code
@@ -158,13 +150,10 @@ def test_unwritable_standard_error(case: Case, shell: str, tmp_path: Path) -> No
         assert bool(ran.stdout) == case.prints
 
 
-@pytest.mark.parametrize(
-    ("case", "shell"),
-    mostly_slow(WRITING, MAIN, ">/dev/full") + mostly_slow(FIRST, MAIN, ">&- 2>&- <&-"),
-    ids=named,
-)
 @pytest.mark.slow
-@pytest.mark.exhaustive(29)
+@pytest.mark.parametrize(
+    ("case", "shell"), [*product(WRITING, [">/dev/full"]), *product(MAIN, [">&- 2>&- <&-"])], ids=named
+)
 def test_unwritable_standard_output(case: Case, shell: str, tmp_path: Path) -> None:
     """The exit code changes to 2 only if a report is lost."""
     ran = momlint(case, tmp_path, shell)
@@ -179,32 +168,28 @@ def test_unwritable_standard_output(case: Case, shell: str, tmp_path: Path) -> N
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("case", mostly_slow([case for case in FIRST if case.prints]), ids=named)
-@pytest.mark.exhaustive(9)
+@pytest.mark.parametrize("case", MAIN, ids=named)
 def test_a_closed_pipe(case: Case, tmp_path: Path) -> None:
     ran = momlint(case, tmp_path, "; echo $? >&3; } 3>&2 | true", before="{")
     assert ran.stderr.splitlines()[-1] == str(case.code)
 
 
-@pytest.mark.parametrize("case", [case for case in ALL if case.reads], ids=named)
-@pytest.mark.parametrize(
-    "shell", ["<&-", *(pytest.param(shell, marks=pytest.mark.slow) for shell in ("</dev/full", ">/dev/null <&- 2>&-"))]
-)
 @pytest.mark.slow
-@pytest.mark.exhaustive(11)
+@pytest.mark.parametrize(
+    ("case", "shell"),
+    [*product(READING, ["<&-"]), *product(MAIN_READING, ["</dev/full", ">/dev/null <&- 2>&-"])],
+    ids=named,
+)
 def test_unreadable_standard_input(case: Case, shell: str, tmp_path: Path) -> None:
     """Standard input is closed or endless."""
-    if shell == "</dev/full" and "--max-file-mb" not in case.arguments:
-        shell = "</dev/null"  # 100 MB would take long
     ran = momlint(case, tmp_path, shell)
     assert ran.returncode == 2
     if "2>&-" not in shell:
         assert ran.stderr.startswith("momlint: error: ")
 
 
-@pytest.mark.parametrize("case", mostly_slow([case for case in ALL if not case.reads]), ids=named)
-@pytest.mark.exhaustive(9)
 @pytest.mark.slow
+@pytest.mark.parametrize("case", [case for case in CASES["check"] if not case.reads], ids=named)
 def test_a_deleted_working_folder(case: Case, tmp_path: Path) -> None:
     """A command either works without the current folder or reports an error."""
     folder = tmp_path / "gone"

@@ -75,8 +75,7 @@ def test_the_image_starts_momlint_unprivileged() -> None:
     assert of("RUN", SHIPPED) == []
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_the_steps_build_a_working_program(tmp_path: Path) -> None:
     def here(text: str) -> str:
         return re.sub(

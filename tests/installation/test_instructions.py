@@ -18,8 +18,7 @@ from tests.support.paths import CHECKOUT
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(shutil.which("git") is None, reason="git is not installed")]
 
 
-@pytest.mark.exhaustive(2)
-@pytest.mark.parametrize("kind", ["wheel", "git"])
+@pytest.mark.parametrize("kind", ["wheel", pytest.param("git", marks=pytest.mark.release)])
 def test_the_tutorial_works_in_a_new_environment(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     if kind == "wheel":
         source = str(request.getfixturevalue("wheel"))

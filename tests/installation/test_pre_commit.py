@@ -29,7 +29,7 @@ def configured(folder: str, hooks: tuple[Path, str], *names: str) -> Path:
     return project
 
 
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_try_repo(tmp_path: Path, hooks: tuple[Path, str]) -> None:
     """Run both hooks with `pre-commit try-repo` on paths that contain spaces."""
     project = repository(tmp_path / "project")

@@ -98,7 +98,7 @@ JOURNEYS = {
 
 
 @pytest.mark.parametrize("journey", JOURNEYS)
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_a_draft_protects_a_repository(journey: str, momlint: Path, tmp_path: Path) -> None:
     repository = shutil.copytree(CHECKOUT / "tests" / "journeys" / journey, tmp_path / journey)
     draft = done(momlint, "init", "--requirements", ".", cwd=repository)
@@ -178,7 +178,6 @@ def test_two_copies_do_not_survive_a_zone_of_the_platform(momlint: Path, tmp_pat
 
 
 @pytest.mark.parametrize("name", ["acl", "rabbitmq-budget-2"])
-@pytest.mark.exhaustive(2)
 def test_an_edit_gives_one_annotation(name: str, momlint: Path, tmp_path: Path) -> None:
     """``--base`` also loads the table of effects. tests/journeys/test_first_use.py has the other edits."""
     mistake = EDITS[name]

@@ -13,11 +13,10 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_folder")]
 
 
 def cases():
-    """Yield each edit with and without the topology file. Only a full run repeats all edits of `platform`."""
+    """Yield each edit with and without the topology file."""
     for name, edit in EDITS.items():
         yield pytest.param(edit, True, id=name)
-        marks = [pytest.mark.exhaustive(4)] if edit.journey == "platform" else []
-        yield pytest.param(edit, False, id=f"{name}-without-topology", marks=marks)
+        yield pytest.param(edit, False, id=f"{name}-without-topology")
 
 
 @pytest.mark.parametrize(("edit", "has_topology"), [*cases()])

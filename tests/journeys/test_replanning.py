@@ -12,6 +12,7 @@ import yaml
 import momlint
 from bench.topologies.large_shapes import write_shape
 from momlint.cli import main
+from tests.support.budget import seeds
 from tests.support.paths import CHECKOUT, TESTS
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
@@ -48,7 +49,6 @@ def faults(text, **options):
     ],
     ids=["removed link", "new link", "cost", "removed broker"],
 )
-@pytest.mark.exhaustive(3)
 def test_the_help_of_the_one_finding_works(before, after, severity, options):
     (finding,) = faults(plan(SQUARE + TOLERATE, *options).replace(before, after))
     assert (finding.code, finding.severity) == ("MOM411", severity)
@@ -196,8 +196,7 @@ def meets_its_requirements(text):
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive(100)
-@pytest.mark.parametrize("seed", range(100))
+@pytest.mark.parametrize("seed", seeds(1))
 def test_a_random_edit_of_the_railway(rail, run, seed, record_property):
     text = edited(rail, Random(seed))
     FILE.write_text(text)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.evidence import client, compose, kafka
 from tests.support.paths import TESTS
 from tests.support.repositories import check, codes, mosquitto, run, verdict, write
@@ -94,8 +94,7 @@ def test_a_stack_for_integration_tests_is_deployed_with_its_fixtures():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(examples(100)))
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize("seed", seeds(5))
 def test_a_neighbour_never_changes_the_result_of_a_deployment(seed):
     chance = random.Random(seed)
     journey = chance.choice(JOURNEYS[:5])

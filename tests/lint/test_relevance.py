@@ -10,7 +10,7 @@ from collections import Counter
 
 import pytest
 
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
 
 CUSTOM = "replication.policy.class = org.example.Custom"
@@ -238,7 +238,7 @@ def flows_have_fault(flows, rng):
 )
 def test_a_proof_never_hides_a_fault(generate, files_of, is_faulty):
     outcomes = Counter()
-    for seed in range(1500 if ALL else 13):
+    for seed in seeds(13):
         rng = random.Random(seed)
         deployment = generate(rng)
         files = files_of(deployment)

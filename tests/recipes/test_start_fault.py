@@ -16,7 +16,6 @@ ENTRY = '{"reserved-server-name": {"text": "the server refuses this name", "stop
 
 
 @pytest.mark.slow
-@pytest.mark.exhaustive
 def test_check_why_and_the_verdict_agree(tmp_path):
     source = CopiedSource(tmp_path / "source")
     source.replace(READER, NEXT_LINE, CHECK + NEXT_LINE)

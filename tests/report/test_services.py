@@ -111,8 +111,7 @@ def test_sixty_errors() -> None:
 # -- SARIF --
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_thirty_thousand_results() -> None:
     """Check that a capped log is valid, keeps the most severe results and counts the rest."""
     notes = [dataclasses.replace(SINGLE_POINT, span=span(i, 1, i, 2)) for i in range(1, 29_001)]

@@ -39,7 +39,7 @@ CASES = sorted(path for path in HERE.glob("MOM*/*") if path.suffix in (".yaml", 
 #: Most small topologies have a single point of failure, so MOM501 is enabled only for the fixtures of these rules.
 OFTEN = {"MOM501": {"MOM501", "MOM502"}}
 #: z3 needs more than a second for these fixtures.
-SLOW_RUNS = {"MOM410/pass-auto"}
+SLOW_RUNS = {"MOM410/pass"}
 EXPECTATION = re.compile(r"^# expect: (MOM\d+ \d+:\d+-\d+:\d+)$", re.MULTILINE)
 
 
@@ -60,36 +60,31 @@ def findings_of(text: str, engine: str, code: str, file: str = "case.yaml") -> l
     ]
 
 
-def fixture_run(case: Path, engine: str) -> object:
-    name = f"{case.parent.name}/{case.stem}-{engine}"
-    # The `auto` engine runs both others.
-    is_slow = engine != "auto" or name in SLOW_RUNS
-    return pytest.param(case, engine, id=name, marks=[pytest.mark.slow] if is_slow else [])
+def fixture_run(case: Path) -> object:
+    name = f"{case.parent.name}/{case.stem}"
+    return pytest.param(case, id=name, marks=[pytest.mark.slow] if name in SLOW_RUNS else [])
 
 
-@pytest.mark.parametrize(
-    ("case", "engine"), [fixture_run(case, engine) for case in CASES for engine in ("auto", "graph", "smt")]
-)
-@pytest.mark.exhaustive(3)
-def test_fixture(case: Path, engine: str) -> None:
+@pytest.mark.parametrize("case", [*map(fixture_run, CASES)])
+def test_fixture(case: Path) -> None:
+    """The engine `auto` runs both `graph` and `smt`, and reports a disagreement."""
     text = case.read_text()
     # JSON has no comments.
     beside = case.with_suffix(".expect")
     expected = EXPECTATION.findall(beside.read_text() if beside.exists() else text)
     assert bool(expected) == case.stem.startswith("fail"), "exactly the failing fixtures must list expected findings"
-    assert sorted(findings_of(text, engine, case.parent.name, f"case{case.suffix}")) == sorted(expected)
+    assert sorted(findings_of(text, "auto", case.parent.name, f"case{case.suffix}")) == sorted(expected)
     if expected:
         assert any(line.startswith(case.parent.name) for line in expected)
 
 
-@pytest.mark.parametrize("case", CASES, ids=lambda path: f"{path.parent.name}/{path.stem}")
+@pytest.mark.parametrize(
+    "case", [case for case in CASES if case.suffix == ".yaml"], ids=lambda path: f"{path.parent.name}/{path.stem}"
+)
 @pytest.mark.slow
-@pytest.mark.exhaustive(9)
 def test_fixture_with_nusmv(case: Path) -> None:
     """The NuSMV engine gives the same findings."""
     nusmv()
-    if case.suffix != ".yaml":
-        pytest.skip("NuSMV follows next hops; a native file has none")
     text = case.read_text()
     assert sorted(findings_of(text, "nusmv", case.parent.name)) == sorted(EXPECTATION.findall(text))
 

@@ -95,8 +95,7 @@ def test_only_changes_of_a_broker_outside_the_documentation_are_selected(clone):
     assert touching_commits() == [port, host]
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_edits_are_counted_by_label(clone, tmp_path):
     head = git("rev-parse", "HEAD").strip()
     (tmp_path / "edits.tsv").write_text(
@@ -114,8 +113,7 @@ def test_edits_are_counted_by_label(clone, tmp_path):
     assert not git("status", "--porcelain")
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_a_replay_omits_plain_findings_and_resumes(clone, tmp_path):
     wrong_port = commit("compose.yaml", COMPOSE.replace("5672", "5673"))
     commit("topics.tf", TOPIC)

@@ -61,8 +61,7 @@ def test_no_feature_has_an_exempt_key():
     assert not EXEMPT_KEYS.keys() & set().union(*map(covered_keys, FLEETS))
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive(17)
+@pytest.mark.release
 @pytest.mark.parametrize("name", FEATURES)
 def test_only_the_sound_file_is_proved(name, tmp_path):
     for has_mistake in (False, True):

@@ -70,8 +70,7 @@ def test_a_change_is_written_as_a_repository(tmp_path, capsys):
     assert f"\n-{old}\n" in subprocess.check_output(["git", "diff", "HEAD"], cwd=tmp_path / "miss", text=True)
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_a_run_prints_each_row():
     # The benchmark forks, which is not safe among the threads of a test process.
     command = [sys.executable, "-m", "bench.mistakes.gate", "--estate", "factory", "--count", "4"]

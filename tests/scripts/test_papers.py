@@ -11,16 +11,14 @@ import pytest
 from bench.papers import clients
 from bench.papers.__main__ import DOCUMENTS, main
 from bench.papers.results import compared, ranked
-from tests.support.budget import ALL
 from tests.support.paths import CHECKOUT
 
 PAGE = CHECKOUT / "docs" / "sources.md"
 
 
-@pytest.mark.slow
-@pytest.mark.exhaustive
+@pytest.mark.release
 def test_the_page_explains_every_difference(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    code = main(["--plots", str(tmp_path), *([] if ALL else ["--quick"])])
+    code = main(["--plots", str(tmp_path)])
     printed = capsys.readouterr().out
     assert code == 0, printed
     assert all(title in printed for title in DOCUMENTS.values())

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from momlint.findings import Span
 from momlint.source import MappingNode, Node, ReadingLimits, ScalarNode, SequenceNode, Source, read_source
 from tests.source.emitting import generate
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 LIMITS = ReadingLimits(alias_nodes=20_000, merged_entries=20_000)
 
@@ -93,13 +93,13 @@ PIECES = [
 ]  # fmt: skip
 
 
-@settings(max_examples=examples(400), deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @given(st.binary(max_size=60))
 def test_bytes(data: bytes) -> None:
     check(data)
 
 
-@settings(max_examples=examples(600), deadline=None)
+@settings(max_examples=60 * SCALE, deadline=None)
 @given(st.lists(st.sampled_from(PIECES), max_size=25))
 def test_pieces_of_yaml(pieces: list[str]) -> None:
     check("".join(pieces).encode())
@@ -122,7 +122,7 @@ def mutate(data: bytes, rng: random.Random) -> bytes:
     return data
 
 
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(st.integers(0, 2**32))
 def test_damaged_documents(seed: int) -> None:
     text = generate(seed).text

@@ -13,7 +13,7 @@ from ruamel.yaml import YAML
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
 from tests.source.emitting import Written, generate
 from tests.source.reading import plain, read
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 
 def compare(node: Node, written: Written) -> None:
@@ -46,7 +46,7 @@ def compare(node: Node, written: Written) -> None:
                 compare(entry.value, value.alias_of)
 
 
-@settings(max_examples=examples(400), deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @given(st.integers(0, 2**32), st.sampled_from(["", "\ufeff"]))
 def test_spans_match_the_generator(seed: int, mark: str) -> None:
     generated = generate(seed)
@@ -87,7 +87,7 @@ def same(left: object, right: object) -> bool:
     return left == right
 
 
-@settings(max_examples=60, deadline=None)
+@settings(max_examples=60 * SCALE, deadline=None)
 @given(st.integers(0, 2**32))
 def test_documents_match_ruamel(seed: int) -> None:
     # ruamel.yaml reads 010 as a number, but momlint reads it as a string (see test_scalars).
@@ -104,7 +104,7 @@ OTHERWISE = re.compile(
 )
 
 
-@settings(max_examples=examples(150), deadline=None)
+@settings(max_examples=15 * SCALE, deadline=None)
 @given(
     st.one_of(
         st.from_regex(r"[-+]?[0-9]{1,4}(\.[0-9]{0,3})?([eE][-+]?[0-9]{1,2})?", fullmatch=True),

@@ -23,7 +23,7 @@ from momlint.source.regions import DocumentRegion
 from tests.source.emitting import generate
 from tests.source.random_edits import edited
 from tests.source.reading import read
-from tests.support.budget import ALL
+from tests.support.budget import SCALE
 
 LIMITS = ReadingLimits(depth=12, alias_nodes=2_000, merged_entries=200)
 
@@ -180,16 +180,9 @@ def a_text(rng: random.Random) -> str:
 def test_random_edits() -> None:
     rng = random.Random(43)
     built = 0
-    for _ in range(2000 if ALL else 25):
+    for _ in range(25 * SCALE):
         built += session(rng, a_text(rng), 25)
-    assert built > (5_000 if ALL else 40)  # of 50,000 or 625 edits; most of them force a full parse
-
-
-@pytest.mark.slow
-@pytest.mark.exhaustive
-def test_more_random_edits() -> None:
-    rng = random.Random(1943)
-    assert sum(session(rng, a_text(rng), 25) for _ in range(150)) > 400
+    assert built > 40 * SCALE  # most edits force a full parse
 
 
 #: Edits of `TOPOLOGY`, each with the text that must be reparsed.

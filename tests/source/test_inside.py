@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from momlint.findings import Position, Span
 from momlint.source import ScalarNode, inside, read_source
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 
 def scalar(text: str) -> tuple[ScalarNode, list[str]]:
@@ -92,7 +92,7 @@ def test_unknown_position_returns_none(text: str) -> None:
     width=st.integers(4, 20),
     data=st.data(),
 )
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 def test_every_word_is_found_where_pyyaml_wrote_it(
     words: list[str], style: str, width: int, data: st.DataObject
 ) -> None:

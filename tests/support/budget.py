@@ -1,23 +1,13 @@
-"""Limit the number of random examples in tests.
+"""Size the series of random tests.
 
-Tests run a tenth of their examples by default. ``MOMLINT_TEST_ALL=1`` or ``scripts/check --all`` runs all of them.
+The number in a test is the number that CI runs. ``MOMLINT_TEST_SCALE=20`` makes each series 20 times as long.
 """
 
 from __future__ import annotations
 
 import os
 
-#: True if tests run all their examples.
-ALL = os.environ.get("MOMLINT_TEST_ALL") == "1"
-_SHARE = 10
-
-
-def examples(count: int) -> int:
-    """Return the number of examples to run out of `count`."""
-    return count if ALL else count // _SHARE
-
-
-#: The factor by which ``MOMLINT_TEST_SCALE`` lengthens each series.
+#: The factor for a count of random examples, such as Hypothesis's ``max_examples``.
 SCALE = int(os.environ.get("MOMLINT_TEST_SCALE", "1"))
 
 

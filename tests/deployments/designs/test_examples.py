@@ -35,7 +35,7 @@ def test_an_example_matches_its_imported_design(name):
 
 
 @pytest.mark.parametrize(
-    "name", ["helm", "kustomize", "rabbitmq-regions", pytest.param("retail", marks=pytest.mark.exhaustive)]
+    "name", ["helm", "kustomize", "rabbitmq-regions", pytest.param("retail", marks=pytest.mark.release)]
 )
 def test_a_rendered_or_large_example_matches_its_imported_design(name):
     require_renderers()

@@ -8,7 +8,7 @@ import pytest
 from momlint.deployments.designs.filters import FilterComparison
 from momlint.model.topology.resolved import NOWHERE, Link, LinkFilter
 from tests.deployments.designs.estates import KINDS, design_of, files_of, generate, make_mistake
-from tests.support.budget import examples
+from tests.support.budget import SCALE, seeds
 from tests.support.repositories import check, write
 
 pytestmark = pytest.mark.slow
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_each_difference_fails_and_most_have_one_finding(kind, tmp_path):
-    count, several = examples(60), {}
+    count, several = 6 * SCALE, {}
     for seed in range(count):
         random = Random(f"{kind} {seed}")
         estate = generate(kind, random)
@@ -36,7 +36,7 @@ def test_each_difference_fails_and_most_have_one_finding(kind, tmp_path):
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_no_equivalent_rewrite_has_a_finding(kind, tmp_path):
-    for seed in range(examples(30)):
+    for seed in seeds(3):
         random = Random(f"{kind} {seed}")
         estate = generate(kind, random)
         write({"topology.yaml": design_of(estate), **files_of(estate, random)}, tmp_path / str(seed))
@@ -74,7 +74,7 @@ def random_links(random):
 
 def test_filters_agree_with_a_list_of_all_short_topics():
     topics = ["/".join(levels) for size in range(1, 5) for levels in product("abx", repeat=size)]
-    for seed in range(examples(2_000)):
+    for seed in seeds(200):
         random = Random(seed)
         first, second = random_links(random), random_links(random)
         comparison = FilterComparison(first, second, "mqtt")

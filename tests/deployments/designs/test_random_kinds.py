@@ -4,7 +4,7 @@ import pytest
 
 from momlint.findings.verdict import Property
 from tests.deployments.designs.kind_estates import ClusteredEstate, KafkaEstate, NatsEstate, design_of, topology_text
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, write
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository", "without_causes")]
@@ -39,7 +39,7 @@ def compare_links(estate):
     assert has_cycle or Property.DESIGN in both.proof.checked
 
 
-@pytest.mark.parametrize("seed", range(150 if ALL else 4))
+@pytest.mark.parametrize("seed", seeds(4))
 @pytest.mark.parametrize("estate_class", [NatsEstate, KafkaEstate])
 def test_a_design_agrees_with_its_files(estate_class, seed):
     estate = estate_class(seed)
@@ -47,7 +47,7 @@ def test_a_design_agrees_with_its_files(estate_class, seed):
     compare_links(estate)
 
 
-@pytest.mark.parametrize("seed", range(300 if ALL else 3))
+@pytest.mark.parametrize("seed", seeds(3))
 def test_a_design_of_nats_clusters_agrees_with_its_files(seed, record_property):
     estate = ClusteredEstate(seed)
     failures = estate.requirements["failures"]

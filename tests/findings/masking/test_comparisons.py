@@ -95,16 +95,13 @@ def rotations(file: str, chance: random.Random) -> Iterator[Rotation]:
         yield Rotation(file, *versions, MARK.findall(f"{old} {new}"))
 
 
-@pytest.mark.parametrize(
-    "most", [pytest.param(2, marks=pytest.mark.slow), pytest.param(None, marks=pytest.mark.exhaustive)]
-)
+@pytest.mark.slow
 @pytest.mark.parametrize("journey", SETTINGS)
-def test_no_format_shows_a_rotated_credential(journey: str, most: int | None) -> None:
+def test_no_format_shows_a_rotated_credential(journey: str) -> None:
     shutil.copytree(CHECKOUT / "tests" / "journeys" / journey, ".", dirs_exist_ok=True)
     chance, compared = random.Random(journey), 0
     cases = [rotation for file in SETTINGS[journey] for rotation in rotations(file, chance)]
-    chance.shuffle(cases)
-    for file, old, new, secrets in cases[:most]:
+    for file, old, new, secrets in cases:
         original = Path(file).read_text()
         write({file: old})
         commit()
@@ -115,7 +112,7 @@ def test_no_format_shows_a_rotated_credential(journey: str, most: int | None) ->
         assert "Checked " in texts["text"]
         compared += "MOM84" in texts["concise"]
         write({file: original})
-    assert compared or most, "no rotation was reported as an edit"
+    assert compared, "no rotation was reported as an edit"
 
 
 @pytest.mark.parametrize(

@@ -7,13 +7,14 @@ import pytest
 
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.model.topology.resolved import Tolerate
+from tests.support.budget import seeds
 
 
 def subsets(items, most):
     return [chosen for size in range(most + 1) for chosen in combinations(items, size)]
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", seeds(20))
 def test_the_search_agrees_with_a_list_of_all_tolerated_failures(seed):
     rng = random.Random(seed)
     groups = [(rng.sample(range(4), rng.randint(0, 3)), rng.sample(range(3), rng.randint(0, 2))) for _ in range(4)]

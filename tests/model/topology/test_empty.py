@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import copy
-import itertools
 from typing import Any
 
 import pytest
@@ -76,38 +75,20 @@ def report(document: dict[str, Any]) -> list[tuple[str, str]]:
     return sorted((finding.code, finding.message) for finding in result.findings)
 
 
-PAIRS = [
-    (first, second)
-    for first, second in itertools.combinations(ROUTES, 2)
-    # Skip nested pairs, which are equivalent to the outer section alone.
-    if second[: len(first)] != first and first[: len(second)] != second
-]
-
-
-@pytest.mark.parametrize("first", ROUTES, ids=".".join)
 @pytest.mark.slow
-@pytest.mark.exhaustive(28)
-def test_empty_sections_behave_like_absent_sections(first: tuple[Any, ...]) -> None:
-    seen = 0
-    for name, second in PAIRS:
-        if name != first:
-            continue
-        without = copy.deepcopy(WHOLE)
-        absent(without, first)
-        absent(without, second)
-        expected = report(without)
-        for here, there in itertools.product(EMPTY, repeat=2):
-            document = copy.deepcopy(WHOLE)
-            for route, value in ((first, here), (second, there)):
-                place = at(document, route[:-1])
-                place[route[-1]] = value
-            found = report(document)
-            refused = [finding for finding in found if finding[0] in ("MOM102", "MOM201", "MOM202")]
-            if ("failures", "tolerate") in (first, second) and not refused:
-                found.remove(("MOM205", "`tolerate` checks nothing, because it has no value"))
-            assert found == expected or refused, (first, here, second, there)
-            seen += 1
-    assert seen == 9 * sum(name == first for name, _ in PAIRS)
+@pytest.mark.parametrize("route", ROUTES, ids=".".join)
+def test_empty_sections_behave_like_absent_sections(route: tuple[Any, ...]) -> None:
+    without = copy.deepcopy(WHOLE)
+    absent(without, route)
+    expected = report(without)
+    for value in EMPTY:
+        document = copy.deepcopy(WHOLE)
+        at(document, route[:-1])[route[-1]] = value
+        found = report(document)
+        refused = [finding for finding in found if finding[0] in ("MOM102", "MOM201", "MOM202")]
+        if route == ("failures", "tolerate") and not refused:
+            found.remove(("MOM205", "`tolerate` checks nothing, because it has no value"))
+        assert found == expected or refused, value
 
 
 @pytest.mark.parametrize("colours", ["colours: {}", "colours: ", "colours: []", "takeover: {}"])

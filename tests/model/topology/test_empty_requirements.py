@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 import momlint
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.repositories import verdict
 
 MESH = "momlint: 1\nbrokers: {a: {site: x}, b: , c: {site: x}, d: }\n"
@@ -87,7 +87,7 @@ def names_of(levels):
 def test_a_subscriber_needs_every_publisher_of_its_topics(protocol):
     syntaxes = {"mqtt": "/+#", "nats": ".*>", "amqp": ".*#", "jms": ".*>", "kafka": ".?*"}
     results = set()
-    for seed in range(examples(200)):
+    for seed in seeds(20):
         rng = Random(seed)
         syntax = rng.choice(list(syntaxes))
         separator, single, rest = syntaxes[syntax]

@@ -9,7 +9,7 @@ import pytest
 
 import momlint
 from momlint.model.topology.covering import TopicIndex
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, write
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
@@ -35,8 +35,7 @@ def findings_of(document):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(300 if ALL else 15))
-@pytest.mark.exhaustive(3)
+@pytest.mark.parametrize("seed", seeds(5))
 def test_never_others_agrees_with_a_walker(seed):
     rng = Random(seed)
     names = ["hq", "relay", "s1", "s2", "s3"]
@@ -61,7 +60,7 @@ def test_never_others_agrees_with_a_walker(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(400 if ALL else 24))
+@pytest.mark.parametrize("seed", seeds(24))
 def test_wildcard_subscribers_agree_with_a_walker(seed):
     rng = Random(seed)
     syntax = list(SYNTAXES)[seed % len(SYNTAXES)]

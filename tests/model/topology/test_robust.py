@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from momlint.model.topology import LoadedTopology, load_source
 from momlint.source import read_source
 from tests.model.topology.full_example import EXAMPLE, EXAMPLE_YAML
-from tests.support.budget import examples
+from tests.support.budget import SCALE
 
 KNOWN = [
     "momlint", "name", "brokers", "links", "topics", "routing", "failures", "specs", "include", "between", "from", "to",
@@ -143,7 +143,7 @@ def _nothing(file: str) -> Any:
     raise FileNotFoundError(2, "No such file or directory", file)
 
 
-@settings(max_examples=examples(400), deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @given(mutated(), st.booleans())
 @pytest.mark.slow
 def test_mutated_topologies(document: Any, flow: bool) -> None:
@@ -155,7 +155,7 @@ def test_mutated_topologies(document: Any, flow: bool) -> None:
     )
 
 
-@settings(max_examples=examples(300), deadline=None)
+@settings(max_examples=30 * SCALE, deadline=None)
 @given(st.dictionaries(st.sampled_from(KNOWN), values, max_size=5), st.booleans())
 @pytest.mark.slow
 def test_any_mapping(document: Any, versioned: bool) -> None:
@@ -168,7 +168,7 @@ def test_any_mapping(document: Any, versioned: bool) -> None:
 LINES = EXAMPLE_YAML.splitlines(keepends=True)
 
 
-@settings(max_examples=examples(400), deadline=None)
+@settings(max_examples=40 * SCALE, deadline=None)
 @given(st.data())
 def test_mutated_text(data: st.DataObject) -> None:
     """Insert YAML syntax, such as aliases, tags and tabs, at random positions."""

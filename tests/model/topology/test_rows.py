@@ -13,7 +13,7 @@ from momlint.model.topology.short_forms import fleets, row_tables
 from momlint.source.quoting import yaml_name
 from tests.model.topology.marks import expect, load_one, unmark
 from tests.model.topology.row_estates import SHOPS, TOPOLOGY, estate
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, run, verdict, write
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
@@ -46,7 +46,7 @@ def checked(topology=TOPOLOGY, shops=SHOPS):
 @pytest.mark.slow
 def test_rows_equal_an_independent_expansion():
     schema = jsonschema.Draft202012Validator(json_schema())
-    for seed in range(examples(500)):
+    for seed in seeds(50):
         short, sheet, long = estate(Random(seed))
         write({"shops.csv": sheet})
         expected = network(json.dumps(long))

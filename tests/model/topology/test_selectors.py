@@ -9,7 +9,7 @@ import pytest
 from momlint.lint import Options, lint_bytes, merge
 from tests.model.topology.marks import expect, load_one
 from tests.model.topology.short_files import long_file, short_file
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, mosquitto, verdict, write
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
@@ -40,10 +40,10 @@ def outcome(text):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(500 if ALL else 24))
-@pytest.mark.exhaustive(2)
-def test_a_short_file_gives_the_findings_of_its_expansion(seed, run):
-    short = short_file(Random(seed), is_bridged=seed % 2 == 1)
+@pytest.mark.parametrize("seed", seeds(6))
+@pytest.mark.parametrize("is_bridged", [False, True])
+def test_a_short_file_gives_the_findings_of_its_expansion(seed, is_bridged, run):
+    short = short_file(Random(seed), is_bridged=is_bridged)
     expected = outcome(json.dumps(long_file(short), indent=1))
     write({"topology.yaml": json.dumps(short, indent=1)})
     assert outcome(Path("topology.yaml").read_text(encoding="utf-8")) == expected

@@ -10,7 +10,7 @@ import pytest
 from momlint.lint import Options, lint_bytes, merge
 from tests.model.topology.forms import FORMS, as_yaml, long_form
 from tests.model.topology.marks import expect, load_one
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import check, mosquitto, run, verdict, write
 
 
@@ -31,13 +31,13 @@ def outcome(text: str) -> tuple[object, ...]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(500 if ALL else 13))
-@pytest.mark.exhaustive(7)
-def test_every_form_gives_the_same_findings(seed: int) -> None:
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize("is_block", [False, True])
+def test_every_form_gives_the_same_findings(seed: int, is_block: bool) -> None:
     data = long_form(random.Random(seed))
     expected = outcome(as_yaml(data))
     for form in FORMS:
-        text = as_yaml(form(data), block=seed % 3 == 0)
+        text = as_yaml(form(data), block=is_block)
         assert outcome(text) == expected, text
 
 

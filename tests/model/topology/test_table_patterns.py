@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 import momlint
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.paths import CHECKOUT
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
@@ -85,8 +85,7 @@ def random_topology(rng):
     }
 
 
-@pytest.mark.parametrize("seed", range(examples(500)))
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize("seed", seeds(25))
 def test_patterns_give_the_findings_of_their_expansion(seed):
     rng = Random(seed)
     while True:

@@ -9,7 +9,7 @@ import pytest
 
 from tests.model.topology.intended_networks import Network, intended_network
 from tests.model.topology.marks import expect, load_one
-from tests.support.budget import examples
+from tests.support.budget import seeds
 from tests.support.repositories import check, codes, verdict, write
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
@@ -49,7 +49,7 @@ def clean(text):
 @pytest.mark.slow
 def test_a_short_form_gives_the_intended_network_or_no_proof():
     outcomes = Counter()
-    for seed in range(examples(1000)):
+    for seed in seeds(100):
         network, document, is_declared = intended_network(Random(seed))
         loaded = load_one(json.dumps(document))
         is_withheld = bool({"MOM104", "MOM110", "MOM205"} & {problem.code for problem in loaded.problems})

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 import pytest
 
 from tests.deployments.changes.connections.deployments import DOCKERFILE, compose, faults, report_of, service, workload
-from tests.support.budget import examples
+from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
 
@@ -116,8 +116,7 @@ def random_change(chance):
     return before, replace(before, clients=tuple(clients))
 
 
-@pytest.mark.parametrize("seed", range(examples(150)))
-@pytest.mark.exhaustive(2)
+@pytest.mark.parametrize("seed", seeds(8))
 def test_a_random_edit_has_the_severity_of_its_worst_client(seed):
     before, after = random_change(random.Random(seed))
     severities = [finding.severity for finding in faults(report_of(before.files(), after.files()))]

@@ -62,7 +62,6 @@ def _in_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.exhaustive(3)
 @pytest.mark.parametrize(("old", "new", "effect"), CASES.values(), ids=CASES)
 def test_the_effect_of_an_edit(old, new, effect):
     assert ", ".join(effects_in(check_change({"stack.yaml": HEAD + old}, {"stack.yaml": HEAD + new}))) == effect

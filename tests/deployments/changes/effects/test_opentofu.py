@@ -11,7 +11,7 @@ import pytest
 
 from tests.deployments.changes.effects.histories import call, moved, removed, terraform_changes
 from tests.readers.formats.terraform.tofu import plan, tofu
-from tests.support.budget import ALL
+from tests.support.budget import seeds
 from tests.support.repositories import write
 
 BATCH = 50
@@ -84,7 +84,7 @@ def without_provider(files):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("batch", range(12 if ALL else 1))
+@pytest.mark.parametrize("batch", seeds(1))
 def test_opentofu_destroys_the_same_instances(batch, tmp_path_factory):
     before, after = {}, {}
     for old, new in map(revisions, range(batch * BATCH, (batch + 1) * BATCH)):

@@ -64,7 +64,6 @@ COMPOSE_EDITS = {
 }
 
 
-@pytest.mark.exhaustive(3)
 @pytest.mark.parametrize(("compose", "effect"), COMPOSE_EDITS.values(), ids=COMPOSE_EDITS)
 def test_an_edit_of_a_compose_file(compose, effect):
     report = check_change(importing(queues=[queue_entry("warp")]), {"compose.yaml": compose})
@@ -112,7 +111,6 @@ CLAIM_EDITS = {
 }
 
 
-@pytest.mark.exhaustive(3)
 @pytest.mark.parametrize(("edits", "effect"), CLAIM_EDITS.values(), ids=CLAIM_EDITS)
 def test_an_edit_of_a_deployment_or_its_claim(edits, effect):
     assert ", ".join(effects_in(check_change(deployment() | claim(), edits))) == effect
