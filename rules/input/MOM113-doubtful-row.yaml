@@ -9,7 +9,8 @@ verdict:
 why: >-
   A selector such as `{site: eu}` misses a row with `EU`, so the requirement would be proved without that broker. The
   same holds for a cell with stray spaces, invisible characters or a list, and for a misspelt site or tag, such as
-  `suoth` for `south`, in a row or in any other entry. In a CSV file, this rule also reports a row
+  `suoth` for `south`, in a row or in any other entry. A cell such as `sales/eu, stock/eu` would be checked as one topic.
+  In a CSV file, this rule also reports a row
   that is commented out or holds totals, an error value such as `#REF!`, and a quoted cell that swallows other rows.
 remedy: >-
   Correct the cell or the label, or remove the row. If `eu` and `EU` are two sites, name both in selectors, for example as

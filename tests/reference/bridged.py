@@ -700,9 +700,11 @@ class Scenario:
     def _exceeds(self, requirement, max_hops, max_latency):
         """Return whether some run delivers the message, but no copy of that run meets both budgets.
 
-        The latencies decide which copy a receiver keeps. Of the copies that arrive together, it may keep any.
+        ``max_hops`` holds in every order of arrival. For a latency budget, the copies arrive at their stated times.
         """
-        for run in self.runs(requirement.publisher, requirement.topic, _by_time):
+        if max_hops is not None and max_latency is not None and self._exceeds(requirement, max_hops, None):
+            return True
+        for run in self.runs(requirement.publisher, requirement.topic, None if max_latency is None else _by_time):
             copies = self._received(requirement, run)
             timely = [copy for copy in copies if max_latency is None or copy.time <= exact(max_latency)]
             if (

@@ -28,6 +28,7 @@ THRESHOLDS = {
     f"{_BRIDGED}.failure_search.suspects.FEW_FAILURES": 0,
     f"{_BRIDGED}.failure_search.twin_failures.TWINS_FROM": 0,
     f"{_BRIDGED}.fault_tolerance.bases.SHARE_FROM": 1,
+    f"{_BRIDGED}.fault_tolerance.failover._FEW_LEAVES": 0,
     f"{_BRIDGED}.fault_tolerance.outages._WIDE": 0,
     f"{_BRIDGED}.fault_tolerance.sampling.MANY_AFFECTED": 1,
     f"{_BRIDGED}.fault_tolerance.sampling.SMALLEST_BATCH": 1,

@@ -14,6 +14,7 @@ from momlint.analysers.bridged.answers.network import NamedArc, NamedNetwork, Po
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import ArcFilter
 from momlint.analysers.bridged.model.prefixes import overlap, prefix_of
+from momlint.analysers.bridged.model.traits import need_traits
 
 #: The steps of a prefix search, per filter and broker, before it stops distinguishing topics.
 _STEPS = 10
@@ -47,7 +48,7 @@ def _changed_brokers(old: NamedNetwork, new: NamedNetwork) -> Iterator[Port]:
         if (old.settings(broker), old.identity(broker)) != (new.settings(broker), new.identity(broker)):
             yield broker, ()
         for versions in zip(old.clients(broker), new.clients(broker), strict=True):
-            before, after = ([(need.pattern, need.local) for need in needs] for needs in versions)
+            before, after = ([(need.pattern, need_traits(need)) for need in needs] for needs in versions)
             if before != after:
                 counts = Counter(before)
                 counts.subtract(after)
@@ -105,7 +106,7 @@ class _Roles:
         identity = self._network.identity(broker)
         is_unique = identity is not None and self._identities[identity] == 1
         clients = (
-            tuple((need.pattern, need.local) for need in needs if self._may_see(broker, prefix_of(need.pattern)))
+            tuple(need_traits(need) for need in needs if self._may_see(broker, prefix_of(need.pattern)))
             for needs in self._network.clients(broker)
         )
         return self._network.settings(broker), is_unique or identity, *clients, *self._links(broker)

@@ -19,10 +19,11 @@ from momlint.analysers.bridged.answers.affected import affected_topics
 from momlint.analysers.bridged.answers.filters import FilterDescriber, Partition, intersection, prefix_of
 from momlint.analysers.bridged.answers.network import NamedNetwork
 from momlint.analysers.bridged.answers.spread import TopicSpread, finite, spreads
-from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Tokens, exactly, whole
+from momlint.analysers.bridged.matching.patterns import Constrained, Constraint, Pattern, Tokens, exactly, whole
 from momlint.analysers.bridged.model import prefixes
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.search.classes import Classes
+from momlint.analysers.bridged.search.subscribers import counted_together, deciding_filters
 from momlint.analysers.bridged.search.topic_class import Rewritten, coinciding
 from momlint.findings.change_records import FlowChange, FlowKind
 from momlint.model.topology.resolved import Topic
@@ -84,6 +85,29 @@ class _Version:
         topic, sets = (*rewrite.add, *example[rewrite.cut :]), self.classes.sets
         needs = self.near(broker, topic)
         return [need for need in needs if need.pattern is None or sets.matches(whole(need.pattern), topic)]
+
+    def duplicates(self, broker: str, example: Tokens, spread: TopicSpread) -> dict[tuple[Rewritten, ...], float]:
+        """Count the copies that each subscriber of a broker reads and must get once, by the names that it reads."""
+        if not spread.has_several_copies(broker):
+            return {}
+        names = spread.rewrites(broker)
+        needs = self._readers(broker, example, names)
+        groups = counted_together(self.relay, self.classes.sets, self.index[broker], needs, topic=example, names=names)
+        return {group: spread.copies_under(broker, group) for group in groups}
+
+    def duplicate_filters(
+        self, broker: str, prefix: Tokens, spread: TopicSpread
+    ) -> Iterator[tuple[Pattern | None, Rewritten]]:
+        """Yield the filters on which `duplicates` depends for the topics with a prefix, each with a name."""
+        if spread.has_several_copies(broker):
+            names = spread.rewrites(broker)
+            yield from deciding_filters(self.relay, self.index[broker], self._readers(broker, prefix, names), names)
+
+    def _readers(self, broker: str, prefix: Tokens, names: Sequence[Rewritten]) -> list[Need]:
+        needs = list(self.relay.entry_subscribers_at.get(self.index[broker], ()))
+        for name in names:
+            needs += self.near(broker, name.add + prefix[name.cut :])
+        return needs
 
     def shows_bindings(self, broker: str, example: Tokens) -> bool:
         """Return whether the subscriptions at a broker include its bindings for a topic.
@@ -264,31 +288,35 @@ class Difference:
             yield Constrained((*topics.inside, constraint), ()), old.of_topic(topic), new.of_topic(topic)
 
     def _split_by_subscription(self, topics: Constrained, old: TopicSpread, new: TopicSpread) -> list[Constrained]:
-        """Split a set of topics by which subscriptions no longer receive them.
-
-        Each subscription of the new version matches all or none of a part's lost deliveries.
-        """
+        """Split a set of topics, so that each subscription loses or repeats all the topics of a part, or none."""
         sets, parts = self._filters.sets, [topics]
         example, prefix = sets.example(topics) or (), prefix_of(topics)
         constraints: dict[Constraint, None] = {}
-        for broker in sorted(name for name in old.copies if name in self._new.subscriptions):
+        for pattern, rewrite in self._deciding_filters(prefix, old, new):
             # A fixed name is the same for all topics, so it splits nothing.
-            lost = [
-                rewrite
-                for rewrite in old.rewrites(broker)
-                if not rewrite.is_fixed and rewrite not in new.copies.get(broker, ())
-            ]
-            for rewrite in lost:
-                for need in self._new.near(broker, rewrite.add + prefix[rewrite.cut :]):
-                    if not need.pattern:
-                        continue
-                    places = need.pattern.start()
-                    for token in rewrite.add:
-                        places = need.pattern.step(places, token, sets.language.separator)
-                    constraints[Constraint(need.pattern, example[: rewrite.cut], places)] = None
+            if not pattern or rewrite.is_fixed:
+                continue
+            places = pattern.start()
+            for token in rewrite.add:
+                places = pattern.step(places, token, sets.language.separator)
+            constraints[Constraint(pattern, example[: rewrite.cut], places)] = None
         for constraint in constraints:
             parts = [half for part in parts for half in self._halves(part, constraint)]
         return parts
+
+    def _deciding_filters(
+        self, prefix: Tokens, old: TopicSpread, new: TopicSpread
+    ) -> Iterator[tuple[Pattern | None, Rewritten]]:
+        """Yield the filters that decide whether a loss or a further copy is breaking, each with a name of the topic."""
+        for broker in sorted(name for name in old.copies if name in self._new.subscriptions):
+            for rewrite in old.rewrites(broker):
+                if rewrite not in new.copies.get(broker, ()):
+                    for need in self._new.near(broker, rewrite.add + prefix[rewrite.cut :]):
+                        yield need.pattern, rewrite
+        for broker in new.copies:
+            if new.has_several_copies(broker):
+                yield from self._old.duplicate_filters(broker, prefix, old)
+                yield from self._new.duplicate_filters(broker, prefix, new)
 
     def _halves(self, topics: Constrained, constraint: Constraint) -> list[Constrained]:
         """Split a set into the topics that meet a constraint and the rest. Keep it whole if either half is empty."""
@@ -319,11 +347,8 @@ class Difference:
                     yield _Effect("lost", breaking, lost if after else ()), broker
                 elif gained:
                     yield _Effect("gained", self._new.forbids(origin, example, broker), (), gained), broker
-                for rewrite in new.rewrites(broker):
-                    was, now = before.get(rewrite, 1), after[rewrite]
-                    if math.inf not in (was, now) and was != now:
-                        kind: FlowKind = "duplicated" if now > was else "deduplicated"
-                        yield _Effect(kind, now > was, (), (rewrite,), finite(now)), broker
+            if old.has_several_copies(broker) or new.has_several_copies(broker):
+                yield from ((effect, broker) for effect in self._copy_effects(broker, example, old, new))
             # A message that still arrives can gain or lose its subscriber.
             if broker in self._old.subscriptions or broker in self._new.subscriptions:
                 kept = [rewrite for rewrite in old.rewrites(broker) if rewrite in new.copies.get(broker, ())]
@@ -332,6 +357,22 @@ class Difference:
                 ):
                     kept = [rewrite for rewrite in kept if rewrite != Rewritten()]
                 yield from ((effect, broker) for effect in self._subscription_effects(broker, example, kept))
+
+    def _copy_effects(self, broker: str, example: Tokens, old: TopicSpread, new: TopicSpread) -> Iterator[_Effect]:
+        """Yield the changes in the number of copies. A further copy is breaking if ``check`` calls it a duplicate."""
+        earlier = self._old.duplicates(broker, example, old)
+        reported: set[Rewritten] = set()
+        for names, now in self._new.duplicates(broker, example, new).items():
+            counts = [copies for old_names, copies in earlier.items() if not set(names).isdisjoint(old_names)]
+            if earlier.get(names, max(counts, default=1)) < now < math.inf:
+                reported.update(names)
+                yield _Effect("duplicated", breaking=True, new=names, copies=finite(now))
+        for rewrite in new.rewrites(broker):
+            was = old.copies.get(broker, {}).get(rewrite, 1)
+            now = new.copies[broker][rewrite]
+            if math.inf not in (was, now) and was != now and rewrite not in reported:
+                kind: FlowKind = "duplicated" if now > was else "deduplicated"
+                yield _Effect(kind, breaking=False, new=(rewrite,), copies=finite(now))
 
     def _subscription_effects(self, broker: str, example: Tokens, kept: Sequence[Rewritten]) -> Iterator[_Effect]:
         for rewrite in kept:

@@ -12,6 +12,7 @@ from typing import NamedTuple, TypeAlias
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, Need, Relay, relay_of
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_after, prefix_of
+from momlint.analysers.bridged.model.traits import filter_traits
 from momlint.model.topology import Topology
 from momlint.model.topology.resolved import NOWHERE
 
@@ -43,7 +44,7 @@ def comparable_relays(old: Topology, new: Topology) -> tuple[Relay, Relay]:
 
 def behaviour(entry: ArcFilter) -> Hashable:
     """Return what a filter does, without its location."""
-    return entry.pattern, entry.strip, entry.add, entry.deny, entry.whole
+    return entry.pattern, entry.strip, entry.add, filter_traits(entry)
 
 
 class NamedNetwork:
@@ -95,7 +96,8 @@ class NamedNetwork:
     def clients(self, broker: str) -> tuple[Sequence[Need], Sequence[Need]]:
         """Return the publications and the subscriptions of a broker."""
         number = self.index.get(broker, -1)
-        return self.relay.published_at.get(number, ()), self.relay.wanted_at.get(number, ())
+        subscriptions = (*self.relay.wanted_at.get(number, ()), *self.relay.entry_subscribers_at.get(number, ()))
+        return self.relay.published_at.get(number, ()), subscriptions
 
     def leaving(self, broker: str, prefix: Tokens) -> list[int]:
         """Return the indices of the `filters` that may match these topics."""

@@ -48,6 +48,16 @@ class TopicSpread(NamedTuple):
         rewrites = sorted(self.copies.get(broker, ()), key=lambda rewrite: (rewrite.cut + len(rewrite.add), rewrite))
         return rewrites[:1] if self.grows else rewrites
 
+    def has_several_copies(self, broker: str) -> bool:
+        """Return whether more than one copy may arrive at a broker, under any names."""
+        return sum(self.copies.get(broker, {}).values()) > 1
+
+    def copies_under(self, broker: str, names: Sequence[Rewritten]) -> float:
+        """Count the copies under some names. Names that depend on a choice may exclude each other, so one counts."""
+        certain = [self.copies[broker][name] for name in names if (broker, name) not in self.uncertain]
+        possible = [self.copies[broker][name] for name in names if (broker, name) in self.uncertain]
+        return sum(certain) + max(possible, default=0)
+
     def of_topic(self, topic: Tokens) -> TopicSpread:
         """Return the deliveries of one of the topics, with rewrites that are equal whenever the new names are."""
         copies = {

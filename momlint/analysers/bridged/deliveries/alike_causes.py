@@ -16,7 +16,8 @@ from typing import NamedTuple
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, RepairSearch
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import Arc, Need
-from momlint.analysers.bridged.model.leaves import Numbering, settings_of
+from momlint.analysers.bridged.model.leaves import Numbering
+from momlint.analysers.bridged.model.traits import arc_traits, broker_traits, filter_traits
 from momlint.findings import Place
 
 #: With more distinct filters in the core, a shape may cost more than a search.
@@ -99,13 +100,13 @@ class AlikeCauses:
 
         rows: list[Hashable] = [broker(origin), tuple([matches(pattern, message.topic) for pattern in self._filters])]
         rows += [(numbered(need), broker(need.broker), matches(need.pattern, message.topic)) for need in message.needs]
-        rows += [(relay.guards[leaf], name(relay.identity[leaf])) for leaf in message.leaves]
+        rows += [(broker_traits(relay, leaf), name(relay.identity[leaf])) for leaf in message.leaves]
         for position, arc in zip(positions, message.arcs, strict=True):
             order = bisect_left(self._core, position), (arc.link, arc.head) in self._directions
             ends = broker(arc.tail), broker(arc.head), *map(name, _names(arc))
-            filters = tuple([(entry.deny, matches(entry.pattern, message.topic)) for entry in arc.entries])
+            filters = tuple([(filter_traits(entry), matches(entry.pattern, message.topic)) for entry in arc.entries])
             places = relay.topology.links[arc.link].selector is None, *map(numbered, self._places(arc))
-            rows.append((order, ends, settings_of(arc), filters, places))
+            rows.append((order, ends, arc_traits(relay, arc), filters, places))
         return tuple(rows)
 
     def _places(self, arc: Arc) -> list[Place]:

@@ -1,9 +1,8 @@
-"""Finds the routes on which no single copy meets all budgets, because the copy with few hops is the slow one.
+"""Finds the routes on which no single copy meets all budgets.
 
-For example, a plant reaches the cloud directly in 100 ms, and through a relay in 2 ms. If both links to the cloud are
-``deduplicated``, the cloud keeps the copy with two hops, which exceeds ``max_hops: 1``.
-
-If copies arrive together, the receiver may keep any, so the worst one counts. Without latencies, they all do.
+For example, a plant reaches the cloud directly and through a relay. If both links to the cloud are ``deduplicated``,
+the cloud may keep the copy with two hops, which exceeds ``max_hops: 1``. Stated latencies do not rule that out, because
+any copy can be delayed. With a latency budget, the copies that arrive in time must also include a short one.
 
 A set of publishers is an integer with one bit per broker. A subscriber is its position in the requirement.
 """
@@ -12,6 +11,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
+from itertools import product
 from math import inf
 
 from momlint.analysers.bridged.choices.timing import unpicked_arcs
@@ -46,12 +46,13 @@ def long_copies(
     if not targets:
         return
     all_picks = unpicked_arcs(relay, followed.found)
+    time_limits = [None] if time_limit is None else [time_limit, None]
     for source in arrivals.senders:
         waiting = {number: spots for number, spots in targets.items() if routes[number] >> source & 1}
-        for unpicked in all_picks:
+        for limit, unpicked in product(time_limits, all_picks):
             if not waiting:
                 break
-            search = LongPaths(relay, arrivals.orders_from(source), unpicked, max_hops, time_limit)
+            search = LongPaths(relay, arrivals.orders_from(source), unpicked, max_hops, limit)
             for number, path in search.to({**waiting}, has_race=arrivals.has_race):
                 del waiting[number]
                 yield source, number, path

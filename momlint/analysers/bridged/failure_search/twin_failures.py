@@ -139,13 +139,11 @@ class TwinFailures:
 
     def _described(self, edge: int) -> Hashable:
         leaves, topology = self._leaves, self._relay.topology
-        standbys = tuple([topology.links[arc.link].alternatives for arc in leaves.arcs_of(edge)])
         forbidden = tuple([edge in requirement.never for requirement in self._forbidding])
         clients = tuple(self._clients.get(edge, ()))
         return (
             leaves.role_with_clients(edge),
             leaves.times(edge),
-            standbys,
             clients,
             forbidden,
             edge in topology.unprotected,

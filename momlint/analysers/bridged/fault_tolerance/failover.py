@@ -7,7 +7,7 @@ Removing a link creates no loop or duplicate, so only a scenario that puts a lin
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import compress, islice
@@ -24,6 +24,7 @@ from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, FailureUnit,
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
 from momlint.analysers.bridged.propagation.reduction import Reduction
+from momlint.analysers.traits import failure_sets
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Draft, Repair
 from momlint.findings.verdict import Trusted
@@ -111,10 +112,9 @@ class Failovers:
     def picked_faults(self) -> Iterator[Draft]:
         """Yield the MOM801, MOM804 and MOM807 findings under other picks. Raises `TooLarge` or `ReplayError`."""
         is_small = self._outcomes.reduction is None and len(self._pruner.leaves) <= _FEW_LEAVES
-        for way in self._ways:
-            scenario = Scenario(self._relay, (), way=way)
-            if is_small or self._has_suspects(scenario):
-                yield from self._faults_under_picks(scenario)
+        ways = self._ways if is_small else self._suspect_ways(Scenario(self._relay, ()))
+        for way in ways:
+            yield from self._faults_under_picks(Scenario(self._relay, (), way=way))
 
     def picked_faults_after_failures(self, colours: Sequence[Scenario]) -> Iterator[Draft]:
         """Like `picked_faults`, in the colours and the tolerated failures that move more than a pick can."""
@@ -126,7 +126,7 @@ class Failovers:
         taken_over = set(relay.topology.with_hosted(relay.topology.takeover))
         suspect_ways = []
         if has_parallels or taken_over:
-            suspect_ways = [way for way in self._ways if self._has_suspects(Scenario(relay, (), way=way))]
+            suspect_ways = self._suspect_ways(Scenario(relay, ()))
 
         def is_spared(unit: FailureUnit) -> bool:
             if suspect_ways and (has_parallels or not taken_over.isdisjoint(unit.brokers)):
@@ -137,7 +137,7 @@ class Failovers:
         others = tolerated(relay, is_spared)
         failures += islice(others, MAX_FAILURES)
         for failure in failures:
-            ways = suspect_ways if moving.isdisjoint(failure.down) else self._ways
+            ways = suspect_ways if moving.isdisjoint(failure.down) else self._suspect_ways(failure)
             for way in ways:
                 scenario = replace(failure, way=way)
                 if self._has_suspects(scenario):
@@ -145,18 +145,33 @@ class Failovers:
         if next(others, None) is not None:
             raise TooLarge
 
+    def _suspect_ways(self, failure: Scenario) -> list[Way]:
+        """Return the picks under which a scenario may have a fault. Raises `TooLarge`."""
+        if not self._outcomes.ways.choices:
+            return []
+        # The picks of the leaves decide only who publishes into a fault of the core, and who receives from it.
+        if not any(self._has_suspects(replace(failure, way=way)) for way in ({}, *self._core_ways)):
+            return []
+        return [way for way in self._ways if self._has_suspects(replace(failure, way=way))]
+
+    @cached_property
+    def _core_ways(self) -> list[Way]:
+        """Return every combination of the picks between brokers that are no leaves. Raises `TooLarge`."""
+        return self._ways_to(())
+
     @cached_property
     def _ways(self) -> list[Way]:
         """Return the picks under which faults are searched. Raises `TooLarge`."""
+        leaves = self._pruner.leaves
+        return self._ways_to(leaves if len(leaves) <= _FEW_LEAVES else distinct_receivers(self._relay, self._pruner))
+
+    def _ways_to(self, receivers: Collection[int]) -> list[Way]:
+        """Combine the picks of every publisher with those of the core and of some leaves. Raises `TooLarge`."""
         outcomes = self._outcomes
         brokers = range(len(self._relay.names))
-        # A leaf takes part in a fault only as its publisher or as a further receiver, so two leaves stand for all.
-        sample = [
-            *(broker for broker in brokers if broker not in self._pruner.leaves),
-            *sorted(self._pruner.leaves)[:2],
-        ]
+        sample = [broker for broker in brokers if broker in receivers or broker not in self._pruner.leaves]
         is_sampled = len(self._pruner.leaves) > _FEW_LEAVES
-        traffic = TrafficEnds(outcomes.origins, brokers, (lambda: (sample, sample)) if is_sampled else None)
+        traffic = TrafficEnds(outcomes.origins, brokers, (lambda: (brokers, sample)) if is_sampled else None)
         traffic = traffic._replace(is_for_faults=True)
         if self._relay.topology.takeover:
             traffic = traffic._replace(sources=brokers)
@@ -234,6 +249,20 @@ class Failovers:
             self._looping |= looping
             drafts += (after_move(draft, relay, move) for draft in loops)
         return drafts
+
+
+def distinct_receivers(relay: Relay, pruner: Pruner) -> set[int]:
+    """Return one leaf of each group of twins that have the same clients, and the same part in every failure."""
+    topology = relay.topology
+    link_sets, broker_sets = failure_sets(topology)
+    first_twins: dict[Hashable, int] = {}
+    for leaf in sorted(pruner.leaves):
+        traits: Hashable = leaf
+        if leaf not in topology.takeover:
+            of_links = tuple(link_sets[arc.link] for arc in pruner.rim.arcs_of(leaf))
+            traits = pruner.rim.role_with_clients(leaf), broker_sets[leaf], of_links
+        first_twins.setdefault(traits, leaf)
+    return set(first_twins.values())
 
 
 def after_move(draft: Draft, relay: Relay, move: Mapping[int, Arc]) -> Draft:

@@ -37,9 +37,9 @@ def single_points(outcomes: Outcomes, normal: DeliveryVerdict) -> Iterator[Draft
         raise TooLarge
     for scenario in map(replace, singles):  # The copy caches the topology, which is then freed.
         counted = _unless_unprotected(scenario)
-        if shortcuts.decides(scenario):
-            lost = shortcuts.loss(scenario, counted)
-        else:
+        is_decided = shortcuts.decides(scenario)
+        lost = shortcuts.loss(scenario, counted) if is_decided else None
+        if not is_decided or (lost is not None and shortcuts.may_have_other_topics(scenario)):
             interrupted = deliveries.interrupted(scenario)
             lost = loss_of((interrupted if counted is None else counted(interrupted)).items())
         if lost is not None:

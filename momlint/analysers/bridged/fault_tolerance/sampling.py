@@ -13,7 +13,6 @@ from itertools import islice
 
 from momlint.analysers.bridged.choices.ways import TrafficEnds
 from momlint.analysers.bridged.matching.patterns import Tokens
-from momlint.analysers.bridged.model.delays import is_timed
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.prefixes import prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement, forbidden_brokers
@@ -149,7 +148,7 @@ class Sampler:
                 requirement.publishers if publishing else [subscriber.broker for subscriber in requirement.subscribers]
             )
             self._twins[number, publishing] = self._pruner.rim.twins(
-                brokers, prefix_at, publishing=publishing, is_timed=is_timed(self._relay, topic)
+                brokers, prefix_at, publishing=publishing, is_timed=topic.has_latency_budget
             )
         # A failed broker cannot stand for others, and nor can a publisher that `never` exempts.
         exceptions = scenario.down.union(*(nodes for _, nodes in topic.never_hosted))

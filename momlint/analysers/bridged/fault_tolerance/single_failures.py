@@ -179,17 +179,20 @@ class Shortcuts:
             return interrupted
 
         lost = self.loss(scenario, None if connected is None else counted)
-        if lost is not None and self._may_have_other_topics(scenario):
+        if lost is not None and self.may_have_other_topics(scenario):
             return None
         drafts = [] if lost is None else [loss_finding("MOM502", scenario, lost)]
         return [*drafts, cut_beyond_uplink(scenario, *min(cuts))] if cuts else drafts
 
-    def _may_have_other_topics(self, scenario: Scenario) -> bool:
+    def may_have_other_topics(self, scenario: Scenario) -> bool:
         """Return whether a failure may stop only renamed topics that reach a subscriber, but no required ones."""
         unit = _single_unit(scenario)
         assert self._branches is not None
         assert unit is not None
-        return not self._branches.decides(unit) and self._renames_into_entries
+        if self._branches.decides(unit) or not self._renames_into_entries:
+            return False
+        # A leaf that loses its only connection loses every topic.
+        return unit not in self._outcomes.pruner.sole_connections
 
     @cached_property
     def _renames_into_entries(self) -> bool:

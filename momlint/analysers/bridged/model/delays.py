@@ -33,11 +33,6 @@ def time_limit(relay: Relay, topic: Topic) -> Time | None:
     return None if budget is None else exact_time(budget)
 
 
-def is_timed(relay: Relay, topic: Topic) -> bool:
-    """Return whether latencies may decide a budget. They decide which copy a deduplicating broker keeps."""
-    return topic.has_latency_budget or (topic.max_hops is not None and relay.has_deduplication)
-
-
 def processing_time(relay: Relay, node: int) -> Time:
     """Return the ``processing_ms`` of a node's broker. A virtual host or account defaults to that of its host."""
     brokers = relay.topology.brokers

@@ -27,6 +27,7 @@ from momlint.analysers.bridged.model.ports import (
     topic_channels,
 )
 from momlint.analysers.bridged.model.prefixes import overlap, prefix_after, prefix_of
+from momlint.analysers.bridged.model.traits import arc_traits, broker_traits, choice_traits, filter_traits, need_traits
 
 #: A broker with more arcs than this counts as no edge, because the test compares its arcs in pairs.
 _MAX_ARCS = 16
@@ -48,12 +49,6 @@ class Spoke(NamedTuple):
 
     up: Arc
     down: Arc | None
-
-
-def settings_of(arc: Arc) -> Hashable:
-    """Return all that decides whether an arc forwards a copy, apart from its ends, connection, choice and filters."""
-    demand = arc.demand_hops, arc.per_subscription
-    return arc.max_hops, arc.counter, arc.echoes, arc.unguarded, arc.forgets, arc.deduplicated, arc.is_client, demand
 
 
 def may_pass_on(relay: Relay, first: Arc, second: Arc) -> bool:
@@ -212,23 +207,24 @@ class Leaves:
         relay, own = self._relay, Numbering[Hashable]()
         identity = relay.identity[edge]
         # Loop detection treats all unique identities alike. A shared one blocks the messages of its other holders.
-        rows: list[Hashable] = [relay.guards[edge], relay.prefixes[edge], self._holders[identity] == 1 or identity]
+        rows: list[Hashable] = [broker_traits(relay, edge), self._holders[identity] == 1 or identity]
         for arc in self.arcs_of(edge):
             is_outward = arc.tail == edge
             connection = arc.connection if self._connection_ends[arc.connection] > 2 else own[arc.connection]
             choice: Hashable = arc.choice
             if arc.choice is not None and is_outward:
                 names = own["group", arc.choice.group], own["alternative", arc.choice.alternative]
-                choice = names, arc.choice.optional, arc.choice.fallback
+                choice = names, choice_traits(arc.choice)
             entries = []
             for entry in relevant(arc):
                 added: Hashable = entry.add
                 if is_anonymous and is_outward and entry.add and not entry.whole and self._mentioned is not None:
                     added = tuple([level if level in self._mentioned else own["level", level] for level in entry.add])
-                entries.append((entry.pattern, entry.strip, added, entry.deny, entry.whole))
-            addresses = tuple([address.brokers for address in relay.topology.links[arc.link].address_choices])
+                entries.append((entry.pattern, entry.strip, added, filter_traits(entry)))
+            link = relay.topology.links[arc.link]
+            addresses = link.alternatives, tuple([address.brokers for address in link.address_choices])
             ends = is_outward, arc.head if is_outward else arc.tail
-            rows.append((ends, connection, own[arc.link], choice, addresses, settings_of(arc), *entries))
+            rows.append((ends, connection, own[arc.link], choice, addresses, arc_traits(relay, arc), *entries))
         return tuple(rows)
 
     @cached_property
@@ -258,10 +254,11 @@ class Leaves:
         relay = self._relay
         if not self.is_edge(broker):
             return broker
-        published = tuple([need.pattern for need in relay.published_at.get(broker, ())])
+        published = tuple([need_traits(need) for need in relay.published_at.get(broker, ())])
         places = Numbering[Hashable]()  # The needs with one place are one subscription.
-        wanted = tuple([(need.pattern, places[need.place]) for need in relay.wanted_at.get(broker, ())])
-        return self.role(broker, is_anonymous=is_anonymous), published, wanted, relay.topology.brokers[broker].external
+        subscriptions = (*relay.wanted_at.get(broker, ()), *relay.entry_subscribers_at.get(broker, ()))
+        wanted = tuple([(need_traits(need), places[need.place]) for need in subscriptions])
+        return self.role(broker, is_anonymous=is_anonymous), published, wanted
 
     def twins(
         self, brokers: Iterable[int], prefix_at: Callable[[int], Tokens], *, publishing: bool, is_timed: bool = False

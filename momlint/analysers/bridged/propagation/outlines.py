@@ -21,13 +21,14 @@ from functools import cached_property
 from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TooLarge
-from momlint.analysers.bridged.model.delays import is_timed, processing_time
+from momlint.analysers.bridged.model.delays import processing_time
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, Relay
-from momlint.analysers.bridged.model.leaves import Numbering, settings_of
+from momlint.analysers.bridged.model.leaves import Numbering
 from momlint.analysers.bridged.model.picks import preferred
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, is_subtree, overlap, prefix_of
 from momlint.analysers.bridged.model.requirements import Binding, Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario, failover_targets_of
+from momlint.analysers.bridged.model.traits import arc_traits, broker_traits, filter_traits
 from momlint.model.facts.choices import AddressChoice
 
 #: A requirement has no outline if it has more routes than this, or if its topics meet more filters.
@@ -106,7 +107,7 @@ class Outlines:
         parts, prefixes, others = Numbering[int | str](), Numbering[Tokens](), Numbering[Hashable]()
         choices = Numbering[str]()
         rows: list[Hashable] = [_rest(published, start, separator), requirement.topic.max_hops]
-        has_times = is_timed(relay, requirement.topic)
+        has_times = requirement.topic.has_latency_budget
         rows.append((requirement.topic.max_latency_ms, requirement.topic.normal_latency_ms))
         places: list[tuple[int, Tokens]] = []
         for publisher in requirement.publishers:
@@ -147,12 +148,11 @@ class Outlines:
                 arc, (tails, heads, settings) = relay.arcs[number], self._arcs[number]
                 renamed = _renamed(entry, prefix) if entry.strip or entry.add or entry.whole else prefix
                 ends = [parts[arc.connection], *(parts[end] for end in (*tails, *heads))]
-                rows.append(
-                    (settings, others[arc.link, arc.tail], others[arc.link], rest, entry.deny, prefixes[renamed], *ends)
-                )
+                forwarding = rest, filter_traits(entry), prefixes[renamed]
+                rows.append((settings, others[arc.link, arc.tail], others[arc.link], forwarding, *ends))
                 if arc.own_wire is not None:
                     needed = (parts[part] for need in arc.needs for part in need if part is not None)
-                    rows.append((parts[arc.own_wire], arc.hops, *needed))
+                    rows.append((parts[arc.own_wire], *needed))
                 for choice in relay.topology.links[arc.link].address_choices:
                     rows.append((choices[choice.name], _positions(relay, arc, choice, [*tails, *heads])))
                 for head in heads:
@@ -172,7 +172,8 @@ class Outlines:
         if relay.owners[broker] != broker or relay.prefixes[broker]:
             raise TooLarge
         identity = relay.identity[broker]
-        return relay.guards[broker], None if identity is None else identities[identity], broker in requirement.never
+        mark = None if identity is None else identities[identity]
+        return broker_traits(relay, broker), mark, broker in requirement.never
 
     @cached_property
     def _arcs(self) -> list[tuple[list[int], list[int], Hashable]]:
@@ -182,7 +183,7 @@ class Outlines:
         for arc in relay.arcs:
             link = relay.topology.links[arc.link]
             tails, heads = preferred(relay, link, arc.tail, {}), preferred(relay, link, arc.head, {})
-            arcs.append((tails, heads, (len(tails), settings_of(arc))))
+            arcs.append((tails, heads, (len(tails), arc_traits(relay, arc))))
         return arcs
 
     @cached_property

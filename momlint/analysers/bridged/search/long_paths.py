@@ -4,13 +4,15 @@ A ``deduplicated`` receiver keeps its first copy. If copies arrive together, tha
 *possible* if none of its copies reaches such a receiver later than the first. The search lists the possible paths that
 are too long, and replays the message with each of them winning its ties.
 
+Without a time limit, the search ignores latencies. All copies then arrive together, which covers every order.
+
 See `orders` for nodes and stations. A target is a numbered list of spots.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from heapq import heappop, heappush
 from itertools import count
 from typing import NamedTuple
@@ -53,7 +55,10 @@ class LongPaths:
         for target, spots in targets.items():
             for spot in spots:
                 targets_at[spot].append(target)
-        for opened in opening_times(self._relay, self._orders, self._unpicked, has_race=has_race):
+        openings: Iterable[Mapping[int, Time]] = [{}]
+        if self._time_limit is not None:
+            openings = opening_times(self._relay, self._orders, self._unpicked, has_race=has_race)
+        for opened in openings:
             for copy in self._long_copies(opened):
                 reached = waiting.intersection(targets_at.get(self._orders.spots[copy.node], ()))
                 accepted = self._replay(copy.path) if reached else {}
@@ -115,6 +120,6 @@ class LongPaths:
             if self._copies_left < 0:
                 raise TooLarge
             arc = relay.arcs[move.passed.arc]
-            time = copy.time + arc_time(relay, arc)
+            time = copy.time if self._time_limit is None else copy.time + arc_time(relay, arc)
             if self._time_limit is None or time <= self._time_limit:
                 yield _Copy(move.target, time, copy.hops + relay.hops_of(arc), (*copy.path, move.passed), senders)

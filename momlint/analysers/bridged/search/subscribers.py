@@ -33,9 +33,8 @@ class _Condition(NamedTuple):
 
 def repeated_example(classes: Classes, found: TopicClass, broker: int, topic: Rewritten) -> Tokens | None:
     """Return a topic of a class whose second copy under one name is a duplicate at a broker, or None."""
-    for need, excused in _refusing(classes.relay, broker, _subscribers(classes, found, broker, topic)):
-        exceptions = (_Condition(allowed, topic, must_match=False) for allowed in excused)
-        example = _example(classes, found, [*_conditions(need, topic), *exceptions])
+    for _, _, conditions in _refusals(classes.relay, broker, _subscribers(classes, found, broker, topic), [topic]):
+        example = _example(classes, found, conditions)
         if example is not None:
             return example
     return None
@@ -54,12 +53,55 @@ def is_duplicate(relay: Relay, sets: TopicSets, broker: int, name: Tokens) -> bo
     return False
 
 
+def counted_together(
+    relay: Relay, sets: TopicSets, broker: int, needs: Sequence[Need], topic: Tokens, names: Sequence[Rewritten]
+) -> list[tuple[Rewritten, ...]]:
+    """Return each group of the `names` of a published topic under which a broker may get only one copy in all.
+
+    `needs` has the broker's subscriptions that may match one of these names.
+    """
+
+    def holds(condition: _Condition) -> bool:
+        name = (*condition.name.add, *topic[condition.name.cut :])
+        return (condition.pattern is None or sets.matches(whole(condition.pattern), name)) == condition.must_match
+
+    groups: dict[Need | Rewritten, set[Rewritten]] = {}
+    for need, name, conditions in _refusals(relay, broker, needs, names):
+        if all(map(holds, conditions)):
+            groups.setdefault(_subscriber_of(need) if need.needs_one_copy else name, set()).add(name)
+    return sorted({tuple(sorted(group)) for group in groups.values()})
+
+
+def deciding_filters(
+    relay: Relay, broker: int, needs: Sequence[Need], names: Sequence[Rewritten]
+) -> Iterator[tuple[Pattern | None, Rewritten]]:
+    """Yield each filter that `counted_together` tests, with the name that it is tested on."""
+    for _, _, conditions in _refusals(relay, broker, needs, names):
+        for condition in conditions:
+            yield condition.pattern, condition.name
+
+
+def _refusals(
+    relay: Relay, broker: int, needs: Sequence[Need], names: Sequence[Rewritten]
+) -> Iterator[tuple[Need, Rewritten, list[_Condition]]]:
+    """Yield what a topic must match so that a subscriber refuses its second copy under one of some names."""
+    for need, excused in _refusing(relay, broker, needs):
+        for name in names:
+            exceptions = [_Condition(allowed, name, must_match=False) for allowed in excused]
+            yield need, name, [*_conditions(need, name), *exceptions]
+
+
+def _subscriber_of(need: Need) -> Need:
+    """Return a value that is equal for all parts of one subscriber."""
+    return need._replace(pattern=None, denied=()) if need.is_part else need
+
+
 def _refusing(relay: Relay, broker: int, needs: Sequence[Need]) -> Iterator[tuple[Need, Sequence[Pattern | None]]]:
     """Yield each subscriber that refuses a second copy, with the filters that are exceptions to that."""
     allowed = [need.pattern for need in needs if need.allows_duplicates]
     checks_implied = relay.may_have_duplicates(broker)
     if checks_implied and relay.subscriptions_unknown(broker):
-        yield Need(broker, None, "", relay.topology.place), allowed
+        yield Need(broker, None, "", relay.topology.place, is_implied=True), allowed
     for need in needs:
         if need.needs_one_copy:
             yield need, ()
@@ -81,8 +123,7 @@ def shared_names(
     for name in names:
         for need in dict.fromkeys(_subscribers(classes, found, broker, name)):
             if need.needs_one_copy and classes.share(found, name, need.pattern) is not False:
-                subscriber = need._replace(pattern=None, denied=()) if need.is_part else need
-                matching.setdefault(subscriber, []).append((need, name))
+                matching.setdefault(_subscriber_of(need), []).append((need, name))
     for subscriber, candidates in matching.items():
         covered: list[list[Rewritten]] = []
         for (need, name), (other_need, other_name) in combinations(candidates, 2):

@@ -12,7 +12,8 @@ from collections.abc import Hashable, Iterator, Sequence
 
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import ArcFilter, Relay
-from momlint.analysers.bridged.model.leaves import Leaves, settings_of
+from momlint.analysers.bridged.model.leaves import Leaves
+from momlint.analysers.bridged.model.traits import arc_traits
 from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.analysers.temporal.formula import Formula, VariableIn, atoms
 
@@ -73,7 +74,7 @@ class StandIns(FilterIndex):
     def _needed_filters(self, number: int, holders: dict[Hashable, set[int]]) -> list[int]:
         """Return the exclusions of an arc to an edge, and the filters that no two earlier edges have."""
         arc, needed = self._relay.arcs[number], []
-        situation: tuple[Hashable, ...] = arc.tail, settings_of(arc), self._label(arc.head)
+        situation: tuple[Hashable, ...] = arc.tail, arc_traits(self._relay, arc), self._label(arc.head)
         for index, entry in enumerate(arc.entries):
             if entry.deny:
                 situation += (entry.pattern,)

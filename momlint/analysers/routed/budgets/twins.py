@@ -12,11 +12,22 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import accumulate, product
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.analysers.traits import IRRELEVANT_OF_BROKERS, IRRELEVANT_OF_LINKS, all_fields_except, failure_sets
+from momlint.model.topology.resolved import Broker, Link
 from momlint.model.topology.takeover import ROLES, targets_of
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.model import BudgetModel, Route
-    from momlint.model.topology.resolved import Topology
+
+_broker_traits = all_fields_except(Broker, IRRELEVANT_OF_BROKERS)
+_link_traits = all_fields_except(
+    Link,
+    {
+        **IRRELEVANT_OF_LINKS,
+        "the comparison has the neighbour, and the side of the leaf": ("tail", "head"),
+        "it names a bridge, and each routed link fails by itself": ("connection",),
+    },
+)
 
 
 class TwinRoutes(NamedTuple):
@@ -99,7 +110,8 @@ def _traits(model: BudgetModel) -> dict[int, list[Hashable]]:
     unique = {broker for targets in topology.takeover.values() for broker in targets.brokers}
     for row in topology.table_rows:
         unique.update((row.location, row.via))
-    link_sets, broker_sets = _failure_sets(topology)
+    link_sets, broker_sets = failure_sets(topology)
+    unprotected = topology.unprotected
     # A tie between a direct link and a path through a neighbour goes to the broker that comes first.
     forwarders_before = list(accumulate(not stub for stub in model.is_stub))
     traits: dict[int, list[Hashable]] = {}
@@ -110,26 +122,10 @@ def _traits(model: BudgetModel) -> dict[int, list[Hashable]]:
                 (location, tuple(model.static_hops(location, index)), tuple(model.edge_hops(location, index)))
                 for location in model.static_routes.get(index, ())
             )
-            traits[index] = [broker.processing_ms, forwarders_before[index], broker_sets[index], targets, static]
+            failures = broker_sets[index], index in unprotected
+            traits[index] = [_broker_traits(broker), forwarders_before[index], failures, targets, static]
     for index, link in enumerate(topology.links):
-        lengths = link.cost, link.cost_back, link.latency_ms, link.latency_ms_back, link.has_latency
         for end, neighbour, side in ((link.tail, link.head, "tail"), (link.head, link.tail, "head")):
             if end in traits:
-                traits[end].append((side, neighbour, link.one_way, lengths, link_sets[index]))
+                traits[end].append((side, neighbour, _link_traits(link), link_sets[index]))
     return traits
-
-
-def _failure_sets(topology: Topology) -> tuple[list[tuple[int, ...]], list[tuple[int, ...]]]:
-    """Number the colours, groups and ``among`` lists. Return those that hold each link, and each broker."""
-    sets: list[tuple[Iterable[int], Iterable[int]]] = [(group.links, group.brokers) for group in topology.groups]
-    sets += ((colour.failed_links, colour.failed_brokers) for colour in topology.colours)
-    if topology.tolerate is not None:
-        sets += ((case.links.among or (), case.brokers.among or ()) for case in topology.tolerate.cases)
-    of_link: list[tuple[int, ...]] = [()] * len(topology.links)
-    of_broker: list[tuple[int, ...]] = [()] * len(topology.brokers)
-    for number, (links, brokers) in enumerate(sets):
-        for link in links:
-            of_link[link] += (number,)
-        for broker in brokers:
-            of_broker[broker] += (number,)
-    return of_link, of_broker

@@ -33,7 +33,7 @@ def without_twins(
     classes = classes_of(BudgetModel(topology, overlay, skips_dead_ends=False))
     labels, seen, kept = _labels(names, formulas), Counter[Hashable](), []
     for dest in dests:
-        kind = classes[dest], topology.brokers[dest].transit, *labels[dest]
+        kind = classes[dest], *labels[dest]
         seen[kind] += 1
         if seen[kind] <= 2:
             kept.append(dest)

@@ -136,7 +136,7 @@ class _LinkExpander:
         if not entry.for_each and (pairs or not by_key):
             self._check_pattern(pairs, links)
         self._locate_listed_ends(pairs, first_index)
-        return links if self._has_unique_ids(pairs, links) else []
+        return self._with_unique_ids(pairs, links)
 
     def _is_in_other_mesh(self, pair: _Pair, meshed: _Meshed) -> bool:
         """Return whether this entry is a mesh, and an overlapping one has the same link. Record the link if not."""
@@ -268,18 +268,28 @@ class _LinkExpander:
                     else:
                         self._expansion.origins.add_match(end, Match(item, name, len(pairs), pair.table_row))
 
-    def _has_unique_ids(self, pairs: Sequence[_Pair], links: Sequence[LinkEntry]) -> bool:
-        ids: set[str] = set()
+    def _with_unique_ids(self, pairs: Sequence[_Pair], links: list[LinkEntry]) -> list[LinkEntry]:
+        """Warn of an id that several links share, and add their ends to it, so that all of them are checked.
+
+        No link keeps the shared id. A colour that names it would otherwise stop only one of them.
+        """
+        seen: set[str] = set()
+        shared: set[str] = set()
         for pair, link in zip(pairs, links, strict=True):
-            if link.id and link.id in ids:
+            if link.id in seen:
+                shared.add(link.id)
                 place = Place(self._expansion.number, (*self._path, "id"), "value")
-                help_ = "use the variables of the ends in `id`, or remove it"
+                help_ = "use the variables of the ends in `id`, write an entry for each link, or remove `id`"
                 with self._expansion.in_row(pair.table_row):
                     self._expansion.report("MOM105", place, phrase("duplicate-link-id", link=link.id), help_)
-                self._expansion.lose("links")
-                return False
-            ids.add(link.id)
-        return True
+            elif link.id:
+                seen.add(link.id)
+        if not shared:
+            return links
+        unique = []
+        for name, link in zip(self._names(pairs), links, strict=True):
+            unique.append(changed(link, id=f"{link.id}-{name}") if link.id in shared else link)
+        return unique
 
     def with_alternatives(self, link: LinkEntry, pair: _Pair, path: Path) -> LinkEntry:
         """Return the link at `path` with names in place of the selectors in the entry's ``alternatives``."""

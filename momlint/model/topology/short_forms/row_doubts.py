@@ -1,4 +1,4 @@
-"""MOM113: warns of the rows of a CSV file that are not data, and of the error values of a spreadsheet.
+"""MOM113: warns of the rows of a CSV file that are not data, of error values, and of lists of topics in a cell.
 
 Ticket numbers such as ``#4101``, topic filters, a shop called ``Total`` and an address of several lines are not
 doubtful.
@@ -6,6 +6,7 @@ doubtful.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from momlint.base.phrasing import phrase
@@ -13,7 +14,11 @@ from momlint.findings import Draft, Place, Span
 from momlint.model.topology.rows import ERROR_VALUE_HELP, LABEL_KEYS, MAX_ALIKE, Use, for_all_places
 from momlint.source.csv_table import CsvTable
 from momlint.source.doubtful_rows import Doubt, is_error_value
+from momlint.source.tables import Table
 
+#: The groups and counts of a regular expression, and a decimal comma, separate no topics.
+_INSIDE_ONE_TOPIC = re.compile(r"\([^()]*\)|\{[\d,]*\}|^\d+,\d+$")
+_TOPIC_SEPARATOR = re.compile(r"[,;\r\n]|\s\||\|\s")
 _HELP = {
     Doubt.COMMENTED: "CSV has no comments; remove the row, or remove the mark if the row applies",
     Doubt.TOTALS: "remove the row, or export only the rows above it",
@@ -68,5 +73,37 @@ def remove_error_values(table: CsvTable, uses: Sequence[tuple[Place, Use]]) -> l
     return drafts
 
 
-def _warning(entry: Place, table: CsvTable, span: Span, message: str, help_: str) -> Draft:
+def listed_topics(table: Table, uses: Sequence[tuple[Place, Use]]) -> Iterator[Draft]:
+    """Yield a warning for each column that fills a topic, and has a cell that seems to list several."""
+    # A value that names a broker is one value.
+    judged = {use.variable for entry, use in uses if entry.section == "brokers" and not use.path}
+    for entry, use in uses:
+        if use.variable in judged or not use.is_in_topic(entry):
+            continue
+        judged.add(use.variable)
+        for column in table.columns_named(use.variable):
+            numbers = [number for number, row in enumerate(table.rows) if _lists_topics(row[column])]
+            if numbers:
+                message = phrase("cell-lists-topics", name=use.variable, cell=table.rows[numbers[0]][column])
+                help_ = "write a row for each topic; if this is one topic, give it an entry without `for_each`"
+                span = table.span(numbers[0], column)
+                yield _warning(entry, table, span, for_all_places(message, len(numbers)), help_)
+
+
+def _lists_topics(cell: object) -> bool:
+    if not isinstance(cell, str):
+        return False
+    text = _INSIDE_ONE_TOPIC.sub("", cell).strip()
+    # Kafka's filters have `|`, but no `/`.
+    if _TOPIC_SEPARATOR.search(text) or ("|" in text and "/" in text):
+        return True
+    # A level may have a space, as in `sales/north east/today`. The topics of a list usually share a level.
+    levels: list[tuple[int, str]] = []
+    for word in text.split():
+        if "/" in word or "." in word.rstrip("."):
+            levels += enumerate(re.split(r"[/.]", word))
+    return len(set(levels)) < len(levels)
+
+
+def _warning(entry: Place, table: Table, span: Span, message: str, help_: str) -> Draft:
     return Draft("MOM113", entry._replace(setting=(table.file, span)), message, help_)

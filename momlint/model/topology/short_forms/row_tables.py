@@ -14,7 +14,7 @@ from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.rows import Use
 from momlint.model.topology.short_forms.detecting import entries_with_tables
 from momlint.model.topology.short_forms.ranges import as_cell, missing_commas, range_mistakes
-from momlint.model.topology.short_forms.row_doubts import remove_error_values, skipped_rows
+from momlint.model.topology.short_forms.row_doubts import listed_topics, remove_error_values, skipped_rows
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode, Source
 from momlint.source.conflict_markers import CONFLICT_HELP, conflict_markers
@@ -69,7 +69,7 @@ class TableFiles:
                 users.setdefault(key, []).append(entry)
         tables: dict[str | int, Table | None] = {}
         for key, sharing in users.items():
-            tables[key] = self._from_file(sharing) if isinstance(key, str) else self._inline(sharing[0])
+            tables[key] = self._from_file(sharing) if isinstance(key, str) else self._inline(sharing)
         return [(entry, tables[key]) for entry, key in entries]
 
     def _identity(self, file: str) -> str:
@@ -78,7 +78,8 @@ class TableFiles:
         except (OSError, ValueError):
             return file  # Reading the file reports the error.
 
-    def _inline(self, entry: WrittenEntry) -> Table | None:
+    def _inline(self, entries: Sequence[WrittenEntry]) -> Table | None:
+        entry = entries[0]
         source, tree = self._documents[entry.place.document]
         place = entry.place_of("for_each")
         node = tree.find(place.path)
@@ -96,7 +97,12 @@ class TableFiles:
             if isinstance(mapping, MappingNode):
                 mistakes += missing_commas(mapping, at)
         entry.checked.drafts += mistakes
-        return MappingTable(source.file, mappings, nodes) if all(draft.warned for draft in mistakes) else None
+        if not all(draft.warned for draft in mistakes):
+            return None
+        table = MappingTable(source.file, mappings, nodes)
+        if not mistakes:
+            entry.checked.drafts += listed_topics(table, _uses_of(entries))
+        return table
 
     def _from_file(self, entries: Sequence[WrittenEntry]) -> Table | None:
         """Read the file that some entries share. The first of them gets the findings."""
@@ -122,8 +128,9 @@ class TableFiles:
             return None
         if table.used.all:
             entry.checked.drafts += skipped_rows(table, entry.place)
-            uses = [(user.place, use) for user in entries for use in user.uses]
+            uses = _uses_of(entries)
             entry.checked.drafts += remove_error_values(table, uses)
+            entry.checked.drafts += listed_topics(table, uses)
         if not table.rows:
             _refuse(entry, phrase("table-without-rows", file=entry.model.for_each), "write a header, and rows below it")
             return None
@@ -149,6 +156,10 @@ class TableFiles:
 
     def _add_source(self, file: str, text: Text) -> None:
         self.sources.append(Source(file, text, documents=[], problems=[], suppressions=[], unreadable=0))
+
+
+def _uses_of(entries: Sequence[WrittenEntry]) -> list[tuple[Place, Use]]:
+    return [(entry.place, use) for entry in entries for use in entry.uses]
 
 
 def _wanted_columns(entries: Sequence[WrittenEntry]) -> WantedColumns:
