@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import functools
 import weakref
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from momlint.analysers.solving.contexts import SolverContext, context_for, load_script
 from momlint.analysers.solving.limits import SEED, GaveUp, SolverLimits
@@ -21,34 +20,6 @@ if TYPE_CHECKING:
 
 #: The maximum number of Booleans cached between scripts.
 MAX_SYMBOLS = 100_000
-
-
-class _Library(NamedTuple):
-    """The z3 C functions that are called for every symbol of a model or formula."""
-
-    Z3_model_get_const_interp: Any
-    Z3_mk_and: Any
-    Z3_mk_not: Any
-    Z3_mk_or: Any
-    Z3_inc_ref: Any
-    Z3_dec_ref: Any
-
-
-@functools.cache
-def _library() -> _Library:
-    """Return z3's raw C functions, which skip the error check of the Python wrappers.
-
-    Each wrapper holds its C function in its last default argument.
-    """
-    import z3
-
-    def unwrapped(name: str) -> Any:
-        wrapper = getattr(z3, name)
-        if not wrapper.__defaults__:
-            return wrapper
-        return getattr(wrapper.__defaults__[-1], "f", wrapper)
-
-    return _Library(*(unwrapped(name) for name in _Library._fields))
 
 
 class _Symbols:
@@ -86,8 +57,8 @@ class Z3Session:
 
     With `most_true`, z3 tries true values first, so models that are sets of brokers come largest first.
 
-    Badly broken routing tables have thousands of models. z3's `model[…]`, `Or` and `Not` create a wrapper and check for
-    errors at every symbol, so this class caches symbols and calls the C library directly.
+    Badly broken routing tables have thousands of models. z3's `model[…]`, `Or` and `Not` create a Python object for
+    every symbol, so this class caches symbols and uses z3's low-level `Z3_` functions.
     """
 
     def __init__(self, text: str, limits: SolverLimits, *, most_true: bool = False) -> None:
@@ -97,7 +68,6 @@ class Z3Session:
         self._limits = limits
         context = context_for("sessions")
         self._ctx = context.z3
-        self._library = _library()
         self._symbols = _symbols(context)
         self._true = z3.BoolVal(True, self._ctx)
         self._truth = self._true.ast.value
@@ -143,7 +113,7 @@ class Z3Session:
         term = self._term(formula, new_terms)
         self._z3.Z3_solver_assert(context, self._solver.solver, term)
         for new_term in new_terms:
-            self._library.Z3_dec_ref(context, new_term)
+            self._z3.Z3_dec_ref(context, new_term)
 
     def _keep_latest(self) -> None:
         """Read the latest solution before the solver changes, if the caller may still use it."""
@@ -156,7 +126,7 @@ class Z3Session:
 
     def true(self, model: Any, names: Sequence[str]) -> list[int]:
         """Return the indices of the Booleans in `names` that are true in a z3 model."""
-        symbol, interpretation, truth = self.symbol, self._library.Z3_model_get_const_interp, self._truth
+        symbol, interpretation, truth = self.symbol, self._z3.Z3_model_get_const_interp, self._truth
         context, indices = self._ctx.ref(), []
         for index, name in enumerate(names):
             value = interpretation(context, model.model, symbol(name)[1])
@@ -195,13 +165,13 @@ class Z3Session:
         if isinstance(formula, No):
             if isinstance(formula.part, str):
                 return self.symbol(formula.part)[2]
-            term = self._library.Z3_mk_not(context, self._term(formula.part, new_terms))
+            term = self._z3.Z3_mk_not(context, self._term(formula.part, new_terms))
         else:
             terms = [self._term(part, new_terms) for part in formula.parts]
             array = (self._z3.Ast * len(terms))(*terms)
-            make = self._library.Z3_mk_and if isinstance(formula, Every) else self._library.Z3_mk_or
+            make = self._z3.Z3_mk_and if isinstance(formula, Every) else self._z3.Z3_mk_or
             term = make(context, len(terms), array)
-        self._library.Z3_inc_ref(context, term)
+        self._z3.Z3_inc_ref(context, term)
         new_terms.append(term)
         return term
 
