@@ -6,8 +6,6 @@ The modules at this level are shared, such as `momlint.cli.console` for output. 
 
 from __future__ import annotations
 
-import atexit
-import contextlib
 import gc
 import os
 import sys
@@ -33,7 +31,11 @@ def main(argv: Sequence[str] | None = None) -> int:
     # Objects created by imports stay alive, so collecting garbage during start-up only wastes time.
     gc.set_threshold(_COLLECT_AFTER, *gc.get_threshold()[1:])
     _fill_streams()
-    return _exit_now(_run(sys.argv[1:]))
+    code = _run(sys.argv[1:])
+    _flush_streams()
+    # Python collects garbage when it exits, which would take as long as a small check.
+    gc.freeze()
+    sys.exit(code)
 
 
 def _fill_streams() -> None:
@@ -45,14 +47,16 @@ def _fill_streams() -> None:
             os.open(os.devnull, os.O_RDWR)
 
 
-def _exit_now(code: int) -> int:
-    """Exit the process without interpreter clean-up, which takes as long as a small check."""
+def _flush_streams() -> None:
+    """Flush the output, and drop what a broken stream refuses. Python would otherwise change the exit code to 120."""
     for stream in (sys.stdout, sys.stderr):
-        # The code that wrote to a closed or broken stream has already handled the error.
-        with contextlib.suppress(OSError, ValueError, AttributeError):
+        if stream is None or stream.closed:
+            continue
+        try:
             stream.flush()
-    atexit._run_exitfuncs()
-    os._exit(code)
+        except OSError:
+            # The code that wrote to this stream has already handled the error.
+            os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
 
 
 def _run(arguments: list[str]) -> int:

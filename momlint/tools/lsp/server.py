@@ -15,7 +15,7 @@ import threading
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, BinaryIO, TypeVar
 
 from lsprotocol import types as lsp
 from pygls.lsp.server import LanguageServer
@@ -32,6 +32,7 @@ from momlint.tools.lsp.fixes import FixAction, fix_all, is_fixable, without_comm
 from momlint.tools.lsp.folder import Folder
 from momlint.tools.lsp.hovering import on_end, on_finding, on_topic
 from momlint.tools.lsp.name_requests import NameRequests
+from momlint.tools.lsp.standard_input import closable_input
 from momlint.tools.lsp.texts import EditorText, Stretch
 from momlint.tools.lsp.working import AGAIN, CancellableJob, Worker
 from momlint.version import __version__
@@ -81,14 +82,14 @@ class MomlintServer:
 
     def start(self) -> int:
         """Serve requests, and return 0 after a shutdown request or 1 otherwise. Call this in the main thread."""
-        serving = threading.Thread(target=self._serve, name="editor", daemon=True)
-        serving.start()
-        self._worker.run()
+        with closable_input() as requests:
+            threading.Thread(target=self._serve, args=(requests,), name="editor", daemon=True).start()
+            self._worker.run()
         return 0 if self._shut_down else 1
 
-    def _serve(self) -> None:
+    def _serve(self, requests: BinaryIO) -> None:
         try:
-            self._server.start_io()
+            self._server.start_io(requests)
         finally:
             self._worker.stop()
 
