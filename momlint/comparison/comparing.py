@@ -26,6 +26,7 @@ from momlint.base.shell_words import shell_word
 from momlint.comparison.causes.subjects import subjects_of
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs
 from momlint.comparison.proofs.former import FormerProofs, topology_file_of
+from momlint.comparison.proofs.losses import PROOF_LOST
 from momlint.comparison.uncompared import changed_submodules, moved_part
 from momlint.comparison.versions import FileVersions
 from momlint.deployments.changes.comparison import DeploymentChanges
@@ -181,7 +182,21 @@ class BaseComparison:
             own.findings += _unaccepted(unproved.findings, versions, options)
             search = partial(self._find_changed_lines, checked, own, proofs, texts, options)
             results += replace(unproved, findings=[]), guarded(search, self.arguments.paths[0], options)
+            for _, result in checked:
+                if id(result) in proofs.lost_routes:
+                    self._accept_lost_routes(result, versions, options)
         return merge([*results, own], options)
+
+    def _accept_lost_routes(self, result: FileResult, versions: FileVersions, options: Options) -> None:
+        """Remove the lost routes that a new comment or ``ignore`` entry accepts, also at their changed lines."""
+        lost = [finding for finding in result.findings if finding.code == PROOF_LOST]
+        unaccepted = FileResult(_unaccepted(lost, versions, options), sources=result.sources)
+        self._changes.apply_new_ignores(unaccepted)
+        result.findings = [finding for finding in result.findings if finding.code != PROOF_LOST]
+        for finding in unaccepted.findings:
+            line = finding.root_cause.line if finding.root_cause else None
+            if line is None or not versions.has_new_comment(replace(finding, file=line.file, span=line.span)):
+                result.findings.append(finding)
 
     def _check_shrunken(self, results: Sequence[FileResult], options: Options) -> list[FileResult]:
         """Check the described deployments that ``--changed`` has skipped, because only the base reads a named file."""
@@ -206,7 +221,7 @@ class BaseComparison:
         if not options.finds_root_causes:
             return FileResult()
         old_units = self._changes.old_units
-        if subjects := [*subjects_of(checked, proofs.former_results, old_units, texts, options.workspace())]:
+        if subjects := [*subjects_of(checked, proofs, old_units, texts, options.workspace())]:
             from momlint.comparison.causes.check import ChangedLines
 
             ChangedLines(texts, self._kinds, options).explain(subjects, (entry.result for entry in checked), own)

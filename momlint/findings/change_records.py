@@ -50,6 +50,23 @@ class FailureScenario(NamedTuple):
     colour: str | None = None
 
 
+LossKind: TypeAlias = Literal["lost", "repeated", "leaked"]
+
+
+class RouteLoss(NamedTuple):
+    """A route that was served as required, and no longer is. Without a `failure`, it is some route of the requirement.
+
+    `entry` is the key in ``topics``, if there is one. `label` is that key, a subscription's filter, or empty.
+    """
+
+    kind: LossKind
+    entry: str | None
+    label: str
+    source: str = ""
+    destination: str = ""
+    failure: FailureScenario | None = None
+
+
 class RoutedChange(NamedTuple):
     """A change in delivery from `source` to `destination` that occurs in each of `failures`.
 

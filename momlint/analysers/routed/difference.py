@@ -25,8 +25,16 @@ from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.level_routes import LevelRoutes
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.tables import hops_towards
-from momlint.base.errors import InternalError
-from momlint.findings.change_records import KINDS, ComparedPath, Comparison, FailureScenario, Kind, RoutedChange
+from momlint.base.errors import InternalError, TooLarge
+from momlint.findings.change_records import (
+    KINDS,
+    ComparedPath,
+    Comparison,
+    FailureScenario,
+    Kind,
+    RoutedChange,
+    RouteLoss,
+)
 from momlint.model.topology.covered_failures import is_tolerated
 from momlint.model.topology.takeover import split_brokers
 
@@ -62,8 +70,7 @@ def compare(
     dests = None
     if colour is None:
         dests = compared_destinations(old, new, {witness.destination or "" for witness in witnesses[:_MAX_EXAMPLES]})
-    most = min(MAX_PROMISED, _MAX_PROMISED_ENTRIES // max(1, subscribers * len(new.brokers)))
-    versions = _Versions(old, new, colour, dests=dests, most_promised=most, witnesses=witnesses)
+    versions = _Versions(old, new, colour, dests=dests, most_promised=_most_promised(old, new), witnesses=witnesses)
     return Comparison(
         old=old.name,
         new=new.name,
@@ -87,6 +94,26 @@ def losses(old: Topology, new: Topology) -> dict[str, RoutedChange]:
         old_paths, new_paths = (replace(topology, topics=(), takeover={}, tolerate=None) for topology in (old, new))
         found = _Versions(old_paths, new_paths).losses() | found
     return found
+
+
+def route_losses(old: Topology, new: Topology, only: FailureScenario | None = None) -> Iterator[list[RouteLoss]]:
+    """Yield the routes that both versions require and only the old one delivers, for each failure that both cover.
+
+    Raise `TooLarge` at the end if some failures or subscribers were left out, unless `only` one failure is wanted.
+    """
+    dests = compared_destinations(old, new, ())
+    versions = _Versions(old, new, dests=dests, most_promised=_most_promised(old, new))
+    for case in versions.cases:
+        is_covered = case.before == case.after and versions.before.requires(case.before)
+        if only in (None, case.scenario) and is_covered and versions.after.requires(case.after):
+            yield [*versions.lost_in(case)]
+    if only is None and (versions.too_many or dests is not None):
+        raise TooLarge
+
+
+def _most_promised(old: Topology, new: Topology) -> int:
+    subscribers = len(routes_to(old) | routes_to(new))
+    return min(MAX_PROMISED, _MAX_PROMISED_ENTRIES // max(1, subscribers * len(new.brokers)))
 
 
 def _describe_failure(failed: _Names, before: _Side, after: _Side) -> FailureScenario:
@@ -372,6 +399,20 @@ class _Versions:
                 if self.names[dest] not in found:
                     found[self.names[dest]] = self._describe(change, [case])
         return found
+
+    def lost_in(self, case: _Case) -> Iterator[RouteLoss]:
+        """Yield each route that no longer arrives in a failure, once for each topic that needs it."""
+        old, new = self._results(case)
+        unbound = self.before.scenarios[case.before].unbound | self.after.scenarios[case.after].unbound
+        for change in self._broken(case, old, new):
+            if new.arrives[change.route] or not old.arrives[change.route]:
+                continue
+            ends = self._ends(change.route)
+            if not self.after.topology.topics:
+                yield RouteLoss("lost", None, "", *ends, case.scenario)
+            for topic in self.after.topics(*ends):
+                if topic.name not in unbound:
+                    yield RouteLoss("lost", topic.name, topic.name, *ends, case.scenario)
 
     def _results(self, case: _Case) -> tuple[_Results, _Results]:
         old = _Results(self.before, case.before, self._old_positions)

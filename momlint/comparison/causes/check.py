@@ -12,6 +12,7 @@ from momlint.comparison.causes.quoting import Quoter
 from momlint.comparison.causes.search import Change, Explanation, Search
 from momlint.comparison.causes.subjects import Subject
 from momlint.comparison.causes.wording import cause_of
+from momlint.comparison.proofs.losses import PROOF_LOST
 from momlint.compat.wording import without_lines
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
@@ -112,7 +113,7 @@ class ChangedLines:
         reopen = partial(open_regrouped, kinds={file: self._kinds[file] for file in files if file in self._kinds})
         trials = Trials(subject.unit, trial_options(self._options), budget, reopen=reopen)
         whole = replace(subject.result, findings=[finding for result in results for finding in result.findings])
-        search = Search(trials, change, whole, old_faults, has_all_rules=not self._options.select)
+        search = Search(trials, change, whole, old_faults, subject.lost_routes, has_all_rules=not self._options.select)
         explanations = search.explain(findings)
         self._characters_left -= size * int(allowed - budget.trials)
         return explanations
@@ -154,7 +155,8 @@ def _add_pointer(result: FileResult, positions: Sequence[int], pointer: RootCaus
 
 
 def _is_searched(finding: Finding) -> bool:
-    return finding.severity is not Severity.NOTE and finding.code not in NEVER | CHANGE_RULES
+    is_repeatable = finding.code == PROOF_LOST or finding.code not in NEVER | CHANGE_RULES
+    return finding.severity is not Severity.NOTE and is_repeatable
 
 
 def _identity(finding: Finding) -> Hashable:

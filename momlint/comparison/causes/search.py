@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 from momlint.base.spelling import differ_in_number, is_slip
 from momlint.comparison.causes.forgotten import Rename, missed_lines
 from momlint.comparison.causes.suspects import Clues, Suspect
+from momlint.comparison.proofs.route_findings import RouteFindings
 from momlint.findings import Finding
 from momlint.lint.results import FileResult
 from momlint.lint.trials.comparison import Comparison, is_fault
@@ -63,13 +64,22 @@ class Change(NamedTuple):
 class Search:
     """Explains some findings of a `result`. `old_faults` are those of the base, if it was checked.
 
-    `has_all_rules` is False if the run selects only some rules. The trials run them all.
+    `has_all_rules` is False if the run selects only some rules. The trials run them all. They also compare the
+    `lost_routes` again, because no check finds those.
     """
 
     def __init__(
-        self, trials: Trials, change: Change, result: FileResult, old_faults: Sequence[Finding], *, has_all_rules: bool
+        self,
+        trials: Trials,
+        change: Change,
+        result: FileResult,
+        old_faults: Sequence[Finding],
+        lost_routes: RouteFindings | None,
+        *,
+        has_all_rules: bool,
     ) -> None:
         self._has_all_rules = has_all_rules
+        self._lost_routes = lost_routes
         self._trials, self._change, self._result, self._old_faults = trials, change, result, old_faults
         self._faults = [*filter(is_fault, result.findings)]
         self._outcomes: dict[frozenset[Hunk], Outcome | None] = {}
@@ -216,7 +226,8 @@ class Search:
         added = comparison.added
         if added and not self._has_all_rules and self._unedited is not None:
             added = outcome.compared_with(self._unedited).added
-        removed_codes = {finding.code for finding in comparison.removed}
+        # A new duplicate can take the place of an old one that shares its link.
+        removed_codes = {finding.code for finding in comparison.removed if finding.lost_proof is None}
         is_reworded = any(finding.code in removed_codes for finding in added)
         return is_reworded or bool(Comparison(self._old_faults, added).added)
 
@@ -225,13 +236,19 @@ class Search:
         """Return a trial without an edit, if it may differ from the run. The comparison adds to a deployment."""
         if isinstance(self._trials.unit, str) and self._has_all_rules:
             return None
-        return self._trials.check(self._trials.open({}), Depth.WHOLE)
+        return self._with_losses(self._trials.check(self._trials.open({}), Depth.WHOLE))
+
+    def _with_losses(self, outcome: Outcome | None) -> Outcome | None:
+        if outcome is None or self._lost_routes is None or not outcome.is_decided:
+            return outcome
+        return self._lost_routes.with_losses(outcome)
 
     def _outcome(self, hunks: Suspect) -> Outcome | None:
         all_hunks = frozenset((*self._settled, *hunks))
         if all_hunks not in self._outcomes:
             contents = contents_with(all_hunks, self._change.texts)
-            self._outcomes[all_hunks] = None if contents is None else self._trials.run(contents, Depth.WHOLE)
+            outcome = None if contents is None else self._trials.run(contents, Depth.WHOLE)
+            self._outcomes[all_hunks] = self._with_losses(outcome)
         return self._outcomes[all_hunks]
 
 

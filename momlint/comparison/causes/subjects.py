@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from momlint.comparison.proofs.check import CheckedUnit
+from momlint.comparison.proofs.check import CheckedUnit, LostProofs
 from momlint.comparison.proofs.former import topology_file_of
+from momlint.comparison.proofs.route_findings import RouteFindings
 from momlint.findings import Severity
 from momlint.lint.results import FileResult
 from momlint.model.units import Deployment, Unit
@@ -27,6 +28,7 @@ class Subject(NamedTuple):
     former: FileResult | None
     files: Sequence[str]
     pieces: Sequence[FileResult] = ()
+    lost_routes: RouteFindings | None = None
 
     @property
     def is_deployment(self) -> bool:
@@ -36,17 +38,17 @@ class Subject(NamedTuple):
 
 def subjects_of(
     checked: Sequence[CheckedUnit],
-    former_results: Mapping[int, FileResult],
+    proofs: LostProofs,
     old_units: Sequence[Unit],
     texts: ChangedTexts,
     workspace: Workspace,
 ) -> Iterator[Subject]:
-    """Yield the units that have a fault and read an edited file. `former_results` is as in `LostProofs`."""
+    """Yield the units that have a fault and read an edited file."""
     old_deployments = [unit for unit in old_units if isinstance(unit, Deployment)]
     for unit, result in checked:
         if not _has_fault(result):
             continue
-        former, files, pieces = former_results.get(id(result)), names_in(unit, workspace), []
+        former, files, pieces = proofs.former_results.get(id(result)), names_in(unit, workspace), []
         former_names = {texts.former_name(file) for file in files}
         deployed = {*former.inputs} if former else set()
         for old in old_deployments:
@@ -61,7 +63,9 @@ def subjects_of(
                     pieces.append(piece)
         files.update(deployed, former.sources if former else ())
         if not texts.edited.paths.isdisjoint(files):
-            yield Subject(unit, result, former, sorted(files & texts.edited.present), pieces)
+            yield Subject(
+                unit, result, former, sorted(files & texts.edited.present), pieces, proofs.lost_routes.get(id(result))
+            )
 
 
 def _has_fault(result: FileResult) -> bool:

@@ -15,6 +15,7 @@ from momlint.comparison.causes.search import contents_with
 from momlint.comparison.promises.locating import EditSearch, at_edit
 from momlint.comparison.promises.records import Weakening
 from momlint.comparison.promises.weakening import weaker_promises
+from momlint.comparison.renames import successors_of
 from momlint.findings import Finding, Problem, Span
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
@@ -114,7 +115,7 @@ class WeakerPromises:
             if file in news and len(topologies) == len(candidates) == 1:
                 yield from weaker_promises(old, candidates)
             else:
-                yield from weaker_promises(old, _successors(old, candidates) or _successors(old, in_new_files))
+                yield from weaker_promises(old, successors_of(old, candidates) or successors_of(old, in_new_files))
 
     def _hunks(self, file: str, texts: ChangedTexts) -> list[Hunk]:
         """Return the edits of the files that either version of a topology file reads."""
@@ -187,16 +188,3 @@ def _topologies(all_opened: Iterable[tuple[Unit, Opened]]) -> dict[str, list[Loa
         parts = [loaded for loaded in opened.topologies if loaded.topology or isinstance(unit, str)]
         by_file.setdefault(_file_of(opened), []).extend(parts)
     return by_file
-
-
-def _successors(old: LoadedTopology, candidates: Sequence[LoadedTopology]) -> list[LoadedTopology]:
-    """Return the topologies that have some of the old brokers. Prefer those with the same name."""
-    assert old.topology is not None
-    brokers = {broker.id for broker in old.topology.brokers}
-    sharing, namesakes = [], []
-    for new in candidates:
-        if new.topology is not None and any(broker.id in brokers for broker in new.topology.brokers):
-            sharing.append(new)
-            if new.topology.name == old.topology.name:
-                namesakes.append(new)
-    return namesakes or sharing

@@ -14,7 +14,7 @@ from momlint.analysers.temporal.parse import parse
 from momlint.analysers.temporal.syntax import Binary, ConstantNode, FormulaError, NameNode, Node, SetNode, Unary
 from momlint.base.phrasing import phrase
 from momlint.comparison.promises.records import Weakening, location_of
-from momlint.comparison.promises.renames import Renames
+from momlint.comparison.renames import Renames
 from momlint.model.topology import LoadedTopology
 from momlint.model.topology.resolved import Spec
 

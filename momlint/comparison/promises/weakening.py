@@ -9,9 +9,9 @@ from momlint.base.phrasing import listed, phrase
 from momlint.comparison.promises.duplicates import allowed_duplicates
 from momlint.comparison.promises.failures import FailureComparison
 from momlint.comparison.promises.records import Location, LowerEntry, Weakening, location_of
-from momlint.comparison.promises.renames import Renames
 from momlint.comparison.promises.routes import RouteComparison
 from momlint.comparison.promises.specs import weaker_specs
+from momlint.comparison.renames import Renames
 from momlint.model.topology import LoadedTopology
 from momlint.model.topology.covering import covers
 from momlint.model.topology.places.entry_places import ignored_code_place

@@ -11,20 +11,24 @@ from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 from momlint.comparison.proofs.former import FormerProof, FormerProofs, predecessor, topology_file_of
 from momlint.comparison.proofs.gaps import GapsInProof
-from momlint.comparison.proofs.losses import Losses, losses_between, may_have_lost
+from momlint.comparison.proofs.losses import PROOF_LOST, Losses, losses_between, may_have_lost
+from momlint.comparison.proofs.route_findings import RouteFindings
+from momlint.comparison.proofs.routes import Version, may_lose_routes, may_repeat_messages
 from momlint.findings import Finding, Position, Problem, Severity, Span
 from momlint.findings.root_causes import LostProof
 from momlint.findings.verdict import Evidence, State, Verdict
 from momlint.lint.merging import reported_alone, verdict_alone
+from momlint.lint.opening import open_input
 from momlint.lint.options import Options
+from momlint.lint.pipeline import ALONE
 from momlint.lint.results import FileResult, add_problem
 from momlint.lint.selection import configured_severity, selectors_of
+from momlint.lint.trials.comparison import Comparison
 from momlint.model.units import Unit
 from momlint.revisions.affected import names_in
 from momlint.revisions.changed_texts import ChangedTexts
 from momlint.revisions.edited_files import relative_name
 
-PROOF_LOST: Final = "MOM858"
 _FIRST_LINE: Final = Span(Position(1, 1), Position(1, 1))
 
 
@@ -46,6 +50,8 @@ class LostProofs:
         self._own = FileResult()
         #: The result in the base of each unit that was compared, by the identity of its result in the work tree.
         self.former_results: dict[int, FileResult] = {}
+        #: Likewise, the lost routes whose MOM858 was added to a result.
+        self.lost_routes: dict[int, RouteFindings] = {}
 
     def check(self, checked: Iterable[CheckedUnit]) -> FileResult:
         """Raise the severity of findings in the results, and return the findings that no result has."""
@@ -82,12 +88,34 @@ class LostProofs:
             self._note_uncompared(file, former.obstacle)
             return
         losses = losses_between(former.verdict, verdict)
-        if losses.claims:
-            self._report(CheckedUnit(unit, result), losses, former, used_files)
-
-    def _report(self, checked: CheckedUnit, losses: Losses, former: FormerProof, used_files: set[str]) -> None:
-        unit, result = checked
         gaps = GapsInProof(unit, result, former, used_files, self._texts, self._options).found()
+        if losses.claims:
+            self._report(CheckedUnit(unit, result), losses, gaps)
+        if (may_lose_routes(result) or may_repeat_messages(result)) and not self._has_new_error(result, former):
+            self._report_routes(CheckedUnit(unit, result), former, gaps)
+
+    def _has_new_error(self, result: FileResult, former: FormerProof) -> bool:
+        errors = [finding for finding in reported_alone(result, self._options) if finding.severity is Severity.ERROR]
+        return result.is_stopped or bool(Comparison(former.result.findings, errors).added)
+
+    def _report_routes(self, checked: CheckedUnit, former: FormerProof, gaps: Sequence[Problem]) -> None:
+        unit, result = checked
+        assert former.opened is not None
+        old, new = Version(former.opened, former.result), Version(open_input(unit, self._options, ALONE), result)
+        routes = RouteFindings(old, new, {(gap.file, gap.span) for gap in gaps}, self._options)
+        if not routes.find():
+            help_ = "repair the old fault, or compare single failures with `momlint diff --scenario`"
+            self._add(Problem("MOM848", _FIRST_LINE, phrase("routes-not-compared"), help_, file=topology_file_of(unit)))
+        for position, finding in enumerate(result.findings):
+            if finding in routes.showing:
+                label = routes.showing[finding]
+                result.findings[position] = self._raised(finding, f"a route of `{label}`" if label else "a route")
+        if routes.own:
+            result.findings += routes.own.values()
+            self.lost_routes[id(result)] = routes
+
+    def _report(self, checked: CheckedUnit, losses: Losses, gaps: Sequence[Problem]) -> None:
+        result = checked.result
         gap_evidence = {Evidence(gap.code, gap.file or "", gap.span.start.line) for gap in gaps}
 
         def evidence_of(state: State, findings: Sequence[Evidence]) -> set[Evidence]:
@@ -108,7 +136,7 @@ class LostProofs:
                 [entry for entry, evidence in requirements if not places.isdisjoint(evidence)],
                 [entry for entry, evidence in properties if not places.isdisjoint(evidence)],
             )
-            result.findings[position] = self._raised(finding, own_losses)
+            result.findings[position] = self._raised(finding, own_losses.subject)
         has_error = any(finding.severity is Severity.ERROR for finding in reported_alone(result, self._options))
         unexplained = Losses(
             [entry for entry, evidence in requirements if evidence or not entry.findings],
@@ -117,13 +145,13 @@ class LostProofs:
         if unexplained.claims and not (has_finding or has_error):
             self._add(_problem_of(unexplained, checked, gaps))
 
-    def _raised(self, finding: Finding, losses: Losses) -> Finding:
+    def _raised(self, finding: Finding, subject: str) -> Finding:
         """Return a finding with the severity of a lost proof, unless the settings give it one of its own."""
         severities = self._options.severities
         severity = configured_severity([PROOF_LOST], severities) or Severity.ERROR
         if severity.rank >= finding.severity.rank or configured_severity(selectors_of(finding), severities):
             return finding
-        return replace(finding, severity=severity, lost_proof=LostProof(losses.subject, finding.severity.value))
+        return replace(finding, severity=severity, lost_proof=LostProof(subject, finding.severity.value))
 
     def _note_uncompared(self, file: str, obstacle: str) -> None:
         help_ = "the change fails no proof of this file; compare with a revision that has one"

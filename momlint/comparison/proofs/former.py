@@ -17,6 +17,7 @@ from momlint.lint.opening import open_input
 from momlint.lint.options import Options
 from momlint.lint.pipeline import ALONE, check_opened
 from momlint.lint.results import FileResult
+from momlint.model.opened import Opened
 from momlint.model.units import Deployment, Unit, first_file
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.revisions.affected import names_in
@@ -25,11 +26,17 @@ from momlint.units.listing import units_of
 
 
 class FormerProof(NamedTuple):
-    """The result of a topology file in the base, and the ids of its configured brokers."""
+    """The result of a topology file in the base, and what was read, unless that has failed."""
 
     result: FileResult
     verdict: Verdict
-    brokers: frozenset[str] = frozenset()
+    opened: Opened | None = None
+
+    @property
+    def brokers(self) -> set[str]:
+        """Return the ids of the configured brokers."""
+        parts = self.opened.joined.values() if self.opened else ()
+        return {broker.id for part in parts for broker in part.network.brokers.values()}
 
     @property
     def obstacle(self) -> str:
@@ -79,18 +86,17 @@ class FormerProofs:
 
     def checked(self, unit: Unit) -> FormerProof:
         """Check one of the `units`."""
-        brokers: set[str] = set()
+        read: list[Opened] = []
         with self._base.entered():
             try:
-                result = guarded(partial(self._check, unit, brokers), first_file(unit), self._options)
+                result = guarded(partial(self._check, unit, read), first_file(unit), self._options)
             except UsageError as error:
                 result = FileResult(failure=str(error))
-            return FormerProof(result, verdict_alone(result, self._options), frozenset(brokers))
+            return FormerProof(result, verdict_alone(result, self._options), read[0] if read else None)
 
-    def _check(self, unit: Unit, brokers: set[str]) -> FileResult:
+    def _check(self, unit: Unit, read: list[Opened]) -> FileResult:
         opened = open_input(unit, self._options, ALONE)
-        for part in opened.joined.values():
-            brokers.update(broker.id for broker in part.network.brokers.values())
+        read.append(opened)
         # The solver would mostly just confirm the result.
         result = check_opened(opened, replace(self._options, engine="graph"))
         return check_opened(opened, self._options) if result.summary.undecided else result

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 from momlint.base.phrasing import counted, joined
 from momlint.findings.verdict import REQUIRED, Property, PropertyState, RequirementState, State, Status, Verdict
 
+PROOF_LOST: Final = "MOM858"
 #: A verdict has these properties only if a topology file states a requirement, a specification or a design.
 _STATED: Final = REQUIRED | {Property.SPECIFICATIONS, Property.DESIGN, Property.ORDERING, Property.CLIENT_PROPERTIES}
 #: A claim in one of these states is not lost. An undecided check has its own finding and exit code.

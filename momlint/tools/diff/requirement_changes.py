@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import NamedTuple
 
-from momlint.analysers.answers import VIOLATIONS, Scenario
+from momlint.analysers.answers import VIOLATIONS, Scenario, Status
 from momlint.analysers.bridged.answers.clients import ViolatedEnd, violated_ends
+from momlint.analysers.bridged.answers.route_statuses import NamedRoute, RouteStatuses
 from momlint.analysers.bridged.answers.routes import BridgedAnswers
 from momlint.findings import Severity
 from momlint.findings.change_records import (
@@ -22,14 +22,6 @@ from momlint.findings.verdict import State
 from momlint.model.topology import Topology as ResolvedTopology
 from momlint.tools.flow.evaluation import EvaluatedRequirement, Evaluation
 from momlint.tools.flow.topology import OpenedTopology
-
-
-class _Route(NamedTuple):
-    """A required or forbidden route, by the names of its ends."""
-
-    source: str
-    destination: str
-    queue: str
 
 
 class RequirementVersion:
@@ -67,20 +59,24 @@ class RequirementVersion:
         return bridged
 
     @cached_property
-    def violated(self) -> Mapping[str | None, Mapping[_Route, bool]]:
-        """Return whether each route of an entry is violated. None stands for ``subscriptions``."""
-        violated: dict[str | None, dict[_Route, bool]] = defaultdict(dict)
-        for answers, scenario in self._answers:
-            brokers = answers.topology.brokers
-            for route, status in answers.statuses(scenario):
-                source = route.sender.name if route.sender else brokers[route.publisher].id
-                destination = route.receiver.name if route.receiver else brokers[route.subscriber].id
-                named, by_route = (
-                    _Route(source, destination, route.queue.name if route.queue else ""),
-                    violated[route.topic],
-                )
-                by_route[named] = by_route.get(named, False) or status in VIOLATIONS
+    def _statuses(self) -> list[RouteStatuses]:
+        return [answers.route_statuses(scenario) for answers, scenario in self._answers]
+
+    @cached_property
+    def violated(self) -> Mapping[str | None, Sequence[NamedRoute]]:
+        """Return the violated routes of each entry. None stands for ``subscriptions``."""
+        violated: dict[str | None, list[NamedRoute]] = defaultdict(list)
+        for statuses in self._statuses:
+            for route, requirement, _ in statuses.having(VIOLATIONS):
+                violated[requirement.entry].append(route)
         return violated
+
+    def serves(self, key: str, route: NamedRoute) -> bool:
+        """Return whether an entry has a route, and does not violate it."""
+        found: set[Status] = set()
+        for statuses in self._statuses:
+            found.update(status for requirement, status in statuses.of(route) if requirement.entry == key)
+        return bool(found) and found.isdisjoint(VIOLATIONS)
 
     @cached_property
     def _violated_ends(self) -> Mapping[str, Mapping[tuple[str, str], ViolatedEnd]]:
@@ -128,10 +124,9 @@ def _newly_violated(
 ) -> Iterator[RequirementChange]:
     """Yield a change for the first route of a failing requirement that only the new version violates."""
     record = after.record
-    for route, is_violated in new.violated[record.topic].items():
+    for route in new.violated[record.topic]:
         # A route that a failing requirement lacked may only have been renamed.
-        was_violated = before is State.FAILS and old.violated[record.topic].get(route, True)
-        if is_violated and not was_violated:
+        if before is not State.FAILS or old.serves(record.topic, route):
             yield change_of(after, before, breaking=True)._replace(
                 reason=f"the route from `{route.source}` to `{route.destination}` newly violates the requirement",
                 code=None,

@@ -7,6 +7,7 @@ broker fails. So this module also applies each declared scenario and each tolera
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from itertools import islice
 
@@ -78,7 +79,7 @@ class VersionComparison:
         """Yield all changes in the named failure scenario, if the new version declares it. Raise `TooLarge`."""
         for scenario in colours_of(self._new):
             if scenario.colour is not None and scenario.colour.name == name:
-                yield from self._changes(scenario)
+                yield from self.changes_in(scenario)
 
     def count_failures(self) -> int:
         """Count the declared and the tolerated failures."""
@@ -96,7 +97,7 @@ class VersionComparison:
             scenario = scenarios.pop(0)
             if not scenario.failed:
                 continue
-            for change in self._changes(scenario):
+            for change in self.changes_in(scenario):
                 brokers = tuple(broker for broker in change.destinations if _key(change, broker) not in known)
                 if change.breaking and brokers:
                     known.update(_key(change, broker) for broker in brokers)
@@ -104,9 +105,11 @@ class VersionComparison:
         if len(tolerated_scenarios) > MAX_FAILURES:
             raise TooLarge
 
-    def _changes(self, scenario: Scenario) -> Iterator[FlowChange]:
+    def changes_in(self, scenario: Scenario) -> Iterator[FlowChange]:
+        """Yield all changes in a scenario of the new version."""
+        scenario = replace(scenario, normal=self._new)
         unbound = self._scenarios.unbound(scenario)
-        difference = Difference(self._in_old(scenario).working, scenario.working, self._renamed, unbound)
+        difference = Difference(self.in_old(scenario).working, scenario.working, self._renamed, unbound)
         colour = None if scenario.colour is None else scenario.colour.name
         failure = FailureScenario(scenario.names, colour)
         may_cut_off = self._new.topology.unprotected and scenario.failed and is_tolerated(scenario)
@@ -121,11 +124,11 @@ class VersionComparison:
     ) -> Iterator[FlowChange]:
         """Separate the destinations that ``failures.unprotected`` exempts. A loss there is not breaking."""
         numbers, moved = self._new.numbers, scenario.moved
-        publishers = bit_set(_homes(numbers[origin], moved.publishers))
+        publishers = bit_set(homes_of(numbers[origin], moved.publishers))
         exempt: list[str] = []
         required: list[str] = []
         for broker in change.destinations:
-            homes = _homes(numbers[broker], moved.subscribers) if broker in numbers else []
+            homes = homes_of(numbers[broker], moved.subscribers) if broker in numbers else []
             is_exempt = homes and all(exemptions.cut_off(publishers, home) == publishers for home in homes)
             (exempt if is_exempt else required).append(broker)
         if required:
@@ -133,7 +136,7 @@ class VersionComparison:
         if exempt:
             yield change._replace(destinations=tuple(exempt), breaking=False)
 
-    def _in_old(self, scenario: Scenario) -> Scenario:
+    def in_old(self, scenario: Scenario) -> Scenario:
         """Return the same failures in the old version.
 
         If the old version lacks one of the failed parts, prefer its declared scenario of the same name.
@@ -159,7 +162,7 @@ class VersionComparison:
         return same_failures
 
 
-def _homes(server: int, moves: Mapping[int, int | None]) -> list[int]:
+def homes_of(server: int, moves: Mapping[int, int | None]) -> list[int]:
     """Return the brokers whose clients a broker serves."""
     return [server, *(home for home, target in moves.items() if target == server)]
 

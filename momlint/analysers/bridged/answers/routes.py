@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -16,9 +16,9 @@ from momlint.analysers.bridged.answers.message import TracedMessage
 from momlint.analysers.bridged.answers.prefixed import published_name
 from momlint.analysers.bridged.answers.replay import Replay
 from momlint.analysers.bridged.answers.results import RequiredAnswers, ScenarioAnswers
+from momlint.analysers.bridged.answers.route_statuses import RouteStatuses
 from momlint.analysers.bridged.answers.scenarios import Scenarios
 from momlint.analysers.bridged.model.form import Relay, relay_of
-from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.copy_counts import MAX_COPIES
 
 if TYPE_CHECKING:
@@ -93,10 +93,9 @@ class BridgedAnswers(Scenarios, Answers):
             answers[number] = answer._replace(moves=tuple(move for move in scenario.moves if move[:2] in ends))
         return answers
 
-    def statuses(self, scenario: Scenario) -> Iterator[tuple[Route, Status]]:
-        """Yield each route with its status."""
-        for group, status, publishers in self.prepare(scenario).statuses():
-            yield from ((self.required.route(group, publisher), status) for publisher in members_of(publishers))
+    def route_statuses(self, scenario: Scenario, renamed: Mapping[str, str] | None = None) -> RouteStatuses:
+        """Return the status of each route by its names. `renamed` replaces the names of some brokers."""
+        return RouteStatuses(self.required, self.prepare(scenario), renamed or {})
 
     def counts(self, scenario: Scenario) -> dict[str | None, Counter[Status]]:
         """Count the routes of each of the `keys` with each status."""

@@ -44,17 +44,17 @@ class Scenarios:
         """Return a declared scenario, or else the failure of some `meanings`. An unknown name stops nothing."""
         if colour is not None:
             declared = next(entry for entry in self.topology.colours if entry.name == colour)
-            return self._described(scenarios.scenario_in(self.relay, declared))
+            return self.described(scenarios.scenario_in(self.relay, declared))
         units = tuple(unit for name in failed for unit in self._units(name))
-        return self._described(scenarios.Scenario(self.relay, units))
+        return self.described(scenarios.Scenario(self.relay, units))
 
     def scenario_of(self, failure: Failure) -> Scenario:
         """Return the scenario of a failure. A link fails with its whole connection."""
-        return self._described(scenario_of(self.relay, sorted(failure.links), sorted(failure.brokers)))
+        return self.described(scenario_of(self.relay, sorted(failure.links), sorted(failure.brokers)))
 
     def declared(self) -> list[Scenario]:
         """Return the scenario of each colour whose failures are all known."""
-        return [*map(self._described, colours_of(self.relay))]
+        return [*map(self.described, colours_of(self.relay))]
 
     def applied(self, scenario: Scenario) -> scenarios.Scenario:
         """Return a scenario in this topology. Its colour matters only because that exempts the routes that it cuts."""
@@ -62,7 +62,8 @@ class Scenarios:
         units = cast("tuple[FailureUnit, ...]", scenario.units)
         return scenarios.Scenario(self.relay, units, colour if scenario.accepts_cuts else None)
 
-    def _described(self, scenario: scenarios.Scenario) -> Scenario:
+    def described(self, scenario: scenarios.Scenario) -> Scenario:
+        """Return the record that the commands see for one of the analyser."""
         units, down = scenario.units, scenario.down
         links = (arc.link for arc in self.relay.arcs if arc.is_cut(units))
         takeovers = ((broker, takeover) for broker in sorted(down) for takeover in scenario.moved.takeovers(broker))
@@ -78,6 +79,10 @@ class Scenarios:
             intolerant=intolerant,
             is_written=is_written,
         )
+
+    def requires(self, scenario: scenarios.Scenario) -> bool:
+        """Return whether a scenario is normal operation, is declared or is tolerated."""
+        return not scenario.failed or _effect(scenario) in self._written or scenarios.is_tolerated(scenario)
 
     def unbound(self, scenario: scenarios.Scenario) -> frozenset[str | None]:
         """Return `Scenario.unbound` for the analyser's own record."""
@@ -143,7 +148,7 @@ class Scenarios:
         """Return the colour or the cut of a witness, or else normal operation. Return None if a name is unknown."""
         if witness.colour is None:
             failure = self._of_cut(witness.cut)
-            return None if failure is None else self._described(failure)
+            return None if failure is None else self.described(failure)
         is_known = any(colour.name == witness.colour and not colour.incomplete for colour in self.topology.colours)
         return self.scenario(colour=witness.colour) if is_known else None
 
@@ -186,7 +191,7 @@ class Scenarios:
             chosen.setdefault((_effect(scenario), _groups(scenario)), scenario)
             if len(chosen) > most:
                 break
-        return [*map(self._described, islice(chosen.values(), most))], len(chosen) > most
+        return [*map(self.described, islice(chosen.values(), most))], len(chosen) > most
 
     def _of_members(self, most: int) -> Iterator[scenarios.Scenario]:
         """Yield the failures of cluster members that are not brokers of their own, which `tolerated` omits."""

@@ -26,6 +26,19 @@ class _Arc(NamedTuple):
     latency_ms: float
 
 
+def successors_of(old: LoadedTopology, candidates: Sequence[LoadedTopology]) -> list[LoadedTopology]:
+    """Return the topologies that have some of the old brokers. Prefer those with the same name."""
+    assert old.topology is not None
+    brokers = {broker.id for broker in old.topology.brokers}
+    sharing, namesakes = [], []
+    for new in candidates:
+        if new.topology is not None and any(broker.id in brokers for broker in new.topology.brokers):
+            sharing.append(new)
+            if new.topology.name == old.topology.name:
+                namesakes.append(new)
+    return namesakes or sharing
+
+
 class Renames:
     """The new names of the brokers that only the `old` topology has."""
 
