@@ -150,6 +150,7 @@ nav:
   - Contributing:
       - Overview: contributing.md
       - Add a rule or an analyser: contributing/rules.md
+      - Add a key: contributing/keys.md
       - Add a broker product: contributing/products.md
       - Add a format: contributing/formats.md
       - Set up the test programs: contributing/test-programs.md
