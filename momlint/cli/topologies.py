@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from itertools import filterfalse
 from typing import TYPE_CHECKING
 
@@ -249,6 +249,14 @@ def index_of(name: str, names: Sequence[str], option: str, noun: str) -> int:
     if name not in names:
         raise UsageError(f"{option}: there is no {noun} `{name}`{candidates(name, names)}")
     return names.index(name)
+
+
+def unknown_failure(name: str, elements: Iterable[str], labels: Iterable[str]) -> UsageError:
+    """Return the error for a name of ``--fail`` that is none of the `elements`, and none of the zones and sites."""
+    plain_labels = [label for label in labels if not label.startswith(("zone:", "site:"))]
+    noun = "broker, link, zone or site" if plain_labels else "broker or link"
+    known = dict.fromkeys((*elements, *plain_labels))
+    return UsageError(f"--fail: there is no {noun} `{name}`{candidates(name, [*known])}")
 
 
 def broker(topology: ResolvedTopology, name: str, option: str) -> int:

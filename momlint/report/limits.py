@@ -15,6 +15,11 @@ NOT_COVERED: Final = "Not covered:"
 LIMITS: Final = {
     "messages-during-failover": "messages sent before the network has reacted to a failure (see `durable`)",
     "lost-broker": "messages that a lost broker had not yet forwarded, and consumers' positions",
+    "designed-members": "the names, zones, sites and racks of members, which are not compared with the deployment",
+    "written-members": "the members that the file declares, because the deployment decides them (see `design`)",
+    "unknown-cluster-size": "the number of members or voters of {subjects}, which the files do not show",
+    "unknown-copies": "the stated copies of {subjects}, where the files show no store or no number to compare",
+    "deployed-standby": "whether a failover target already has the earlier messages",
     "empty-standby": "earlier messages at a failover target that gets no copy under the subscribed name ({subjects})",
     "replayed-backlogs": "duplicates from a backlog that a hub replays after a failover",
     "specifications-in-failures": "specifications in tolerated failures",

@@ -29,7 +29,7 @@ _Paths = Annotated[
 _Fail = Annotated[
     list[str] | None,
     typer.Option(
-        "--fail", metavar="NAME", help="Assume that this broker, cluster member, link or group is down. Repeatable."
+        "--fail", metavar="NAME", help="Assume that this broker, member, link, group, zone or site is down. Repeatable."
     ),
 ]
 _Message = Annotated[

@@ -40,7 +40,9 @@ def with_omissions(
         "uplinks": needs_each_uplink(topology),
         "equally short paths": has_ties,
         "specs": bool(topology.specs),
-        "availability of stores": bool(topology.clusters) and topology.may_lose_brokers,
+        "availability of stores": any(
+            cluster.is_designed or topology.may_lose_brokers for cluster in topology.clusters
+        ),
         **{section: section in topology.section_places for section in ("pubsub", "delivery")},
     }
     omitted = [key for key, is_declared in declared.items() if is_declared and key not in covered]

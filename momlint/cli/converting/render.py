@@ -91,6 +91,8 @@ def _text(loaded: LoadedTopology, topology: Topology, arguments: RenderArguments
     if arguments.to == "graphml":
         from momlint.cli.converting.exchange import graphml
 
+        if loaded.origins.members or any(broker.zone for broker in topology.brokers):
+            complain("momlint: note: GraphML omits zones, and has one node for each cluster")
         return graphml(masked_topology(topology))
     if loaded.content:
         raise UsageError(f"--to {arguments.to} does not apply to links that select messages by their content")

@@ -110,6 +110,10 @@ def broker_index(topology: OpenedTopology, name: str, option: str) -> int:
 
 def _unknown(selected: Sequence[OpenedTopology], name: str, option: str) -> UsageError:
     """Return the error for a `name` that is no broker and no sending or receiving client, with suggestions."""
+    for topology in selected:
+        cluster = topology.loaded.origins.cluster_of(name)
+        if cluster is not None:
+            return UsageError(f"{option}: `{name}` is a member of a cluster; name the cluster `{cluster}`")
     brokers = [topology.topology.names.shown(broker) for topology in selected for broker in topology.brokers]
     noun = sought_noun(
         name, [topology.topology.names.noun(broker) for topology in selected for broker in topology.brokers]

@@ -12,6 +12,7 @@ from momlint.analysers.bridged.answers.routes import BridgedAnswers
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import joined
 from momlint.cli import topologies
+from momlint.model.topology.labels import names_by_label
 
 if TYPE_CHECKING:
     from momlint.analysers.answers import Scenario
@@ -45,11 +46,14 @@ def _failed(query: FlowQuery, answers: BridgedAnswers, name: str) -> list[str]:
     if name in lists:  # A part without requirements has no groups or scenarios of its own.
         members = (member for entry in lists[name] for member in lists.get(entry, [entry]))
         return [known for member in members for known in _full_names(answers, member)]
+    labelled = names_by_label(answers.topology)
+    if name in labelled:
+        return labelled[name]
     others = [BridgedAnswers(part.topology) for part in query.opened.other_parts]
     if any(_full_names(other, name) for other in others):
         return []
     names = dict.fromkeys(known_name for part in (answers, *others) for known_name in part.failure_names())
-    raise UsageError(f"--fail: there is no broker or link `{name}`{topologies.candidates(name, [*names])}")
+    raise topologies.unknown_failure(name, names, labelled)
 
 
 def _full_names(answers: BridgedAnswers, name: str) -> list[str]:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import joined
 from momlint.cli import topologies
+from momlint.model.topology.labels import names_by_label
 
 if TYPE_CHECKING:
     from momlint.analysers.answers import Scenario
@@ -59,12 +60,19 @@ def _with_failure(answers: RoutedAnswers, fail: Sequence[str]) -> Scenario:
     topology = answers.topology
     names = [*(broker.id for broker in topology.brokers), *(link.id for link in topology.links)]
     names += (group.name for group in topology.groups)
-    fail = [name if name in names else _broker_name(topology, name) for name in fail]
+    labelled = names_by_label(topology)
+    failed = []
     for name in fail:
-        topologies.index_of(name, names, "--fail", "broker or link")
-    scenario = answers.scenario(fail)
+        full_name = name if name in names else _broker_name(topology, name)
+        if full_name in names:
+            failed.append(full_name)
+        elif name in labelled:
+            failed += labelled[name]
+        else:
+            raise topologies.unknown_failure(name, names, labelled)
+    scenario = answers.scenario(failed)
     if not answers.has_next_hops(scenario):
-        raise UsageError(f"--fail: the recovery tables have no scenario for the failure of {joined(fail)}")
+        raise UsageError(f"--fail: the recovery tables have no scenario for the failure of {joined(failed)}")
     return scenario
 
 

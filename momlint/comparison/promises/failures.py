@@ -13,6 +13,8 @@ from momlint.base.phrasing import listed, phrase
 from momlint.comparison.promises.records import Location, LowerEntry, Weakening, location_of
 from momlint.model.topology import Colour, Link, LoadedTopology, Tolerate, Topic, Topology
 from momlint.model.topology.covered_failures import is_tolerated
+from momlint.model.topology.membership import declared_members
+from momlint.model.topology.resolved import Group
 from momlint.model.topology.service_levels import default_tolerate, has_service_levels, required_levels
 from momlint.model.topology.takeover import ROLES, targets_of
 from momlint.model.topology.tolerated import ToleratedCase, describe_cases
@@ -43,6 +45,7 @@ class FailureComparison:
         self._old, self._new = old.topology, new.topology
         self._before, self._after = self._old.tolerate or Tolerate(), self._new.tolerate or Tolerate()
         self._broker_index = {broker.id: index for index, broker in enumerate(self._new.brokers)}
+        self._members = declared_members(self._new)
         #: Whether an entry of either version has its own ``tolerate``.
         self.has_levels = has_service_levels(self._old) or has_service_levels(self._new)
         self._lost: dict[tuple[Tolerate | None, Tolerate | None, bool], LostParts] = {}
@@ -111,10 +114,15 @@ class FailureComparison:
     def _uncovered(self, old: ToleratedCase, after: Tolerate) -> str:
         """Describe the failures of an old case that no new case covers, or return nothing."""
         pool = self._brokers(old.brokers.pool(len(self._old.brokers)))
-        most = old.brokers.most if old.brokers.among is None else min(old.brokers.most, len(pool))
+        if old.sites.noun == "zone" and old.size == old.sites.most <= after.zones:
+            return ""  # The deployment of a design has the zones of Kubernetes.
+        servers = sum(len(self._members[broker]) if broker in self._members else 1 for broker in pool)
+        most = old.brokers.most if old.brokers.among is None else min(old.brokers.most, servers)
         needed = old._replace(brokers=old.brokers._replace(most=most))
         pools = []
         for case in after.cases:
+            if old.sites.most and case.sites.noun != old.sites.noun:
+                continue  # Sites and zones share a limit.
             if all(limit.most >= old_limit.most for limit, old_limit in zip(case, needed, strict=True)):
                 pools.append(set(case.brokers.pool(len(self._new.brokers))))
         missing = pool.difference(*pools)
@@ -129,11 +137,21 @@ class FailureComparison:
         names = []
         for index, group in enumerate(self._old.groups):
             may_fail = any(case.covers_groups([index]) for case in self._before.cases)
-            if may_fail and not self._is_required(group.links, group.brokers, group.members, [self._after]):
+            if may_fail and self._has_shrunk(group):
                 names.append(group.name)
         if names:
             message = phrase("tolerance-lowered", failures=f"the loss of all the former members of {listed(names)}")
             yield Weakening("lower-tolerance", message, self._section("failures.tolerate"), "groups", len(names))
+
+    def _has_shrunk(self, group: Group) -> bool:
+        """Return whether the new version spares a part of an old group. A design may spread its members further."""
+        if group.noun == "group":
+            return not self._is_required(group.links, group.brokers, group.members, [self._after])
+        clusters = self._old_loaded.origins.members.keys() | self._new_loaded.origins.members.keys()
+        plain = [broker for broker in group.brokers if self._old.brokers[broker].id not in clusters]
+        if group.noun == "zone":
+            return any(self._new.brokers[broker].zone is None for broker in self._brokers(plain))
+        return not self._is_required((), plain, (), [self._after])
 
     def _dropped_colours(self) -> Iterator[Weakening]:
         planned = self._old.planned.scenarios if self._old.planned else frozenset()
@@ -160,6 +178,8 @@ class FailureComparison:
         """Return whether a scenario of the new version, or each of its `levels`, includes a failure of the old one."""
         links = {self._link_index[link] for link in old_links if link in self._link_index}
         brokers, members = self._brokers(old_brokers), set(old_members)
+        if self._members:
+            members &= {member.name for cluster in self._members.values() for member in cluster}
         for colour in self._binding_colours:
             has_elements = links.issubset(colour.failed_links) and brokers.issubset(colour.failed_brokers)
             if has_elements and members.issubset(colour.failed_members):
@@ -167,7 +187,8 @@ class FailureComparison:
         return all(is_tolerated(replace(self._new, tolerate=level), links, brokers, members) for level in levels)
 
     def _newly_unprotected(self) -> Iterator[Weakening]:
-        if not self._before.has_failures:
+        # For a cluster, `unprotected` also accepts the loss in a scenario.
+        if not (self._before.has_failures or (self._members and self._old.may_lose_brokers)):
             return
         known = self._brokers(self._before.unprotected)
         added = {place: set(brokers) - known for place, brokers in self._after.unprotected_entries.items()}

@@ -9,12 +9,13 @@ from typing import TYPE_CHECKING
 
 from momlint.base.components import DisjointSets
 from momlint.deployments.designs.brokers import BrokerComparison
+from momlint.deployments.designs.clusters import ClusterComparison
 from momlint.deployments.designs.consequences import consequences_of
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.deployments.designs.links import LinkComparison
 from momlint.deployments.designs.overrides import BrokerSettings, unconfirmed_links
 from momlint.findings import Affected, Finding, Proof
-from momlint.findings.verdict import WRITTEN_ONLY, Property
+from momlint.findings.verdict import WRITTEN_ONLY, Limit, Property
 from momlint.lint.results import FileResult, TopologyFindings, add_problem, add_proof
 
 if TYPE_CHECKING:
@@ -37,6 +38,11 @@ def compare(result: FileResult, part: TopologyFindings, sides: Sides, options: O
         brokers = BrokerComparison(sides)
         differences += brokers.differences()
         differences += LinkComparison(sides, brokers.odd).differences()
+        clusters = ClusterComparison(sides)
+        differences += clusters.differences()
+        result.proof.limits |= clusters.limits
+    elif sides.loaded.origins.members:
+        result.proof.limits |= {Limit("written-members")}
     differences += BrokerSettings(sides).differences()
     mistakes = _by_mistake(differences, f"{sides.loaded.source.file} {sides.topology.name}")
     errors = {name: group for name, group in mistakes.items() if group[0].draft.code == DIFFERS}

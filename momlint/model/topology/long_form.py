@@ -72,6 +72,8 @@ def _plain_document(loaded: LoadedTopology, number: int, checked: ValidatedDocum
     """Return one document in the long form, with its paths relative to the main file."""
     plain: dict[str, Any] = _plain(checked.model)
     plain.pop("include", None)
+    if loaded.origins.members and "brokers" in plain:
+        plain["brokers"] = _with_members(loaded, number, plain["brokers"])
     paths = [(entry, "file") for entry in plain.get("ignore", ())]
     for broker in filter(None, plain.get("brokers", {}).values()):
         paths.append((broker, "config"))
@@ -84,6 +86,19 @@ def _plain_document(loaded: LoadedTopology, number: int, checked: ValidatedDocum
         if number and isinstance(entry.get(key), str) and not is_address(entry[key]):
             entry[key] = posixpath.relpath(join(folder, entry[key]), directory(loaded.source.file) or ".")
     return plain
+
+
+def _with_members(loaded: LoadedTopology, document: int, brokers: dict[str, Any]) -> dict[str, Any]:
+    """Replace each cluster among the brokers of a document with the members that this document declares."""
+    clusters = loaded.origins.members
+    unfolded = {}
+    for name in dict.fromkeys((*brokers, *clusters)):
+        if name not in clusters:
+            unfolded[name] = brokers[name]
+        for member in clusters.get(name, ()):
+            if member.place.document == document:
+                unfolded[member.name] = _plain(member.entry)
+    return unfolded
 
 
 def _merge(line: _Line, value: Any, checked: ValidatedDocument, place: Place) -> None:

@@ -27,7 +27,12 @@ def route_of(place: Place) -> tuple[int, tuple[str | int, ...]]:
 
 
 def require_own_entry(loaded: LoadedTopology, place: Place) -> None:
-    """Raise `Unpatchable` if a place lies in one match of a shared entry, whose edit would change the others too."""
+    """Raise `Unpatchable` if a place has no entry of its own: it is a cluster, or one match of a shared entry."""
+    if place.path[:1] == ("brokers",) and place.path[1:] and place.path[1] in loaded.origins.members:
+        file, span, _ = loaded.locate(place.key)
+        raise Unpatchable(
+            f"`{place.path[1]}` is a cluster; edit its members in the source, at {file}:{span.start.line}"
+        )
     match = loaded.origins.match_of(place)
     if match is not None:
         file, span, _ = loaded.locate(match.entry)

@@ -67,6 +67,8 @@ class DeclaredNames(NamedTuple):
     colours: Sequence[str] = ()
     groups: Sequence[str] = ()
     clients: Sequence[str] = ()
+    #: The `brokers` that are members of clusters. Only scenarios and groups can name them.
+    members: Sequence[str] = ()
 
     @classmethod
     def under(cls, root: Node) -> DeclaredNames:
@@ -136,8 +138,11 @@ def names_in(loaded: LoadedTopology) -> DeclaredNames:
     if loaded.topology is None:
         return names._replace(links=[])
     brokers = [*map(loaded.topology.names.shown, names.brokers), *loaded.origins.broker_rows.declared]
+    brokers += loaded.origins.members
+    members = [member.name for cluster in loaded.origins.members.values() for member in cluster]
     clients = [hop.client for hop in loaded.topology.client_hops if not hop.is_observer]
-    return names._replace(brokers=brokers, clients=clients, links=[link.id for link in loaded.topology.links])
+    links = [link.id for link in loaded.topology.links]
+    return names._replace(brokers=brokers, clients=clients, links=links, members=members)
 
 
 # Cursor position
@@ -207,7 +212,8 @@ def _values(cursor: Cursor, names: DeclaredNames) -> Iterator[CompletionOffer]:
     """Yield the declared names and the schema's fixed values that are allowed at the cursor."""
     route = cursor.path if not cursor.is_key else (*cursor.path, "@")
     if _fits(route, BROKER_ROUTES) and not _fits(route, DECLARING_ROUTES["broker"]):
-        yield from (_name(name, "broker", cursor) for name in names.brokers if name not in cursor.beside)
+        omitted = cursor.beside.union(names.members)
+        yield from (_name(name, "broker", cursor) for name in names.brokers if name not in omitted)
     if _fits(route, _END_ROUTES):
         yield from (_name(name, "client", cursor) for name in names.clients if name not in names.brokers)
     if _fits(route, [(*end, "client") for end in _END_ROUTES]):

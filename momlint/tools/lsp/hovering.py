@@ -11,6 +11,8 @@ from momlint.base.errors import InputTooLarge
 from momlint.base.nouns import BROKER
 from momlint.base.phrasing import arrow, counted, listed
 from momlint.findings import Finding
+from momlint.model.facts.stores import ClusterMember
+from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topology
 from momlint.source.node_names import sought_noun
 from momlint.tools.flow.wording import names_of
@@ -41,18 +43,29 @@ def on_broker(topology: Topology, name: str) -> str:
         return f"{_code(name)} is the deployed name of {listed([*map(names.shown, (id_, *others))], _MOST)}"
     if id_ not in ids and _has_client(topology, name):
         return _on_client(topology, name)
+    members_of = declared_members(topology)
+    for cluster, members in members_of.items():
+        for member in members:
+            if member.name == name:
+                return f"**member {_on_member(member)}** of the cluster {_code(ids[cluster])}"
     if id_ not in ids:
         return f"{sought_noun(name, [*map(names.noun, ids)])} {_code(name)} is not declared"
     index = ids.index(id_)
     broker = topology.brokers[index]
-    about = [word for word in (broker.address, broker.site) if word]
+    about = [word for word in (broker.address, broker.site, broker.zone) if word]
     heading = f"**{names.noun(id_).singular} {_code(names.shown(id_))}**"
     parts = [heading + (f" ({', '.join(map(_plain, about))})" if about else "")]
+    if index in members_of:
+        parts.append(f"members: {listed([*map(_on_member, members_of[index])], _MOST, plain=True)}")
     if topology.protocol == "relay":
         parts += _bridged(topology, index)
     else:
         parts += _routed(topology, index)
     return "\n\n".join(parts)
+
+
+def _on_member(member: ClusterMember) -> str:
+    return _code(member.name) + (f" in zone {_code(member.zone)}" if member.zone else "")
 
 
 def _has_client(topology: Topology, name: str) -> bool:

@@ -279,7 +279,7 @@ class Editing:
     def _require_new(self, name: str, noun: str) -> None:
         if not name.strip():
             raise Unpatchable(f"a {noun} needs a name")
-        if name in self._names[noun]:
+        if name in self._names[noun] or (noun == "broker" and self.loaded.origins.cluster_of(name)):
             raise Unpatchable(f"{noun} `{name}` already exists")
 
     def _change_names(self, place: Place, key: str, before: Sequence[str], after: Sequence[str]) -> bool:

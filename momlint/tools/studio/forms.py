@@ -82,9 +82,10 @@ def _by_deployed_link(designed: list[dict[str, Any]], picture: Picture) -> list[
 
 def _shared(loaded: LoadedTopology, place: Place) -> str:
     match = loaded.origins.match_of(place)
-    if match is None:
+    is_cluster = place.path[0] == "brokers" and place.path[1] in loaded.origins.members
+    if match is None and not is_cluster:
         return ""
-    file, span, _ = loaded.locate(match.entry)
+    file, span, _ = loaded.locate(place if match is None else match.entry)
     return f"{file}:{span.start.line}"
 
 

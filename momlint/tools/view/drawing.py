@@ -47,7 +47,9 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
         shown, noun = names.shown(broker.id), names.noun(broker.id).singular
         shape = "member" if broker.id in members else _SHAPES.get(noun, "resource")
         about, site = _about_broker(broker), mask(broker.site or "")
-        picture.brokers.append(DrawnBroker(shown, about, at, broker.external, noun=noun, shape=shape, site=site))
+        zone = f"zone {mask(broker.zone)}" if broker.zone else ""
+        drawn = DrawnBroker(shown, about, at, broker.external, noun=noun, shape=shape, site=site, zone=zone)
+        picture.brokers.append(drawn)
         for place in (broker.place, broker.place.key):
             picture.broker_sources.setdefault(places.position(loaded, place), set()).add(number)
     entries: dict[object, int] = {}
@@ -181,6 +183,8 @@ def _about_broker(broker: Broker) -> str:
         parts.append("external")
     if broker.site is not None:
         parts.append(f"site {broker.site}")
+    if broker.zone is not None:
+        parts.append(f"zone {mask(broker.zone)}")
     if broker.address is not None:
         parts.append(broker.address)
     if broker.processing_ms:

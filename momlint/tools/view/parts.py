@@ -77,7 +77,7 @@ class _Parts:
             if zone is not None and member.broker in self._brokers:
                 number = self._brokers[member.broker]
                 self._picture.brokers[number] = self._picture.brokers[number]._replace(zone=zone.caption)
-            elif len(cluster.members) > 1 and not member.broker:
+            elif cluster.is_designed or (len(cluster.members) > 1 and not member.broker):
                 facts = (zone.caption if zone else "", "holds no messages" if member.holds_nothing else "")
                 self._add(
                     DrawnPart(

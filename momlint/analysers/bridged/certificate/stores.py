@@ -137,10 +137,12 @@ def _count(topology: Topology, cluster: Cluster, store: Store) -> _Count | None:
     assert store.copies is not None
     assert store.needs is not None
     holders = [member.name for member in cluster.holders_of(store)]
+    if cluster.is_designed and store.holders is not None:
+        holders = [*store.holders]  # The voters of a supercluster belong to several clusters.
     zones = store.zones or [(name,) for name in holders]
     copies = store.copies if store.copies <= len(holders if store.racks else zones) else 0
     losses = []
-    for failed, further in _failures(topology, {member.name for member in cluster.members}):
+    for failed, further in _failures(topology, {member.name for member in cluster.members}, holders):
         assigned = [len(failed.intersection(partition)) for partition in store.partitions]
         losses.append(further + (max(assigned) if assigned else _dealt_to_failed(copies, zones, failed)))
     return _Count(copies, store.needs, min(max(losses), copies)) if losses else None
@@ -152,19 +154,20 @@ def _dealt_to_failed(copies: int, zones: Sequence[Sequence[str]], failed: Collec
     return sum(not is_working for _, is_working in sorted(turns)[:copies])
 
 
-def _failures(topology: Topology, members: set[str]) -> Iterator[tuple[set[str], int]]:
+def _failures(topology: Topology, own: set[str], holders: Sequence[str]) -> Iterator[tuple[set[str], int]]:
     """Yield the members that each declared failure names, and how many others may fail with them.
 
     The failures are the named scenarios (colours), and each tolerated choice of groups together with the tolerated
-    single brokers. A failure of all members does not count.
+    single brokers. A failure of all the cluster's `own` members does not count.
     """
+    members = own.union(holders)
     for colour in topology.colours:
-        if not members.isdisjoint(colour.failed_members) and not members.issubset(colour.failed_members):
+        if not members.isdisjoint(colour.failed_members) and not own.issubset(colour.failed_members):
             yield set(colour.failed_members), 0
     for case in (topology.tolerate or Tolerate()).cases:
         for groups, sites in product(_choices(topology, case.groups, members), _choices(topology, case.sites, members)):
             working = members.difference(*groups, *sites)
-            if working and (groups or sites or case.members):
+            if working & own and (groups or sites or case.members):
                 yield members - working, min(case.members, len(working) - 1)
 
 

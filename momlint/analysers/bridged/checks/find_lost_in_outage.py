@@ -44,11 +44,16 @@ def check_standbys(context: BridgedContext) -> list[Draft]:
     from momlint.analysers.bridged.storage.empty_standbys import StandbySearch
     from momlint.analysers.bridged.storage.standby_findings import standby_findings
 
-    if context.loaded.configuration is not None or context.verdict is None or context.topology.incomplete:
+    if context.verdict is None or context.topology.incomplete:
         return []
     outcomes = context.outcomes
-    search = StandbySearch(outcomes.relay)
+    search = StandbySearch(outcomes.relay, context.loaded.origins.members)
     required = [entry for entry in outcomes.listed.required if entry.entry not in outcomes.skipped_keys]
+    durable = search.probes([entry for entry in required if entry.topic.durable])
+    if not _has_designed_copies(context):
+        if durable.requirements:
+            context.not_covered.add(Limit("deployed-standby"))
+        return []
 
     transient = search.probes([entry for entry in required if not entry.topic.durable])
     # No claim depends on this search, and the verdict already omits the messages from before a failure.
@@ -57,12 +62,19 @@ def check_standbys(context: BridgedContext) -> list[Draft]:
             copy = f"{loss.requirement.label} at {outcomes.relay.names[failover.target]}"
             context.not_covered.add(Limit("empty-standby", (copy,)))
 
-    durable = search.probes([entry for entry in required if entry.topic.durable])
     if durable.requirements and context.topology.syntax != "kafka":
         context.assumed.add("standby-subscriptions")
     standbys = search.empty_standbys(durable, outcomes, context.verdict)
     context.ledger.violate("MOM820", (standby.loss.requirement.topic.name for standby in standbys))
     return [*standby_findings(outcomes.relay, search.copying, standbys)]
+
+
+def _has_designed_copies(context: BridgedContext) -> bool:
+    """Return whether the arrival at a broker fills a standby. Deployed queues and clients have further conditions."""
+    if context.loaded.configuration is None:
+        return True
+    design = context.loaded.design
+    return design is not None and design.is_whole and context.topology.syntax == "kafka" and not context.with_clients
 
 
 def check_stores_in_restarts(context: BridgedContext) -> list[Draft]:

@@ -9,7 +9,7 @@ links move to the standby with their queued messages (see `moved_backlogs`).
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cache
 from typing import NamedTuple
@@ -55,12 +55,12 @@ class Probes:
 class StandbySearch:
     """Finds the empty standbys of one design. `copying` has only the links that can fill a standby."""
 
-    def __init__(self, relay: Relay) -> None:
+    def __init__(self, relay: Relay, declared_clusters: Collection[str]) -> None:
         self._topology = relay.topology
         self._losses = BrokerLosses(relay.topology)
         self._default_tolerate = default_tolerate(relay.topology)
         self._entries = {topic.name: topic for topic in relay.topology.topics}
-        self._clusters = {cluster.name for cluster in relay.topology.clusters}
+        self._clusters = declared_clusters
         self._failovers = cache(self._find_failovers)
         self.copying = _with_copying_links(relay)
 
@@ -109,7 +109,7 @@ class StandbySearch:
             return
         entry = self._entries[requirement.entry]
         for subscriber in requirement.subscribers:
-            if subscriber.broker in self._topology.takeover and self._needs_copy(entry, subscriber.broker):
+            if subscriber.broker in self._topology.takeover_places and self._needs_copy(entry, subscriber.broker):
                 for failover in self._failovers(subscriber.broker, entry.tolerate or self._default_tolerate):
                     yield subscriber, failover
 

@@ -6,7 +6,7 @@ That topic must stay writable too. `store_trials` checks the topics that this mo
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 
 from momlint.analysers.bridged.matching.patterns import Constraint, Pattern, Tokens, exactly, whole
 from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
@@ -17,9 +17,12 @@ from momlint.analysers.bridged.search.following import Follower
 
 
 def passed_topics(
-    requirement: Requirement, follower: Follower, stores: RequiredStores
+    requirement: Requirement, follower: Follower, stores: RequiredStores, ends: Collection[int] = ()
 ) -> Iterator[tuple[int, ClusterStore]]:
-    """Yield each broker that forwards a requirement's messages, with their store there. Raises `TooLarge`."""
+    """Yield each broker that forwards a requirement's messages, with their store there. Raises `TooLarge`.
+
+    The `ends` count even if they forward nothing.
+    """
     relay = follower.relay
     seen: set[tuple[int, Constraint]] = set()
     for followed in follower.follow(requirement):
@@ -27,7 +30,7 @@ def passed_topics(
         published = requirement.published(relay, next(members_of(followed.publishers)))
         for (broker, name), steps in topic_class.steps.items():
             is_published = name == Rewritten() and followed.publishers >> broker & 1
-            if broker in stores.with_topics and steps and not is_published:
+            if broker in stores.with_topics and (steps or broker in ends) and not is_published:
                 topics = _renamed(published, topic_class.example, name, relay.language.separator)
                 if (broker, topics) not in seen:
                     seen.add((broker, topics))

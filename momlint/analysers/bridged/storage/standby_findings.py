@@ -130,7 +130,7 @@ def _is_idle(relay: Relay, arc: Arc) -> bool:
 
 def _renaming_advice(relay: Relay, fault: _Fault, standby: EmptyStandby) -> str:
     """Return a further step if MirrorMaker would give the copy a name that the subscribers do not read."""
-    if relay.topology.product != "kafka":
+    if relay.topology.syntax != "kafka":
         return ""
     requirement = standby.loss.requirement
     mirrored = relay.language.tokens(f"{relay.names[fault.source]}.{relay.language.text(standby.loss.topic)}")

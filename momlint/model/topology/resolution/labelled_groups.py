@@ -48,7 +48,9 @@ def labelled_groups(
             message = phrase("member-lacks-counted-label", cluster=unlabelled[place], key=key)
             context.drafts.append(Draft("MOM102", place.key, message, f"add `{key}` to each member"))
             context.incomplete.add("brokers")
-    membership = ClusterMembership(brokers, declared)
+    # A deployed cluster fails with a site in which the file puts all its members.
+    deployed = [cluster for cluster in clusters if cluster.name in context.origins.members and cluster.name in label_of]
+    membership = ClusterMembership(brokers, declared or deployed)
     groups = []
     for label, place in places.items():
         stopped, failed = membership.failing(plain[label], members[label])

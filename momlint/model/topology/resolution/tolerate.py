@@ -147,7 +147,8 @@ def _requirement(
                 context.incomplete.add(_SECTION)
         if case.size:
             cases.setdefault(case, Place(place.document, path))
-    if "sites" in key_places and not sites and "brokers" not in context.incomplete:
+    has_sites = sites or any(broker.member_sites for broker in brokers.declared)
+    if "sites" in key_places and not has_sites and "brokers" not in context.incomplete:
         help_ = "add `site` to the brokers that fail together, or remove `sites`"
         context.drafts.append(Draft("MOM102", key_places["sites"], phrase("tolerate-no-sites"), help_))
         context.incomplete.add(_SECTION)
@@ -232,7 +233,7 @@ def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> No
         if "sites" in context.section_places:
             message = phrase("tolerate-key-unsupported", key=key, what="a topology with a `sites` section")
             help_ = "remove the key"
-        elif key != "among" and (cluster := _deployed_cluster_in(topology, key.removesuffix("s"))) is not None:
+        elif key != "among" and (cluster := _deployed_cluster_in(context, topology, key.removesuffix("s"))):
             message = phrase("tolerate-key-selects-cluster", key=key, cluster=cluster)
         elif key == "among" and (left_out := _cluster_left_out(topology)) is not None:
             cluster, place = left_out
@@ -246,12 +247,17 @@ def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> No
         topology.tolerate, topology.file_tolerate, topology.topics = without.tolerate, None, without.topics
 
 
-def _deployed_cluster_in(topology: Topology, noun: str) -> str | None:
-    """Return the name of a deployed cluster that has several members and runs a broker of a site or zone, or None."""
-    sites = (group for group in topology.groups if group.noun == noun and not group.members)
-    names = {topology.brokers[broker].id for site in sites for broker in site.brokers}
-    clusters = (cluster for cluster in topology.clusters if len(cluster.members) > 1)
-    return next((cluster.name for cluster in clusters if not names.isdisjoint(cluster.nodes)), None)
+def _deployed_cluster_in(context: ResolutionContext, topology: Topology, noun: str) -> str | None:
+    """Return the name of a deployed cluster of which a site or zone may stop unknown members, or None."""
+    groups = [group for group in topology.groups if group.noun == noun]
+    labelled = {topology.brokers[broker].id for group in groups for broker in group.brokers}
+    placed = {member for group in groups for member in group.members}
+    for cluster in topology.clusters:
+        is_deployed = not cluster.is_designed and "brokers" not in context.incomplete
+        has_label = not labelled.isdisjoint(cluster.nodes) or (is_deployed and cluster.name in context.origins.members)
+        if has_label and len(cluster.members) > 1 and cluster.members[0].name not in placed:
+            return cluster.name
+    return None
 
 
 def _cluster_left_out(topology: Topology) -> tuple[str, Place] | None:

@@ -27,7 +27,7 @@ Route: TypeAlias = tuple[str, ...]
 
 #: The paths that declare a name. A topic that has no entry in ``topics`` is declared by the brokers that list it.
 DECLARING_ROUTES: dict[Kind, tuple[Route, ...]] = {
-    "broker": (("brokers", "@"), ("brokers", "-")),
+    "broker": (("brokers", "@"), ("brokers", "-"), ("brokers", "*", "cluster")),
     "topic": (("topics", "@"), ("brokers", "*", "publishes", "-"), ("brokers", "*", "subscribes", "-")),
 }
 #: The paths whose values name a link, broker or group.

@@ -20,7 +20,7 @@ from momlint.analysers.temporal.syntax import FormulaError
 from momlint.analysers.temporal.vocabulary import names_of
 from momlint.base.errors import MomlintError
 from momlint.findings import Place, Span
-from momlint.model.topology.resolved import Broker, Link, Topic, Topology
+from momlint.model.topology.resolved import Broker, Colour, Group, Link, Topic, Topology
 from momlint.model.topology.tolerated import FailureLimit
 from momlint.source.nodes import ScalarNode
 from momlint.source.patching import Patches, Unpatchable
@@ -42,7 +42,9 @@ _WORDS = frozenset(
 _SECTIONS_WITH_NAMES = frozenset(("simulation", "clients"))
 #: The fields that hold names or source locations.
 _NAMING_FIELDS: dict[type, tuple[str, ...]] = {
-    Topology: ("section_places", "takeover_places", "specs"),
+    Topology: ("section_places", "takeover_places", "specs", "clusters", "entry_stores"),
+    Group: ("members",),
+    Colour: ("failed_members",),
     Broker: ("id",),
     Topic: ("name",),
     Link: ("id", "connection"),
@@ -229,9 +231,22 @@ def _has_same_meaning(old: LoadedTopology, now: LoadedTopology, use: NameOccurre
         return False
     if renamed((topic.name for topic in before.topics), "topic") != [topic.name for topic in after.topics]:
         return False
+    members_before = [sorted(renamed(members, "broker")) for members in _member_lists(before)]
+    if members_before != [sorted(members) for members in _member_lists(after)]:
+        return False
     return (
         _plain(before) == _plain(after) and _formulas(before) == _formulas(after) and _has_same_sections(old, now, use)
     )
+
+
+def _member_lists(topology: Topology) -> list[Sequence[str]]:
+    """Return the names of the members in each cluster, group and scenario."""
+    lists: list[Sequence[str]] = []
+    for cluster in topology.clusters:
+        lists.append([member.name for member in cluster.members])
+    lists += (group.members for group in topology.groups)
+    lists += (colour.failed_members for colour in topology.colours)
+    return lists
 
 
 def _plain(value: Any) -> Any:

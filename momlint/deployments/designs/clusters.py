@@ -1,0 +1,122 @@
+"""Compares the sizes of a design's clusters, and the copies that its topics state, with the deployed ones.
+
+A *holder* is a member that may hold copies, and a *voter* is a member of the quorum.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from momlint.analysers.bridged.answers.entry_stores import stores_of_entries
+from momlint.base.errors import TooLarge
+from momlint.base.phrasing import counted, phrase
+from momlint.deployments.designs.context import DIFFERS, Difference, Sides
+from momlint.findings import Draft, Place, RelatedDraft
+from momlint.findings.verdict import Limit
+
+if TYPE_CHECKING:
+    from momlint.model.facts.stores import Cluster, Location, Store, StoreSetting
+    from momlint.model.topology.resolved import Topic
+    from momlint.model.topology.written_members import WrittenMember
+
+
+class ClusterComparison:
+    """Compares the clusters of one topology. `differences` adds what it does not compare to `limits`."""
+
+    def __init__(self, sides: Sides) -> None:
+        self._sides = sides
+        self._topology = sides.topology
+        self.limits: set[Limit] = set()
+
+    def differences(self) -> Iterator[Difference]:
+        """Yield the differences in the sizes of the clusters, and then those in their stores."""
+        sides = self._sides
+        cluster_at = {node: cluster for cluster in self._topology.clusters for node in cluster.nodes}
+        deployed: dict[str, Cluster | None] = {}
+        for broker, written in sides.design.brokers.items():
+            if written.name in sides.loaded.origins.members:
+                deployed[written.name] = cluster_at.get(self._topology.brokers[broker].id)
+        for name, cluster in deployed.items():
+            self.limits.add(Limit("designed-members"))
+            if cluster is None or not cluster.is_size_known:
+                self.limits.add(Limit("unknown-cluster-size", (name,)))
+            else:
+                yield from self._sizes(name, sides.loaded.origins.members[name], cluster)
+        yield from self._stores()
+
+    def _sizes(self, name: str, members: Sequence[WrittenMember], cluster: Cluster) -> Iterator[Difference]:
+        designed_holders = sum("broker" in member.roles for member in members)
+        designed_voters = sum("controller" in member.roles for member in members)
+        holders = sum(not member.holds_nothing for member in cluster.members)
+        # Only Kafka has roles. In the other products, each holder votes.
+        vote = next((store for store in cluster.own_stores if store.is_majority), None)
+        if holders != designed_holders:
+            found = counted(holders, "member that holds messages", "members that hold messages")
+            yield self._other_size(name, members, cluster.location, found, designed_holders)
+        if vote is None or vote.copies is None:
+            if self._topology.syntax == "kafka":
+                self.limits.add(Limit("unknown-cluster-size", (name,)))
+        elif vote.copies != designed_voters:
+            yield self._other_size(name, members, vote.location, counted(vote.copies, "controller"), designed_voters)
+
+    def _other_size(
+        self, name: str, members: Sequence[WrittenMember], location: Location, found: str, wanted: int
+    ) -> Difference:
+        draft = Draft(
+            DIFFERS,
+            self._topology.place.at_setting(location),
+            phrase("design-cluster-differs", name=name, found=found, wanted=wanted),
+            f"deploy {wanted}, or change the members in the design",
+            related=[RelatedDraft(members[0].place.key, "designed here")],
+            label="differs from the design",
+        )
+        return Difference(draft, keys=(("cluster", name),))
+
+    def _stores(self) -> Iterator[Difference]:
+        stating = {topic.name: topic for topic in self._topology.topics if topic.replicas or topic.min_insync_replicas}
+        if not stating:
+            return
+        try:
+            stores_of = stores_of_entries(self._topology, stating)
+        except TooLarge:
+            stores_of = {}  # Each entry then gets a limit.
+        for key, topic in stating.items():
+            if not stores_of.get(key):
+                self.limits.add(Limit("unknown-copies", (key,)))
+            for number, store in stores_of.get(key, ()):
+                yield from self._numbers(topic, self._topology.clusters[number], store)
+
+    def _numbers(self, topic: Topic, cluster: Cluster, store: Store) -> Iterator[Difference]:
+        """Compare the numbers of one store. As in a design, a smaller cluster lowers them."""
+        if store.copies is None or (topic.min_insync_replicas and store.needs is None):
+            self.limits.add(Limit("unknown-copies", (topic.name,)))
+            return
+        if topic.replicas:
+            holders = sum(not member.holds_nothing for member in cluster.members)
+            wanted = min(topic.replicas, holders) if cluster.is_size_known else topic.replicas
+            if store.copies not in (wanted, topic.replicas):
+                how = phrase("design-other-value", found=counted(store.copies, "copy", "copies"), wanted=wanted)
+                stated = topic.place.below("replicas")
+                yield self._other_number(stated, cluster, store, store.copies_setting, how=how, wanted=wanted)
+        if topic.min_insync_replicas and store.needs is not None:
+            wanted = topic.min_insync_replicas
+            if min(store.needs, store.copies) != min(wanted, store.copies):
+                how = phrase("design-other-needs", found=counted(store.needs, "copy", "copies"), wanted=wanted)
+                stated = topic.place.below("min_insync_replicas")
+                yield self._other_number(stated, cluster, store, store.needs_setting, how=how, wanted=wanted)
+
+    def _other_number(
+        self, stated: Place, cluster: Cluster, store: Store, setting: StoreSetting | None, *, how: str, wanted: int
+    ) -> Difference:
+        location = store.location if setting is None else setting.location
+        advice = "correct the configuration" if setting is None else setting.help(wanted)
+        draft = Draft(
+            DIFFERS,
+            stated.at_setting(location),
+            phrase("design-store-differs", noun=store.noun, name=store.name, cluster=cluster.name, how=how),
+            f"{advice}, or change the design",
+            related=[RelatedDraft(stated, "designed here")],
+            label="differs from the design",
+        )
+        return Difference(draft, keys=((stated.path[-1], location),))
