@@ -24,7 +24,10 @@ from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.explanations import Destination, ReplayedRoute
 from momlint.findings.verdict import Condition, Standing
 from momlint.model.facts.clients import ClientCondition, ClientHop, ClientName
+from momlint.model.facts.designed_stores import CLUSTERING, EntryStore
 from momlint.model.facts.grants import right_of
+from momlint.model.topology.covering import covers
+from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolution.clients import client_end
 from momlint.model.topology.resolved import QueueSubscriber, Topic, Topology
 from momlint.model.topology.resolved_clients import ClientEnd
@@ -84,12 +87,37 @@ class Replay:
         # A probe has the full names of its topic, which need not start with the prefixes of the brokers.
         brokers = [replace(broker, prefix="") if broker.prefix else broker for broker in topology.brokers]
         probed = replace(topology, brokers=brokers, topics=[*topology.topics, *(probe for probe, _ in probes.values())])
+        if probes:
+            probed.entry_stores = {**topology.entry_stores, **dict.fromkeys(probes, self._declared_stores())}
         requirements = (
             [entry for entry in requirements_of(relay_of(probed)) if entry.topic.name in probes] if probes else []
         )
         for checked in self._checked(probed, requirements, self._serving_start()):
             probes[checked.route.topic or ""][1].append(checked.replayed._replace(requirement=None))
         return routes
+
+    def _declared_stores(self) -> list[EntryStore]:
+        """Return the topic's stores at declared clusters: those of its entries, or else the product's default."""
+        topology = self._relay.topology
+        if self._topic is None or not declared_members(topology):
+            return []
+        stores: list[EntryStore] = []
+        for entry in topology.topics:
+            if covers(entry.filter, self._topic, topology.syntax):
+                stores += topology.entry_stores.get(entry.name, ())
+        cluster = topology.clusters[0]
+        copies = CLUSTERING[cluster.product].default_copies
+        if stores or copies is None:
+            return stores
+        default = EntryStore(
+            name=self._topic,
+            location=cluster.location,
+            replicas=copies,
+            min_insync_replicas=1,
+            replicas_location=cluster.location,
+            min_insync_location=cluster.location,
+        )
+        return [default]
 
     def _declared(self) -> list[_Checked]:
         """Return the results of the entries that cover the topic. A filter may fail for other topics only."""

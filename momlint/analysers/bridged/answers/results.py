@@ -254,5 +254,7 @@ def _stalling(store: Store) -> str:
     subject = f"the {store.noun} `{store.name}`" if store.name else f"the {store.noun}"
     if store.holds_nothing:
         return f"too few of the members that {subject} needs are left"
+    if store.is_majority and not store.name:
+        return f"{subject} has no majority: it needs {store.needs} of its {counted(store.copies or 0, 'voter')}"
     copies = counted(store.copies or 0, "copy", "copies")
     return f"{subject} may not be writable: it has {copies}, and a write needs {store.needs}"
