@@ -1,6 +1,7 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
@@ -69,6 +70,7 @@ public class KafkaConsole {
             case "settle" -> settle(admin(address), arguments[0], ids(arguments[1]));
             case "write" -> write(address, arguments[0], arguments[1]);
             case "read" -> read(address, arguments[0]);
+            case "records" -> records(address, arguments[0]);
             case "commit" -> commit(address, arguments[0], arguments[1]);
             case "positions" -> positions(admin(address), arguments[0]);
             default -> throw new IllegalArgumentException(command);
@@ -161,6 +163,25 @@ public class KafkaConsole {
                 }
             }
         }
+    }
+
+    /** Returns all messages in the first partition of each topic that a regular expression matches. */
+    private static String records(String address, String pattern) {
+        Properties settings = settings(address);
+        settings.put("fetch.max.wait.ms", "50");
+        settings.put("auto.offset.reset", "earliest");
+        List<String> values = new ArrayList<>();
+        try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
+            var topics = consumer.listTopics().keySet().stream().filter(name -> name.matches(pattern));
+            var partitions = topics.map(name -> new TopicPartition(name, 0)).toList();
+            consumer.assign(partitions);
+            for (var end : consumer.endOffsets(partitions).entrySet()) {
+                while (consumer.position(end.getKey()) < end.getValue()) {
+                    consumer.poll(Duration.ofSeconds(1)).forEach(message -> values.add(message.value()));
+                }
+            }
+        }
+        return String.join(" ", values);
     }
 
     private static String commit(String address, String group, String topic) {

@@ -7,6 +7,7 @@ import json
 import shutil
 import subprocess
 import time
+import uuid
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -24,8 +25,9 @@ PATIENCE_SECONDS = 90
 class Servers:
     """A cluster, or one server by itself. `tags` holds the tags of each server by its name."""
 
-    def __init__(self, folder: Path, tags: Mapping[str, Sequence[str]]) -> None:
+    def __init__(self, folder: Path, tags: Mapping[str, Sequence[str]], unique_tag: str = "") -> None:
         self.names = [*tags]
+        self._placement = f', unique_tag: "{unique_tag}"' if unique_tag else ""
         #: How long to wait for what takes a second on an idle machine.
         self._second = stretched(1)
         self.folder, self._tags, self._program = folder, tags, program("nats-server")
@@ -38,7 +40,7 @@ class Servers:
 
     def _configuration(self, name: str, server_name: str, store_dir: str, route: Callable[[str], str]) -> str:
         text = f"server_name: {server_name}\nserver_tags: {json.dumps(self._tags[name])}\n"
-        text += f'jetstream {{store_dir: "{store_dir}"}}\n'
+        text += f'jetstream {{store_dir: "{store_dir}"{self._placement}}}\n'
         if len(self.names) > 1:
             listen = route(name).replace(f"{name}:", "0.0.0.0:")
             routes = json.dumps([f"nats://{route(other)}" for other in self.names])
@@ -134,6 +136,26 @@ class Servers:
         reply = await self.ask_until(f"$JS.API.STREAM.CREATE.{config['name']}", config)
         assert "error" not in reply, reply
         await self.wait_until_current(config["name"])
+
+    async def consume(self, stream: str, subject: str, seconds: float) -> dict:
+        """Create a consumer with as many copies as its stream. Return its first message, or an ``error``."""
+        name = uuid.uuid4().hex
+        config = {"durable_name": name, "filter_subject": subject, "ack_policy": "explicit"}
+        request = {"stream_name": stream, "config": config}
+        reply = await self.ask_until(f"$JS.API.CONSUMER.DURABLE.CREATE.{stream}.{name}", request, seconds=seconds)
+        if "error" in reply:
+            return reply
+        client = await self._client()
+        inbox = await client.subscribe(client.new_inbox())
+        deadline = time.monotonic() + seconds * self._second
+        while time.monotonic() < deadline:
+            await client.publish(f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{name}", b"1", reply=inbox.subject)
+            await asyncio.sleep(0.5)
+            while inbox.pending_msgs:
+                message = await inbox.next_msg(timeout=None)
+                if message.data:  # A status, such as a change of leader, has none.
+                    return json.loads(message.data)
+        return {"error": {"description": "no message"}}
 
     async def wait_until_current(self, stream: str) -> None:
         """Wait until every copy of a stream has all its messages."""
