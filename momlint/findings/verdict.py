@@ -126,6 +126,8 @@ class Credit(NamedTuple):
     engines: tuple[str, ...] = ()
     solver: SolverCheck = SolverCheck.NONE
     trusted: tuple[Trusted, ...] = ()
+    #: Whether the solver has answered a query that no other engine has.
+    is_decided_by_solver: bool = False
 
     def trusting(self, *work: Trusted) -> Credit:
         """Return this credit with more work that the solver took as given. Without the solver, nothing changes."""
@@ -138,7 +140,9 @@ class Credit(NamedTuple):
         solver = min(self.solver, other.solver, key=list(SolverCheck).index)
         if solver is SolverCheck.NONE and self.solver is not other.solver:
             solver = SolverCheck.PARTIAL
-        return Credit(tuple(sorted({*self.engines, *other.engines})), solver, self.trusted).trusting(*other.trusted)
+        engines = tuple(sorted({*self.engines, *other.engines}))
+        is_decided_by_solver = self.is_decided_by_solver or other.is_decided_by_solver
+        return Credit(engines, solver, self.trusted, is_decided_by_solver).trusting(*other.trusted)
 
 
 def add_credit(by_property: dict[Property, Credit], names: Iterable[Property], credit: Credit) -> None:
@@ -168,6 +172,12 @@ class PropertyState(NamedTuple):
     engines: tuple[str, ...] = ()
     solver: SolverCheck = SolverCheck.NONE
     trusted: tuple[Trusted, ...] = ()
+    is_decided_by_solver: bool = False
+
+    @property
+    def credit(self) -> Credit:
+        """Return the fields about the engines."""
+        return Credit(self.engines, self.solver, self.trusted, self.is_decided_by_solver)
 
 
 #: The keys of an entry of ``topics`` that can list a client.

@@ -295,7 +295,7 @@ def _worst(entries: Sequence[PropertyState]) -> PropertyState:
     """Return the worst state that one property has in any input."""
     state = min((entry.state for entry in entries), key=list(State).index)
     findings = {evidence for entry in entries if entry.state is state for evidence in entry.findings}
-    credit = reduce(Credit.joined, (Credit(entry.engines, entry.solver, entry.trusted) for entry in entries))
+    credit = reduce(Credit.joined, (entry.credit for entry in entries))
     return PropertyState(entries[0].name, state, tuple(sorted(findings)), *credit)
 
 

@@ -90,6 +90,7 @@ _OTHER_CONDITIONS: Final = {
     "no-peers": "the nodes run as routers or clients, not in the default mode `peer`",
     "one-hub": "each leaf node has one hub",
     "missing-latencies": "links without `latency_ms` take no time",
+    "standby-latency": "a link has the same latency at each of its addresses",
     "lock-manager": "the lock manager of each primary and backup stays available",
     "mirrors-synchronised": "the mirrors of RabbitMQ queues are synchronised",
     "nodes-joined": "all RabbitMQ nodes have joined before a queue is declared (see `target_cluster_size_hint`)",
@@ -131,7 +132,7 @@ _OTHER_CONDITIONS: Final = {
     "sample-settings": "the sample files stand for the absent ones",
     "values-combinations": "other combinations of the values files add no fault",
     "remote-add-ons": "remote add-ons affect no broker or client",
-    "topic-names": "no topic that a wildcard requires has the alias of its target cluster as a part of its name",
+    "topic-names": "no topic is named after a cluster that it is mirrored to",
 }
 #: The short verdict's clause for the conditions whose full wording is long.
 _BRIEFLY: Final = {

@@ -11,9 +11,7 @@ from momlint.findings import Proof, ProvedStatement, Report
 from momlint.findings.verdict import (
     MAX_EXEMPTIONS,
     Property,
-    SolverCheck,
     State,
-    Trusted,
     Verdict,
 )
 from momlint.report.assumptions import (
@@ -22,22 +20,13 @@ from momlint.report.assumptions import (
     assumed_recovery,
     exempt_lines,
 )
+from momlint.report.engines import engine_lines
 from momlint.report.limits import not_covered
 from momlint.report.link_coverage import covered_lines, links_claim
 
 #: The claim of a proof whose requirements hold without any route between two brokers.
 _ONLY_LOCAL: Final = "each topic has its publisher and its subscriber at one broker"
 
-#: The verdict's names for the engines, apart from the SMT solver.
-_ENGINES: Final = {"graph": "graph search", "ctl": "CTL model checking", "nusmv": "NuSMV"}
-#: The verdict's names for the work that the SMT solver took as given.
-_TRUSTED: Final = {
-    Trusted.PATHS: "the graph engine's paths",
-    Trusted.REDUCED_NETWORK: "a reduced network",
-    Trusted.SELECTED_FAILURES: "a selection of failures",
-}
-#: The verdict names this many queries that a second engine did not confirm.
-_MAX_UNCONFIRMED: Final = 5
 #: The verdict names this many entries that allow duplicates.
 _MAX_ALLOWING: Final = 10
 #: Further claims share a line up to this many characters.
@@ -70,7 +59,6 @@ def proved(report: Report) -> tuple[str, list[str]]:
     """Return the main claim of a proved run as a clause, and the lines that follow it."""
     main_claim, *other_claims = all_claims(report, with_provisos=True)
     coverage = report.verdict.coverage
-    has_engines = any(entry.engines for entry in report.verdict.properties)
     return main_claim, [
         *_scope(report),
         *_also_proved(other_claims),
@@ -80,7 +68,7 @@ def proved(report: Report) -> tuple[str, list[str]]:
         *assumed_conditions(report),
         *assumed_of_clients(report.verdict.requirements, report.proof.reaching),
         *assumed_recovery(report.verdict.assumptions),
-        *(_methods(report.proof, report.verdict) if has_engines else ()),
+        *engine_lines(report.proof, report.verdict),
     ]
 
 
@@ -97,15 +85,6 @@ def proved_briefly(report: Report) -> tuple[str, list[str]]:
     lines += not_covered(report.verdict, has_claims=True)
     lines += _unchecked_delivery(report.proof)
     return main_claim, lines
-
-
-def confirmation(report: Report) -> str:
-    """Return the sentence about the engines of a proof, or an empty string if it needed none."""
-    return (
-        next(_methods(report.proof, report.verdict, with_reliance=False), "")
-        if any(entry.engines for entry in report.verdict.properties)
-        else ""
-    )
 
 
 def all_claims(report: Report, *, with_provisos: bool) -> list[str]:
@@ -304,50 +283,3 @@ def _unchecked_delivery(proof: Proof) -> Iterator[str]:
         # A design needs the entries, and not a second file.
         command = "init --requirements" if Property.DESIGN in proof.checked else "init"
         yield f"To prove delivery and failover too, run `momlint {command}`."
-
-
-def _methods(proof: Proof, verdict: Verdict, *, with_reliance: bool = True) -> Iterator[str]:
-    """Yield how much of a proof a solver confirmed, or else the methods that made it."""
-    # Each engine that is not listed is the SMT solver, such as ``smt`` or ``smt by cvc5``.
-    names = {engine: _ENGINES.get(engine, proof.solver) for engine in proof.engines}
-    reliance = _reliance(verdict) if with_reliance else ""
-    if proof.decided_twice:
-        solvers = dict.fromkeys(name for engine, name in names.items() if engine not in ("graph", "ctl"))
-        yield _confirmed(joined([*solvers]), proof, verdict, reliance)
-    elif names:
-        checked = f"Checked by {joined([*dict.fromkeys(names.values())])}."
-        if proof.unconfirmed and proof.solver not in names.values():
-            checked += f" {proof.solver} confirmed none of the result, which momlint proved without it."
-        yield f"{checked} {proof.solver} relied {reliance}." if reliance else checked
-    if len(names) > 1 and (unconfirmed := [*dict.fromkeys(proof.unconfirmed)]):
-        more = [f"{len(unconfirmed) - _MAX_UNCONFIRMED:,} more"] if len(unconfirmed) > _MAX_UNCONFIRMED else []
-        yield f"Not cross-checked: {'; '.join(unconfirmed[:_MAX_UNCONFIRMED] + more)}."
-
-
-def _confirmed(solver: str, proof: Proof, verdict: Verdict, reliance: str) -> str:
-    """Say how much of the result the second engine confirmed, and that the rest is proved too."""
-    names: dict[SolverCheck, list[str]] = {check: [] for check in SolverCheck}
-    for entry in verdict.properties:
-        check = SolverCheck.SEARCH if "nusmv" in entry.engines else entry.solver
-        names[check].append(entry.name.replace("-", " "))
-    has_whole_properties = not names[SolverCheck.PARTIAL] and (names[SolverCheck.WITNESS] or names[SolverCheck.SEARCH])
-    if has_whole_properties and (others := names[SolverCheck.NONE]):
-        extent = f"all but {joined(others)}, which {'is' if len(others) == 1 else 'are'} proved too"
-    elif has_whole_properties and proof.decided_twice == proof.questions:
-        return f"{solver} confirmed the result" + (f", but relied {reliance}." if reliance else ".")
-    else:
-        extent = "part of the result, and the rest is proved too"
-    return f"{solver} confirmed {extent}." + (f" {solver} relied {reliance}." if reliance else "")
-
-
-def _reliance(verdict: Verdict) -> str:
-    """Name the work that the solver took as given, as in ``on a reduced network``, or return an empty string."""
-    solved = [entry for entry in verdict.properties if entry.solver is not SolverCheck.NONE]
-    nouns_by_scope: dict[str, list[str]] = {}
-    for work, noun in _TRUSTED.items():
-        names = [entry.name.replace("-", " ") for entry in solved if work in entry.trusted]
-        if names:
-            scope = f" for {joined(names)}" if len(names) < len(solved) else ""
-            nouns_by_scope.setdefault(scope, []).append(noun)
-    clauses = [f"on {joined(nouns)}{scope}" for scope, nouns in nouns_by_scope.items()]
-    return ", and ".join(clauses)

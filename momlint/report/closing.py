@@ -10,7 +10,7 @@ from momlint.base.nouns import common_noun
 from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Proof, Report
 from momlint.findings.verdict import BASE_RUNS, State, Status
-from momlint.report import assumptions, causes, claims, obstacles
+from momlint.report import assumptions, causes, claims, engines, obstacles
 from momlint.report.census import unchecked_lines, unchecked_summary
 from momlint.report.deployments import DEPLOYMENTS_SHOWN, deployment_lines, proved_share
 from momlint.report.folding import folded
@@ -94,7 +94,7 @@ def _in_brief(report: Report, requirements_named: int) -> tuple[str, list[str]]:
     verdict = report.verdict
     if verdict.status is Status.PROVED:
         clause, details = claims.proved_briefly(report)
-        last_sentences = [assumptions.assumed_briefly(report), claims.confirmation(report)]
+        last_sentences = [assumptions.assumed_briefly(report), engines.engines_briefly(report.proof, verdict)]
         if len(verdict.deployments) > 1:
             details = _packed([*filter(None, (*details, last_sentences.pop()))])
     else:
@@ -153,9 +153,10 @@ def _run_remarks(report: Report) -> Iterator[str]:
     """Yield the bounds of the checks, and what the run has left out or could leave out."""
     proof = report.proof
     yield from proof.bounds
-    if edits := proof.judged_edits + proof.unchecked_edits:
-        rest = f"; {proof.unchecked_edits:,} not compared" if proof.unchecked_edits else ""
-        yield f"Judged {proof.judged_edits:,} of {counted(edits, 'edit')} to brokers and stores{rest}."
+    if proof.unchecked_edits:
+        yield f"The effect of {counted(proof.unchecked_edits, 'edit')} on running brokers and stores is unknown."
+    elif proof.judged_edits:
+        yield "The effect of each edit on running brokers and stores was checked."
     if proof.lost_clients:
         yield f"No longer checked: {counted(proof.lost_clients, 'service')} that had a broker in the base."
     if proof.untracked:

@@ -23,6 +23,10 @@ LIMITS: Final = {
     "empty-standby": "earlier messages at a failover target that gets no copy under the subscribed name ({subjects})",
     "replayed-backlogs": "duplicates from a backlog that a hub replays after a failover",
     "specifications-in-failures": "specifications in tolerated failures",
+    "picks-in-specifications": "specifications if a broker picks another link for each copy of a message",
+    "never-yields": "the `never` of {subjects} on the routes that another entry or a subscription requires",
+    "stores-of-subscriptions": "the stores that `subscriptions` need (use `topics`)",
+    "further-standbys": "loops at some standby addresses, outside the declared failures",
 }
 
 

@@ -18,6 +18,10 @@ def declared_limits(topology: Topology, checked: Collection[Property]) -> Iterat
         yield Limit("messages-during-failover")
     if any(topic.durable for topic in topology.topics) and _may_lose_whole_broker(topology):
         yield Limit("lost-broker")
+    if Property.SPECIFICATIONS in checked and topology.has_choices:
+        yield Limit("picks-in-specifications")
+    if Property.FAULT_TOLERANCE in checked and _has_subscriptions_beside_stores(topology):
+        yield Limit("stores-of-subscriptions")
 
 
 def _may_lose_whole_broker(topology: Topology) -> bool:
@@ -29,8 +33,18 @@ def _may_lose_whole_broker(topology: Topology) -> bool:
     return False
 
 
+def _has_subscriptions_beside_stores(topology: Topology) -> bool:
+    """Return whether ``subscriptions`` may depend on a store. Only the entries of ``topics`` require their stores."""
+    has_stores = any(cluster.stores or cluster.is_designed for cluster in topology.clusters)
+    return has_stores and _has_subscriptions(topology)
+
+
+def _has_subscriptions(topology: Topology) -> bool:
+    return any(not interest.local for interest in topology.subscriptions or ())
+
+
 def _requires_transient_delivery(topology: Topology) -> bool:
     """Return whether the topology requires some delivery without ``durable``."""
-    if any(not interest.local for interest in topology.subscriptions or ()):
+    if _has_subscriptions(topology):
         return True
     return any(topic.routes and not topic.durable for topic in topology.topics)

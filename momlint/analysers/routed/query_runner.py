@@ -355,7 +355,8 @@ class QueryRunner:
     def _credit_alone(self, request: EngineRequest[Any], engine: str) -> None:
         """Record that only one engine has answered a request."""
         solver = SolverCheck.SEARCH if engine.startswith("smt") else SolverCheck.NONE
-        add_credit(self.credits, request.properties, Credit((engine,), solver))
+        credit = Credit((engine,), solver, is_decided_by_solver=solver is SolverCheck.SEARCH)
+        add_credit(self.credits, request.properties, credit)
         if self.engine == "auto":
             self.unconfirmed.append(request.subject)
 

@@ -36,7 +36,7 @@ def confirm_delivery(levels: Sequence[CheckContext], silent: Set[str]) -> None:
         if name in _DELIVERY and not is_derived:
             ask.credits[name] = credit.trusting(*trusted)
         elif name in _DELIVERY and credit.solver is SolverCheck.WITNESS:
-            ask.credits[name] = Credit(credit.engines, SolverCheck.SEARCH)
+            ask.credits[name] = credit._replace(solver=SolverCheck.SEARCH, trusted=())
         elif name is Property.SPECIFICATIONS and Trusted.PATHS in trusted:
             ask.credits[name] = credit.trusting(Trusted.PATHS)
 

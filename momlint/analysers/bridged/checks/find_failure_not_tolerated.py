@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import listed
 from momlint.findings import Draft
+from momlint.findings.verdict import Limit
 from momlint.model.topology.service_levels import has_service_levels
 
 if TYPE_CHECKING:
@@ -56,5 +57,7 @@ def _in_level(context: BridgedContext, search: LevelSearch) -> list[Draft]:
     if search.is_widest:
         for subject, check in failures.last_checks(with_single_moves=not context.request.is_replay):
             context.ask(subject, check)
+        if failures.has_skipped_moves:
+            context.not_covered.add(Limit("further-standbys"))
         context.scenarios, context.scenario_description = failures.scenarios, failures.description
     return failures.drafts

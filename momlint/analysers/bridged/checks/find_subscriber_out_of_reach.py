@@ -15,6 +15,8 @@ from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
+from momlint.findings.verdict import Limit
+from momlint.model.topology.written_entries import topic_label
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
@@ -49,6 +51,9 @@ def normal_verdict(context: BridgedContext, into: DeliveryVerdict | None = None)
     """Return the verdict on the requirements in normal operation. See `Survival.normally` for `into`."""
     listed, why = context.outcomes.listed, phrase("search-too-large")
     context.ledger.share(listed.parts, listed.routes, listed.heard)
+    for topic in listed.yielding:
+        key = topic_label(context.loaded.origins.written(topic.place), topic.name)
+        context.not_covered.add(Limit("never-yields", (key,)))
     if listed.is_partial:
         context.undecided.append((phrase("delivery-check"), why))
         context.ledger.leave_undecided(why)

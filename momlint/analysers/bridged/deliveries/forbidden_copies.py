@@ -9,6 +9,7 @@ A set of publishers is an integer with one bit for each broker. A *spot* is a br
 from __future__ import annotations
 
 from collections.abc import Iterable
+from functools import partial
 from itertools import islice
 
 from momlint.analysers.bridged.deliveries.confirming import MAX_CONFIRMED, SolverShare
@@ -81,12 +82,12 @@ class ForbiddenCopies:
         """Record the copies of a class that reach a forbidden broker from another one."""
         verdict = self._verdict
         arrivals = followed.arrivals
-        owners = self._verdict.relay.owners
+        named = partial(verdict.relay.named_in, self._never)
         leaking = 0
         paths: dict[int, FewestLinkPaths] = {}
         claims: list[ArrivalClaim] = []
         for state, copy in enumerate(arrivals.search.copies):
-            broker = owners[copy.broker]
+            broker = named(copy.broker)
             if broker not in self._never:
                 continue
             sources = arrivals.undropped(arrivals.origins[state] & ~self._exempt(broker), [copy.spot])
@@ -104,7 +105,7 @@ class ForbiddenCopies:
                     arrivals.shortest_path(source, [copy.spot]) if arrivals.has_race else paths[source].to_state(state)
                 )
                 # End the example where it first enters the forbidden broker.
-                brokers_on_path = [owners[verdict.relay.arcs[step.arc].head] for step in path]
+                brokers_on_path = [named(verdict.relay.arcs[step.arc].head) for step in path]
                 length = brokers_on_path.index(broker) + 1
                 verdict.forbidden.append(Trip.of_class(self._requirement, followed, source, broker, path[:length]))
         if arrivals.search.growth and not leaking:
@@ -117,21 +118,21 @@ class ForbiddenCopies:
     def _contained(self, followed: Followed, origins: int) -> Iterable[ArrivalClaim]:
         """Yield the claims that some origins reach no forbidden broker other than their own."""
         relay = self._verdict.relay
-        owners = relay.owners
+        named = partial(relay.named_in, self._never)
         steps = followed.found.steps.values()
         entered = dict.fromkeys((relay.arcs[step.arc].head, step.topic) for outgoing in steps for step in outgoing)
-        spots = [spot for spot in entered if owners[spot[0]] in self._never]
+        spots = [spot for spot in entered if named(spot[0]) in self._never]
         if not spots:
             self._share.confirm_filters(followed)  # The link filters alone keep the class away.
             return
         inside = 0
         for broker, _ in spots:
-            inside |= origins & self._exempt(owners[broker])
+            inside |= origins & self._exempt(named(broker))
         if origins != inside:
             yield ArrivalClaim(self._share.publishers(followed, origins ^ inside, [spots]), (spots,), arrives=False)
         for origin in self._share.publishers(followed, inside, [spots]):
             if followed.found.steps[origin, Rewritten()]:
-                others = [spot for spot in spots if not self._exempt(owners[spot[0]]) >> origin & 1]
+                others = [spot for spot in spots if not self._exempt(named(spot[0])) >> origin & 1]
                 yield ArrivalClaim((origin,), (others,), arrives=False)
 
     def saturate(self, relay: Relay) -> None:

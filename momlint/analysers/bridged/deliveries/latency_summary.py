@@ -62,6 +62,11 @@ def summarise_latencies(relay: Relay, requirements: Sequence[Requirement]) -> La
     has_gaps = any(lacks_latency(relay, arc) for arc in relay.arcs)
     highest_budget = max((topic.max_latency_ms or topic.normal_latency_ms or 0.0 for topic in topics), default=0.0)
     summary = LatencySummary(0.0 if is_small else highest_budget)
+    may_move = count > 1 and any(topic.max_latency_ms is not None for topic in topics)
+    for link in relay.topology.links:
+        # A link with a wire takes the latency that the file states for its standby.
+        if link.alternatives and (may_move or link.address_choices) and not link.wiring.noun:
+            summary.assumed.add("standby-latency")
     if not (is_small or has_gaps):
         return summary
     # The keys of the requirements with a link that lacks a latency, and of those with a link or broker that has one.

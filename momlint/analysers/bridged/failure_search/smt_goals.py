@@ -260,8 +260,9 @@ class Goals:
         never = set(requirement.never)
         for node, (step, _) in unrolled.hops.items():
             arc = union.arcs[step.arc]
-            if union.owners[arc.head] in never and not arc.is_client:
-                entering[arc.entries[step.entry].place, union.owners[arc.head]].append(node)
+            receiver = union.named_in(never, arc.head)
+            if receiver in never and not arc.is_client:
+                entering[arc.entries[step.entry].place, receiver].append(node)
         for (place, broker), nodes in entering.items():
             ignored = bit_set(requirement.topic.exempt_publishers(broker)) | normal.leaked.get((key, broker), 0)
             goal = ViolationGoal("MOM819", key, place, is_exact=self._has_exact_paths(unrolled))

@@ -99,6 +99,8 @@ class Failovers:
         self._looping = frozenset(looping)
         self._duplicating = frozenset(duplicating)
         self._topology = topology
+        #: Whether `single_moves` has stopped at its limit.
+        self.has_skipped_moves = False
         #: The results of `_has_suspects`, by the positions of the arcs between the brokers that are no leaves.
         self._suspect_cores: dict[tuple[tuple[int, int, int], ...], bool] = {}
 
@@ -248,6 +250,7 @@ class Failovers:
             loops, looping = diagnosis.loops(after, _Advice(relay, move, self._topology), self._looping)
             self._looping |= looping
             drafts += (after_move(draft, relay, move) for draft in loops)
+        self.has_skipped_moves = next(moves, None) is not None
         return drafts
 
 

@@ -461,6 +461,11 @@ class Failures:
             yield phrase("standby-check"), partial(self._add, leaks)
 
     @property
+    def has_skipped_moves(self) -> bool:
+        """Return whether `last_checks` has left out some moves of one connection."""
+        return self._failovers.has_skipped_moves
+
+    @property
     def _has_staying_links(self) -> bool:
         return any(choice.follows_failure for choice in self._outcomes.ways.choices.values())
 

@@ -49,6 +49,8 @@ class RequirementList:
     starved: list[Need] = field(default_factory=list)
     #: Whether a publication had too many topics or paths to follow, so that some deliveries may be missing.
     is_partial: bool = False
+    #: The entries whose ``never`` does not apply to a route that another entry or a subscription requires.
+    yielding: list[Topic] = field(default_factory=list)
 
     @property
     def durable(self) -> list[Requirement]:
@@ -113,6 +115,7 @@ class _Lister:
                 requirements.extend(prohibitions.binding(source))
             except TooLarge:
                 self._list.is_partial = True
+        self._list.yielding = list(prohibitions.yielding.values())
         return bound
 
     def _starved(self) -> Iterator[Need]:

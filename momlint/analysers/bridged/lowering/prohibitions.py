@@ -29,6 +29,8 @@ class Prohibitions:
     def __init__(self, relay: Relay, entries: Sequence[Requirement], ends: Ends, sets: TopicSets) -> None:
         self._relay, self._ends, self._sets = relay, ends, sets
         self._forbidding = [entry for entry in entries if entry.forbids]
+        #: The entries whose ``never`` has yielded to a required delivery in `binding`.
+        self.yielding: dict[str, Topic] = {}
         self._indexes: dict[Tokens, PrefixIndex] = {}
 
     def binding(self, source: Source) -> Iterator[Requirement]:
@@ -93,7 +95,20 @@ class Prohibitions:
                 for subscriber in sink.subscribers:
                     if subscriber.broker in bound.never and pattern not in asked_at[subscriber.broker]:
                         asked_at[subscriber.broker].append(pattern)
-            yield from self._without_asked(bound._replace(publishers=tuple(publishers)), asked_at)
+            part = bound._replace(publishers=tuple(publishers))
+            if bound.topic.name not in self.yielding and self._forbids_asked(part, asked_at):
+                self.yielding[bound.topic.name] = bound.topic
+            yield from self._without_asked(part, asked_at)
+
+    def _forbids_asked(self, bound: Requirement, asked_at: dict[int, list[Pattern]]) -> bool:
+        """Return whether a broker asks for a message that a requirement would keep from it."""
+        for broker, filters in asked_at.items():
+            if set(bound.publishers).issubset(bound.topic.exempt_publishers(broker)):
+                continue
+            for pattern in filters:
+                if bound.narrowed(self._relay, self._sets, Constrained((whole(pattern),), ())) is not None:
+                    return True
+        return False
 
     def _renaming_sinks_of(self, publishers: Iterable[int]) -> Iterable[Sink]:
         """Return the subscribers of the entries with ``arrives_as`` that list one of some publishers."""

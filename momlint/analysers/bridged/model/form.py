@@ -10,7 +10,7 @@ apply:
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Container, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from operator import le
@@ -248,6 +248,10 @@ class Relay:
         """Return the real broker of each broker. It differs for those that only model an internal step."""
         brokers, homes = enumerate(self.topology.brokers), dict(self.homes)
         return [index if broker.part_of is None else homes.get(index, broker.part_of) for index, broker in brokers]
+
+    def named_in(self, never: Container[int], node: int) -> int:
+        """Return what ``never`` must name to forbid a node: an internal step that it lists, or else the real broker."""
+        return node if node in never else self.owners[node]
 
     @cached_property
     def has_hosted(self) -> bool:

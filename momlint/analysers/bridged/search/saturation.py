@@ -89,7 +89,11 @@ class Saturation:
         for number, subscriber in enumerate(requirement.subscribers):
             self._subscribers[subscriber.broker].append(number)
         senders = {*self._subscribers, *(relay.arcs[number].tail for number in self._arcs)}
-        senders.update(broker for broker in requirement.publishers if relay.owners[broker] in requirement.never)
+        senders.update(
+            broker
+            for broker in requirement.publishers
+            if relay.named_in(requirement.never, broker) in requirement.never
+        )
         senders.update(reader.broker for reader in requirement.readers)
         self._publishers = [broker for broker in requirement.publishers if broker in senders]
         self._steps: dict[tuple[int, Tokens], TopicClass] = {}
@@ -165,8 +169,8 @@ class Saturation:
         A goal that accepts any name strips all tokens. The other goals need the published topic.
         """
         relay, requirement, broker = self._relay, self._requirement, at.copy.broker
-        if relay.owners[broker] in requirement.never:
-            yield _Rewrite(_ALL, (), SaturationGoal("leaks", relay.owners[broker]))
+        if relay.named_in(requirement.never, broker) in requirement.never:
+            yield _Rewrite(_ALL, (), SaturationGoal("leaks", relay.named_in(requirement.never, broker)))
         for number, reader in enumerate(requirement.readers):
             if reader.broker == broker and may_read(relay, reader, lambda pattern: self._matches(pattern, name)):
                 yield _Rewrite(_ALL, (), SaturationGoal("read", number))
@@ -318,7 +322,7 @@ def _between(relay: Relay, requirement: Requirement) -> set[int]:
             pending += {head} - reached
             reached.add(head)
     pending = [subscriber.broker for subscriber in requirement.subscribers]
-    pending += (broker for broker in reached if relay.owners[broker] in requirement.never)
+    pending += (broker for broker in reached if relay.named_in(requirement.never, broker) in requirement.never)
     pending += (reader.broker for reader in requirement.readers)
     arcs: set[int] = set()
     while pending:

@@ -365,7 +365,8 @@ class CrossCheck:
 
     def solver_alone(self, subject: str) -> None:
         """Count a query that the graph engine has not answered."""
-        add_credit(self.queries.credits, [Property.FAULT_TOLERANCE], Credit(("smt",), SolverCheck.SEARCH))
+        credit = Credit(("smt",), SolverCheck.SEARCH, is_decided_by_solver=True)
+        add_credit(self.queries.credits, [Property.FAULT_TOLERANCE], credit)
         self.queries.asked += 1
         self.queries.left_out.append(subject)
 

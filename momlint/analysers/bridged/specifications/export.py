@@ -278,7 +278,7 @@ class Export:
                     is_own = source in requirement.topic.exempt_publishers(broker)
                     if is_own and (broker != source or broker not in failover_targets):
                         continue
-                    places = [(at, ()) for at, owner in enumerate(relay.owners) if owner == broker]
+                    places = [(at, ()) for at, owner in enumerate(relay.owners) if broker in (at, owner)]
                     title = f"{requirement.label} never reaches {relay.names[broker]}"
                     self._claim(title, start, places, arrives=False)
 

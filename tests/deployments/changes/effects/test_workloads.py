@@ -76,7 +76,7 @@ def test_the_verdict_counts_the_edits():
     assert [(found.code, found.file, found.span.start.line) for found in report.findings] == [
         ("MOM848", "rabbitmq.conf", 3)
     ]
-    assert "  Judged 1 of 2 edits to brokers and stores; 1 not compared." in proof_lines(report, 0)
+    assert "  The effect of 1 edit on running brokers and stores is unknown." in proof_lines(report, 0)
 
 
 def claim(name="store", size="8Gi", **spec):
