@@ -64,6 +64,18 @@ class BrokerLosses:
         spared = [] if up is None else self._servers([up])
         return self._extend(case, Loss(), self._servers(down), spared)
 
+    def with_group(self, tolerate: Tolerate, group: int, down: Sequence[int]) -> Loss | None:
+        """Like `tolerated`, for the failures that include one group."""
+        for case in tolerate.cases:
+            loss = self._extend(case, Loss(groups=(group,)), self._servers(down), ())
+            if loss is not None:
+                return loss
+        return None
+
+    def may_lose(self, broker: int) -> bool:
+        """Return whether any scenario or tolerated failure stops a broker."""
+        return self.colour([broker]) is not None or self.tolerated(self._topology.tolerate, [broker]) is not None
+
     def when(self, loss: Loss) -> str:
         """Describe a failure as a clause of a finding."""
         names = []

@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Literal, NamedTuple
 
+from momlint.analysers.lost_clients import ClientLosses
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, Witness
 from momlint.model.topology.resolved import Topology
@@ -51,11 +52,17 @@ def judge_cut(topology: Topology, publisher: RouteEnd, subscriber: RouteEnd) -> 
 
 
 def separate_entries(topology: Topology) -> dict[Place, Sequence[int]]:
-    """Return the items that no link joins to another item. A hub may be listed only for the routes of its sites."""
+    """Return the items that no link joins to another item. A hub may be listed only for the routes of its sites.
+
+    An item that accepts the loss of a cluster or of a zone is omitted too.
+    """
     assert topology.tolerate is not None
+    losses = ClientLosses(topology)
     joining = [link for link in topology.links if {link.tail, link.head} <= topology.unprotected]
     separate = {}
     for place, brokers in topology.tolerate.unprotected_entries.items():
+        if any(losses.loss([broker]) is not None for broker in brokers):
+            continue
         selected = set(brokers)
         if all((link.tail in selected) == (link.head in selected) for link in joining):
             separate[place] = brokers

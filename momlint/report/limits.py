@@ -20,6 +20,7 @@ LIMITS: Final = {
     "unknown-cluster-size": "the number of members or voters of {subjects}, which the files do not show",
     "unknown-copies": "the stated copies of {subjects}, where the files show no store or no number to compare",
     "deployed-standby": "whether a failover target already has the earlier messages",
+    "network-partitions": "network partitions between members",
     "empty-standby": "earlier messages at a failover target that gets no copy under the subscribed name ({subjects})",
     "replayed-backlogs": "duplicates from a backlog that a hub replays after a failover",
     "specifications-in-failures": "specifications in tolerated failures",

@@ -22,15 +22,13 @@ def declared_limits(topology: Topology, checked: Collection[Property]) -> Iterat
         yield Limit("picks-in-specifications")
     if Property.FAULT_TOLERANCE in checked and _has_subscriptions_beside_stores(topology):
         yield Limit("stores-of-subscriptions")
+    if any(cluster.is_designed for cluster in topology.clusters):
+        yield Limit("network-partitions")
 
 
 def _may_lose_whole_broker(topology: Topology) -> bool:
     """Return whether a declared failure stops a plain broker, or all members of a cluster."""
-    losses = BrokerLosses(topology)
-    for broker in range(len(topology.brokers)):
-        if losses.colour([broker]) is not None or losses.tolerated(topology.tolerate, [broker]) is not None:
-            return True
-    return False
+    return any(map(BrokerLosses(topology).may_lose, range(len(topology.brokers))))
 
 
 def _has_subscriptions_beside_stores(topology: Topology) -> bool:

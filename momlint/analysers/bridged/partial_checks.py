@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 from functools import partial
 
+from momlint.analysers.bridged.checks.find_bad_takeover import check_failover_targets
 from momlint.analysers.bridged.checks.find_lost_in_outage import check_outages, check_standbys, check_stores_in_restarts
 from momlint.analysers.bridged.checks.find_requirement_in_doubt import check_clients
 from momlint.analysers.bridged.checks.find_store_unavailable import check_stores
@@ -18,6 +19,7 @@ from momlint.analysers.bridged.checks.find_wildcard_of_another_syntax import che
 from momlint.analysers.bridged.context import UNFINISHED, BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.findings import CheckedRequirement, Draft
+from momlint.model.topology.membership import has_members_or_zones
 
 
 def only_requirements(context: BridgedContext) -> tuple[CheckedRequirement, ...]:
@@ -52,6 +54,8 @@ def only_requirements(context: BridgedContext) -> tuple[CheckedRequirement, ...]
             run(phrase("tolerance-check"), partial(survival.count_tolerated, with_subscriptions=False))
             run(phrase("tolerance-check"), partial(record_tolerated, outcomes, survival))
         context.ledger.leave_undecided(phrase("search-too-large"), survival.undecided)
+    if has_members_or_zones(context.topology):
+        run(phrase("standby-check"), lambda: check_failover_targets(context))
     check_stores(context)
     context.questions.record_overdue()
     return context.ledger.records(context.loaded)

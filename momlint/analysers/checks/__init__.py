@@ -44,10 +44,13 @@ def empty_promises(
 
         yield from find_empty_values(loaded)
     if topology.topics or topology.tolerate or topology.takeover:
+        from momlint.analysers.broker_losses import BrokerLosses
         from momlint.model.topology.empty_requirements import find_empty_requirements
 
         has_configuration = loaded.configuration is not None
-        yield from find_empty_requirements(topology, loaded.origins, has_configuration=has_configuration)
+        yield from find_empty_requirements(
+            topology, loaded.origins, BrokerLosses(topology).may_lose, has_configuration=has_configuration
+        )
     if topology.specs:
         from momlint.analysers.temporal.premises import find_impossible_premises
 

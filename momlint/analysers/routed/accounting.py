@@ -58,6 +58,7 @@ def needed_rules(context: CheckContext) -> list[str]:
         "MOM308": context.needs_each_uplink,
         "MOM309": bool(topology.distributions),
         "MOM402": topology.needs_all_colours and (has_tolerance or context.rows_are_recovery),
+        "MOM409": any(group.noun == "zone" for group in topology.groups),
         "MOM502": has_tolerance or (has_colours and context.keeps),
         "MOM503": has_tolerance or has_colours,
         "MOM510": bool(topology.unprotected),

@@ -43,6 +43,10 @@ CLUSTERING: Final[Mapping[str, Clustering]] = {
 }
 
 
+#: The key in `Topology.entry_stores` of the topics that only ``publications`` declares.
+WITHOUT_ENTRY: Final = ""
+
+
 class EntryStore(NamedTuple):
     """What the entry of ``topics`` with the key `name` states about its stores."""
 
@@ -54,6 +58,8 @@ class EntryStore(NamedTuple):
     min_insync_location: Location
     #: The names of the brokers of its own publishers.
     publishers: frozenset[str] = frozenset()
+    #: Whether it has ``replicas``.
+    is_stated: bool = False
 
 
 def store_at(cluster: Cluster, entry: EntryStore) -> Store:

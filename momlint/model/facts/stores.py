@@ -297,6 +297,8 @@ class Cluster(NamedTuple):
     placement: Placement | None = None
     #: Its ``routing.product``, if a topology file declares it (see `momlint.model.facts.designed_stores`).
     product: str = ""
+    #: Whether the topology file that declares it accepts its loss, also in a scenario.
+    is_unprotected: bool = False
 
     @property
     def is_designed(self) -> bool:

@@ -6,7 +6,7 @@ match at all. A check calls `find_empty_requirements` for the others, which do n
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from momlint.base.phrasing import phrase
@@ -19,9 +19,12 @@ from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.tolerated import ToleratedCase
 
 
-def find_empty_requirements(topology: Topology, origins: Origins, *, has_configuration: bool) -> Iterator[Draft]:
+def find_empty_requirements(
+    topology: Topology, origins: Origins, may_lose: Callable[[int], bool], *, has_configuration: bool
+) -> Iterator[Draft]:
     """Yield at most one finding for each written entry.
 
+    `may_lose` says whether a declared failure stops a broker.
     With `has_configuration`, a route within one broker has something to check, such as its stores.
     """
     if topology.incomplete or "sites" in topology.section_places:
@@ -48,7 +51,7 @@ def find_empty_requirements(topology: Topology, origins: Origins, *, has_configu
         subscriptions = topology.subscriptions if level.is_default else None
         alone = replace(topology, topics=level.topics, tolerate=level.tolerate, subscriptions=subscriptions)
         of_tolerate += _empty_tolerance(alone, has_configuration=has_configuration)
-    yield from of_tolerate or _empty_takeover(topology)
+    yield from of_tolerate or _empty_takeover(topology, may_lose)
 
 
 def _at_key(entry: Place, key: str, why: str, help_: str) -> Draft:
@@ -158,10 +161,11 @@ def _exempts_every_route(topology: Topology, case: ToleratedCase) -> bool:
     return True
 
 
-def _empty_takeover(topology: Topology) -> Iterator[Draft]:
+def _empty_takeover(topology: Topology, may_lose: Callable[[int], bool]) -> Iterator[Draft]:
     """Report a ``takeover`` whose brokers never fail. Beside an entry that applies, a spare one is harmless."""
     tolerate = topology.tolerate
-    if not topology.takeover_places or topology.clusters or topology.partial_topics:
+    clusters = declared_members(topology)
+    if not topology.takeover_places or len(clusters) < len(topology.clusters) or topology.partial_topics:
         return
     if topology.protocol == "relay" and not (topology.colours_declared or topology.may_lose_brokers):
         return  # Resolution rejects it.
@@ -172,9 +176,16 @@ def _empty_takeover(topology: Topology) -> Iterator[Draft]:
         for number, group in enumerate(topology.groups):
             if case.covers_groups([number]):
                 failing.update(group.brokers)
-    if any(colour.has_failures for colour in topology.colours) and not failing:
+    failing.difference_update(clusters)
+    failing.update(filter(may_lose, clusters))
+    if any(colour.has_failures for colour in topology.colours) and not (failing or clusters):
         return  # The scenarios may come from `plan`, for links alone.
     if failing.isdisjoint(topology.takeover_places) and not any(colour.incomplete for colour in topology.colours):
         help_ = "let one of its brokers fail in `tolerate` or in a scenario, or remove `takeover`"
+        if not clusters.keys().isdisjoint(topology.takeover_places):
+            help_ = (
+                "clients move only when all members are down, and `brokers` counts single members: fail the whole "
+                "cluster in a scenario or with `sites: 1`, or remove `takeover`"
+            )
         place = topology.section_places["failures.takeover"]
         yield empty_requirement(place, "takeover", phrase("takeover-never-applies"), help_)

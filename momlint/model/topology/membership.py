@@ -29,6 +29,12 @@ def declared_members(topology: Topology) -> dict[int, tuple[ClusterMember, ...]]
     return {number: members[broker.id] for number, broker in enumerate(topology.brokers) if broker.id in members}
 
 
+def has_members_or_zones(topology: Topology) -> bool:
+    """Return whether the topology file declares a cluster, or tolerates the loss of a ``zone`` of its brokers."""
+    has_members = any(cluster.is_designed for cluster in topology.clusters)
+    return has_members or any(group.noun == "zone" for group in topology.groups)
+
+
 class MemberSet(NamedTuple):
     """The names of the members that run the same `brokers`. `name` is that of their process in the topology."""
 

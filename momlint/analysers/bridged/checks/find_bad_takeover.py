@@ -1,4 +1,4 @@
-"""MOM409: reports each broker that can fail together with all its ``takeover`` targets."""
+"""MOM409: reports the clients that need a failover target, and have no working one."""
 
 from __future__ import annotations
 
@@ -7,13 +7,23 @@ from collections.abc import Iterable, Iterator
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
+from momlint.model.topology.membership import has_members_or_zones
 from momlint.model.topology.service_levels import has_service_levels
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
-    """Yield the findings, if the topology has ``takeover``."""
-    if context.topology.takeover_places:
-        yield from context.run(phrase("standby-check"), _failed_targets)
+    """Yield the findings, if the topology has ``takeover``, declared clusters or zones."""
+    if context.topology.takeover_places or has_members_or_zones(context.topology):
+        yield from context.run(phrase("standby-check"), check_failover_targets)
+
+
+def check_failover_targets(context: BridgedContext) -> list[Draft]:
+    """Return the findings, and record the entries whose clients lose their cluster or their zone."""
+    drafts = [*_failed_targets(context)]
+    for draft in drafts:
+        if draft.affected is not None:
+            context.ledger.violate("MOM409", draft.affected.topics)
+    return drafts
 
 
 def _failed_targets(context: BridgedContext) -> Iterable[Draft]:
@@ -21,7 +31,7 @@ def _failed_targets(context: BridgedContext) -> Iterable[Draft]:
     from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch, ends_of
 
     if not has_service_levels(context.topology):
-        return failed_targets(context.topology)
+        return failed_targets(context.topology, () if context.verdict is None else context.outcomes.listed.required)
 
     def in_level(search: LevelSearch) -> Iterator[Draft]:
         topology = search.outcomes.relay.topology
@@ -30,6 +40,6 @@ def _failed_targets(context: BridgedContext) -> Iterable[Draft]:
             ends.update(topic.publishers, topic.subscribers, (queue.broker for queue in topic.queues))
         if search.level.is_default:
             ends.update(entry.broker for entry in (*(topology.subscriptions or ()), *(topology.publications or ())))
-        return failed_targets(topology, ends)
+        return failed_targets(topology, search.outcomes.listed.required, ends)
 
     return context.in_levels(in_level)

@@ -25,6 +25,7 @@ def find(context: BridgedContext) -> Iterator[Draft]:
 def check_outages(context: BridgedContext) -> list[Draft]:
     """Return the findings about `durable`. The links that may lose messages make the result incomplete."""
     from momlint.analysers.bridged.storage.durability import check_durability
+    from momlint.analysers.bridged.storage.missing_streams import missing_streams
     from momlint.analysers.bridged.storage.moved_backlogs import check_moved_backlogs
 
     configured = context.loaded.link_durability()
@@ -36,6 +37,9 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     context.assumed |= assumed
     stranded, assumed = check_moved_backlogs(relay, durable, configured, context.outcomes.cross_check, context.ledger)
     context.assumed |= assumed
+    for draft in missing_streams(relay, durable):
+        context.ledger.violate("MOM820", [str(draft.data["topic"])])
+        drafts.append(draft)
     return [*drafts, *stranded]
 
 

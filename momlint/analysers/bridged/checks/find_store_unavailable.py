@@ -18,7 +18,9 @@ def find(context: BridgedContext) -> Iterator[Draft]:
 def check_stores(context: BridgedContext) -> list[Draft]:
     """Return the findings about the stores that the requirements need."""
     has_domains = context.topology.tolerate is not None and context.topology.tolerate.domain_counts
-    if not ((context.topology.clusters or has_domains) and context.topology.topics):
+    # A subscription needs stores only at the clusters that the topology file declares.
+    is_designed = any(cluster.is_designed for cluster in context.topology.clusters)
+    if not (is_designed or ((context.topology.clusters or has_domains) and context.topology.topics)):
         return []
     from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
     from momlint.analysers.bridged.storage.store_check import StoreCheck
@@ -27,7 +29,7 @@ def check_stores(context: BridgedContext) -> list[Draft]:
 
     def in_level(search: LevelSearch) -> list[Draft]:
         tolerate, topics, _ = search.level
-        if not topics:
+        if not (topics or is_designed):
             return []
         check = StoreCheck(search.outcomes, context.ledger)
         keys = None if search.outcomes is context.outcomes else [topic.name for topic in topics]

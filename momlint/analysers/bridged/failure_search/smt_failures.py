@@ -99,7 +99,9 @@ class FailureModel:
         self.conditions = FailureConditions()
         tolerance, units = relay.topology.tolerate or Tolerate(), elements(relay)
         self.alternatives = tolerance.alternatives
-        units = [unit for unit in units if may_fail(unit, tolerance.cases)]
+        units = [
+            unit for unit in units if may_fail(unit, tolerance.cases) and unit.group not in relay.partial_losses.idle
+        ]
         limits = {"connection": tolerance.links, "broker": tolerance.brokers, "group": tolerance.groups}
         self.budgets = []
         for kind, limit in limits.items():
@@ -127,7 +129,9 @@ class FailureModel:
     def covers(relay: Relay) -> bool:
         """Return whether the brokers and connections that are down decide where each link and client is."""
         has_groups = relay.topology.tolerate is not None and relay.topology.tolerate.groups > 0
-        return not (relay.membership.floating or (has_groups and relay.membership.runners))
+        return not (
+            relay.membership.floating or (has_groups and relay.membership.runners and relay.partial_losses.may_add_up)
+        )
 
     def down(self, part: str | int) -> Condition:
         """Return the condition that a connection or a broker has failed."""

@@ -28,7 +28,7 @@ from momlint.analysers.bridged.failure_search.smt_goals import Goals, ViolationG
 from momlint.analysers.bridged.failure_search.smt_graphs import Graphs
 from momlint.analysers.bridged.failure_search.smt_tolerance import FailureSearch, ToleranceQuery, merged
 from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, tolerance_of, tolerated
+from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, changing_network, tolerance_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.solving.session import Every, Formula, No, Some
@@ -111,7 +111,7 @@ class Suspects:
         except (TooLarge, GaveUp):
             self._outcomes.applied["abandoned tolerance queries"] += 1
         self._search, self._claimed, self.may_have_faults = None, [], True
-        remaining = tolerated(self._outcomes.relay)
+        remaining = changing_network(self._outcomes.relay)
         if self._yielded:
             # Skip the failures that the solver has already covered.
             next(scenario for scenario in remaining if scenario.failed == self._yielded[-1].failed)

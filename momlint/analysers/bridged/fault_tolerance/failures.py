@@ -36,11 +36,11 @@ from momlint.analysers.bridged.model.scenarios import (
     MAX_FAILURES,
     FailureUnit,
     Scenario,
+    changing_network,
     colours_of,
     is_tolerated,
     movable_brokers,
     tolerance_of,
-    tolerated,
 )
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
@@ -51,6 +51,7 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft
 from momlint.findings.verdict import Property, Trusted
+from momlint.model.topology.membership import has_members_or_zones
 from momlint.model.topology.resolved import Tolerate, Topology
 
 #: The most tolerated failures in one job. A finding can make the later ones needless.
@@ -222,6 +223,8 @@ class Failures:
         relay, survival = self._relay, self._survival
         self.drafts += survival.count_tolerated(with_subscriptions=True)
         survival.undecided.clear()
+        if has_members_or_zones(relay.topology) and next(changing_network(relay), None) is None:
+            return True
         if (shortcuts := self._shortcuts()) is not None:
             self._single_failures(shortcuts)
             self._open_requirements = []
@@ -258,14 +261,14 @@ class Failures:
         if any(case.size > 1 for case in tolerate.cases) or not Shortcuts.cover(self._relay, requirements):
             return None
         shortcuts = Shortcuts(outcomes, NormalDeliveries(self._relay, requirements, self._survival.normal))
-        costly = (scenario for scenario in tolerated(self._relay) if not shortcuts.is_cheap(scenario))
+        costly = (scenario for scenario in changing_network(self._relay) if not shortcuts.is_cheap(scenario))
         return shortcuts if next(islice(costly, MAX_FAILURES, None), None) is None else None
 
     def _single_failures(self, shortcuts: Shortcuts) -> None:
         """Check the requirements after each tolerated failure, with a shortcut where there is one."""
         survival = self._survival
         self._outcomes.cross_check.graph_alone(Property.FAULT_TOLERANCE)
-        for scenario in tolerated(self._relay):
+        for scenario in changing_network(self._relay):
             if (drafts := shortcuts.findings(scenario)) is not None:
                 for draft in drafts:
                     survival.ledger.violate(draft.code, draft.affected.topics if draft.affected else ())
@@ -315,7 +318,7 @@ class Failures:
             may_add_faults = has_parallels or scenario.moved.has_takeover or not movable.isdisjoint(scenario.down)
             if not ((may_add_faults and self._finds_faults) or can_lose(scenario)):
                 return False
-            if scenario.units in self._decided or _is_leaf(scenario, self._pruner):
+            if not scenario.units or scenario.units in self._decided or _is_leaf(scenario, self._pruner):
                 return False
             return not twins.is_known(scenario)
 

@@ -32,7 +32,7 @@ from momlint.analysers.bridged.fault_tolerance.exemptions import (
     named_in_colour,
     named_when_tolerated,
 )
-from momlint.analysers.bridged.fault_tolerance.failed_targets import has_failed_targets
+from momlint.analysers.bridged.fault_tolerance.failed_targets import has_failed_targets, lost_clients
 from momlint.analysers.bridged.fault_tolerance.interruptions import cut_beyond_uplink, interruption, with_unread_name
 from momlint.analysers.bridged.fault_tolerance.open_subscriptions import OpenSubscriptions
 from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
@@ -50,6 +50,7 @@ from momlint.analysers.empty_scenarios import empty_colour, empty_tolerance
 from momlint.analysers.ledger import Ledger
 from momlint.findings import Affected, Draft
 from momlint.findings.verdict import Trusted
+from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved_clients import ClientEnd
 
 Key = TypeVar("Key")
@@ -190,7 +191,11 @@ class Survival:
             drafts += reach.report(after, missed)
         self._record_exempt(scenario, exempt)
         drafts = self._new((explain_takeover(draft, scenario, exempt) for draft in drafts), scenario)
-        if scenario.colour is not None and self._leaves_no_route(routes, exempt):
+        if (
+            scenario.colour is not None
+            and self._leaves_no_route(routes, exempt)
+            and self._local_clusters <= scenario.down
+        ):
             stranded = exemptions.stranded_ends(routes)
             if not has_failed_targets(self._relay.topology, scenario.colour, stranded):
                 drafts.append(empty_colour(scenario.colour, stranded))
@@ -210,6 +215,15 @@ class Survival:
         if not count or count < self._route_count:
             return False
         return self._normal_exemptions.count(routes).routes.total() < count
+
+    @cached_property
+    def _local_clusters(self) -> set[int]:
+        """Return the declared clusters with both ends of a route. It needs their stores, although no count has it."""
+        clusters = declared_members(self._relay.topology).keys()
+        local: set[int] = set()
+        for requirement in self.requirements if clusters else ():
+            local |= clusters & requirement.publishers & {end.broker for end in requirement.subscribers}
+        return local
 
     @cached_property
     def _route_count(self) -> int:
@@ -243,7 +257,11 @@ class Survival:
         if exempt.total():
             self.ledger.name_exempt(named_when_tolerated(self._relay, all_routes, tolerance))
         is_empty = 0 < exempt.total() == tolerance.failures * sum(routes.size for routes in all_routes)
-        return [empty_tolerance(self._relay.topology)] if is_empty else []
+        if not is_empty or lost_clients(self._relay.topology, self.requirements):
+            return []
+        if any(tolerance.exempting(cluster, cluster) < tolerance.failures for cluster in self._local_clusters):
+            return []
+        return [empty_tolerance(self._relay.topology)]
 
     def after_tolerated(self, scenario: Scenario, requirements: Sequence[Requirement]) -> DeliveryVerdict:
         """Record and return the new violations of some requirements after a tolerated failure."""

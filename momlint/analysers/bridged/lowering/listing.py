@@ -28,6 +28,7 @@ from momlint.analysers.bridged.model.prefixes import prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
 from momlint.analysers.bridged.model.scenarios import split_nodes
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
+from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import UNLISTED, Topic
 from momlint.model.topology.sharing import Sharing
 
@@ -82,7 +83,9 @@ class _Lister:
         self._relay, self._entries = relay, entries
         self._sets, self._ends = TopicSets(relay.language), Ends(relay)
         self._arriving = Arriving(relay, self._ends, self._sets)
-        self._split = split_nodes(relay)
+        #: The brokers within which a route can fail: by a split failover, a stopped store or a lost zone.
+        self._fallible = split_nodes(relay).union(declared_members(relay.topology))
+        self._fallible.update(*(group.brokers for group in relay.topology.groups if group.noun == "zone"))
         self._has_subscriptions = any(not need.required for need in relay.wanted)
         self._list = RequirementList([])
         self._keys = Counter(topic.name for topic in relay.topology.topics)
@@ -201,16 +204,16 @@ class _Lister:
                 self._sources[sink.numbers[subscriber]] |= publishers
             if source.entry is not None:
                 self._list.heard.add(source.entry.name)
-            if self._may_cross_a_link(delivery):
+            if self._may_fail(delivery):
                 self._list.required.append(self._keyed(delivery, key))
         for delivery in expected:
             topic = replace(delivery.topic, max_hops=None, max_latency_ms=None, normal_latency_ms=None)
             self._list.expected.append(self._keyed(delivery._replace(topic=topic), key))
 
-    def _may_cross_a_link(self, delivery: Requirement) -> bool:
+    def _may_fail(self, delivery: Requirement) -> bool:
         """Return False if all ends of a delivery stay at one broker, where the subscription matches its topics."""
         brokers = {*delivery.publishers, *(subscriber.broker for subscriber in delivery.subscribers)}
-        if len(brokers) > 1 or not brokers.isdisjoint(self._split):
+        if len(brokers) > 1 or not brokers.isdisjoint(self._fallible):
             return True
         (broker,) = brokers
         arriving = delivery.arriving(self._relay, broker)

@@ -24,6 +24,7 @@ from momlint.analysers.bridged.model.arc_filters import entries_of
 from momlint.analysers.bridged.model.forks import Forks
 from momlint.analysers.bridged.model.needs import Need as Need  # noqa: PLC0414 - a part of each `Relay`
 from momlint.analysers.bridged.model.needs import by_broker, declared_topics, entry_subscribers, needs_of
+from momlint.analysers.bridged.model.partial_losses import PartialLosses, partial_losses
 from momlint.analysers.bridged.model.wide_subscriptions import joined_prefixes
 from momlint.findings import Place
 from momlint.model.facts.choices import Choice
@@ -267,6 +268,11 @@ class Relay:
             if owner != number and self.names[number] in nodes:
                 streams.setdefault(owner, []).append(number)
         return streams
+
+    @cached_property
+    def partial_losses(self) -> PartialLosses:
+        """Return what the groups that hold only a part of a cluster can do."""
+        return partial_losses(self.topology)
 
     @cached_property
     def membership(self) -> ClusterMembership:

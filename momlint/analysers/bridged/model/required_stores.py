@@ -7,7 +7,7 @@ while its stores accept writes.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
@@ -15,7 +15,7 @@ from momlint.analysers.bridged.matching.patterns import Constraint, TopicSets, w
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.topic_stores import TopicStores, has_topic_stores
-from momlint.model.facts.designed_stores import store_at
+from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY, EntryStore, store_at
 from momlint.model.facts.stores import Cluster, Store, StoreSetting
 from momlint.model.topology.resolved import QueueSubscriber, Topic
 from momlint.model.topology.resolved_clients import ClientEnd
@@ -96,9 +96,22 @@ class RequiredStores:
         """Yield a requirement's stores at a declared cluster. They follow its entry, even if a link renames it."""
         number = self._cluster_at.get(broker)
         if number is not None:
-            for entry in self._relay.topology.entry_stores.get(requirement.entry or "", ()):
+            for entry in self.entries_of(requirement):
                 known = self._listed.get((number, entry.name))
                 yield ClusterStore(number, known or store_at(self._clusters[number], entry))
+
+    def entries_of(self, requirement: Requirement) -> Sequence[EntryStore]:
+        """Return the entries whose stores a requirement needs at each declared cluster on its route."""
+        stores = self._relay.topology.entry_stores
+        own = None if requirement.entry is None else stores.get(requirement.entry)
+        if requirement.publication is None:
+            return own or ()
+        of_source = stores.get(requirement.publication.entry or WITHOUT_ENTRY, ())
+        if own is None:
+            return of_source
+        if not CLUSTERING[self._clusters[0].product].shares_topics:
+            return own
+        return [*own, *(entry for entry in of_source if entry.is_stated and entry not in own)]
 
     @cached_property
     def _listed(self) -> dict[tuple[int, str], Store]:

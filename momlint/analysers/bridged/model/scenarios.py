@@ -471,6 +471,11 @@ def tolerated(relay: Relay, is_spared: Callable[[FailureUnit], bool] | None = No
                 yield Scenario(relay, failed)
 
 
+def changing_network(relay: Relay) -> Iterator[Scenario]:
+    """Like `tolerated`, without the groups and zones that only take some members of clusters."""
+    return tolerated(relay, lambda unit: unit.group in relay.partial_losses.idle)
+
+
 def _with_counts(
     units: Sequence[FailureUnit], links: int, brokers: int, groups: int
 ) -> Iterator[tuple[FailureUnit, ...]]:

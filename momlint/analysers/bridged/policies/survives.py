@@ -62,7 +62,7 @@ def _losses(search: RuleSearch, subject: str) -> Iterator[Draft]:
     for _, check in failures.checks(None, fails_run=lambda _: False):
         check()
     yield from failures.drafts
-    yield from failed_targets(topology, ends_of(search.requirements))
+    yield from failed_targets(topology, search.requirements, ends_of(search.requirements))
     if topology.clusters:
         from momlint.analysers.bridged.storage.store_check import StoreCheck
 

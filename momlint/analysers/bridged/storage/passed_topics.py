@@ -34,10 +34,7 @@ def passed_topics(
                 topics = _renamed(published, topic_class.example, name, relay.language.separator)
                 if (broker, topics) not in seen:
                     seen.add((broker, topics))
-                    found = (
-                        stores.of_entry(requirement, broker) if stores.are_designed else stores.matching(broker, topics)
-                    )
-                    yield from ((broker, held) for held in found)
+                    yield from ((broker, held) for held in stores.matching(broker, topics))
 
 
 def _renamed(published: Pattern, example: Tokens, name: Rewritten, separator: str) -> Constraint:

@@ -13,7 +13,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
-from momlint.analysers.bridged.model.requirements import requirements_of
+from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import Engines
 from momlint.analysers.bridged.storage.store_detours import Detours, TrialSpread
@@ -56,7 +56,6 @@ class StoreCheck:
         self._domains: DomainCheck | None = None
         self._outcomes, self._ledger = outcomes, ledger
         self._relay = relay = outcomes.relay
-        self._requirements = [entry for entry in requirements_of(relay) if outcomes.has_entry(entry.topic.name)]
         self._required = RequiredStores(relay)
         engines = Engines(outcomes.engine, outcomes.solver, outcomes.timeout)
         self._judge = StoreAvailability(relay.topology, engines, outcomes.queries)
@@ -129,6 +128,13 @@ class StoreCheck:
         from momlint.analysers.stores.domains import on_separate_machines
 
         return any(on_separate_machines(cluster, DomainOutage("machines")).failure for cluster in placed)
+
+    @cached_property
+    def _requirements(self) -> list[Requirement]:
+        """Return the entries of this level. Beside declared clusters, the derived requirements count too."""
+        if self._required.are_designed:
+            return self._outcomes.listed.required
+        return [entry for entry in requirements_of(self._relay) if self._outcomes.has_entry(entry.topic.name)]
 
     @cached_property
     def _usual(self) -> dict[Hashable, _Use]:

@@ -39,15 +39,19 @@ MAX_BLAMED = 100
 
 @dataclass(frozen=True, eq=False)
 class _Stalled(Scenario):
-    """A scenario in which some more `links` forward nothing."""
+    """A scenario in which some more `links` forward nothing, and neither do the brokers in `senders`."""
 
     links: frozenset[int] = frozenset()
+    senders: frozenset[int] = frozenset()
 
     @cached_property
     def changed(self) -> dict[int, Arc | None]:
         """Return each arc that moves, and None for each arc that stops working."""
-        stalled = (number for number, arc in enumerate(self.normal.arcs) if arc.link in self.links)
-        return super().changed | dict.fromkeys(stalled)
+        changed = dict(super().changed)
+        for number, arc in enumerate(self.normal.arcs):
+            if arc.link in self.links or (changed.get(number) or arc).tail in self.senders:
+                changed[number] = None
+        return changed
 
 
 class StalledRouteSearch(Survival):
@@ -76,19 +80,22 @@ class StalledRouteSearch(Survival):
         stalling = (stopper for stopper in stopped if stopper.key is None and not stopper.brokers)
         shared = frozenset(link for stopper in stalling for link in stopper.links)
         links_by_key: dict[str, set[int]] = defaultdict(set)
+        senders_by_key: dict[str, set[int]] = defaultdict(set)
         for stopper in stopped:
             if stopper.key is not None:
                 links_by_key[stopper.key].update(stopper.links)
-        batches: dict[frozenset[int], list[Requirement]] = defaultdict(list)
+                if stopper.sender is not None:
+                    senders_by_key[stopper.key].add(stopper.sender)
+        batches: dict[tuple[frozenset[int], frozenset[int]], list[Requirement]] = defaultdict(list)
         for requirement in self.requirements:
             key = requirement.topic.name
             # A stopper with a key affects only that requirement. Any other stopper affects all requirements.
             if (keys is None or key in keys) and (shared or brokers or key in links_by_key):
                 stalled = shared | links_by_key[key] if key in links_by_key else shared
-                batches[stalled].append(requirement)
+                batches[stalled, frozenset(senders_by_key[key])].append(requirement)
         failed = *scenario.failed, FailureUnit("store", "", scenario.normal.topology.place, (), brokers)
-        for links, requirements in batches.items():
-            yield _Stalled(scenario.normal, failed, scenario.colour, links=links), requirements
+        for (links, senders), requirements in batches.items():
+            yield _Stalled(scenario.normal, failed, scenario.colour, links=links, senders=senders), requirements
 
     def connected_in(self, scenario: Scenario) -> RequiredPublishers | None:
         """Return the argument `connected` of `check_requirements` for a scenario. None requires every route."""
@@ -252,7 +259,7 @@ class Detours:
             failure=MemberFailure(members, tuple(group.name for group in groups)),
             exposure=self._stoppers.exposure(stopper.held),
             colour=scenario.colour,
-            link=topology.links[stopper.links[0]].id,
+            link=topology.links[stopper.links[0]].id if stopper.links else "",
             others=tuple(others),
         )
 

@@ -10,17 +10,18 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from functools import cached_property
-from itertools import chain, product
+from itertools import chain
 from typing import NamedTuple
 
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.model.scenarios import Scenario, colours_of, covers, tolerated
+from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, colours_of, covers, tolerated
 from momlint.analysers.bridged.model.topic_stores import has_topic_stores
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.following import Follower, with_demand
 from momlint.analysers.bridged.storage.passed_topics import passed_topics
+from momlint.analysers.bridged.storage.relaying_clusters import RelayingClusters, possible_steps
 from momlint.analysers.bridged.storage.store_outages import Situation, StoreAvailability
 from momlint.analysers.stores.outages import Outage, exactly
 from momlint.analysers.stores.remedies import HolderCounts
@@ -42,6 +43,8 @@ class Stopper(NamedTuple):
     brokers: tuple[int, ...] = ()
     key: str | None = None
     unknown: str = ""
+    #: The declared cluster that forwards nothing. It replaces `links`, because a failover can move links to it.
+    sender: int | None = None
 
 
 class StoreTrial(NamedTuple):
@@ -58,6 +61,8 @@ class Stoppers:
     def __init__(self, relay: Relay, judge: StoreAvailability, situations: Sequence[Situation]) -> None:
         #: The conditions that the clusters assume whose topics are on the way.
         self.assumed: set[str] = set()
+        #: One store of each kind that may lie on the way at a declared cluster.
+        self.passed: dict[Hashable, ClusterStore] = {}
         self._relay, self._judge = relay, judge
         self._outages = [situation.outage for situation in situations if not situation.moves]
         #: The stoppers by their cluster, and by all that decides whether they stop.
@@ -74,6 +79,9 @@ class Stoppers:
         """Find the stoppers on the way of some requirements. Raises `TooLarge` or `ReplayError`."""
         relay, clusters = self._relay, self._relay.topology.clusters
         if not relay.arcs or not any(requirement.subscribers for requirement in requirements):
+            return
+        if required.are_designed:
+            self._collect_designed(requirements, required)
             return
         useful: set[int] | None = None
         candidates = (
@@ -96,6 +104,22 @@ class Stoppers:
                 for needed in (held, *(ClusterStore(held.cluster, store) for store in cluster.own_stores)):
                     if self._may_stop(needed):
                         self._add(Stopper(needed, links, key=requirement.topic.name))
+
+    def _collect_designed(self, requirements: Sequence[Requirement], required: RequiredStores) -> None:
+        relaying = RelayingClusters(self._relay)
+        for requirement in requirements:
+            for broker in relaying.of(requirement):
+                stores = [*required.of_entry(requirement, broker)]
+                if not stores:
+                    continue
+                number = stores[0].cluster
+                cluster = self._relay.topology.clusters[number]
+                self.assumed.update(cluster.assumes)
+                for held in stores:
+                    self.passed.setdefault((held.kind, held.store.requested_copies), held)
+                for held in (*stores, *(ClusterStore(number, store) for store in cluster.own_stores)):
+                    if self._may_stop(held):
+                        self._add(Stopper(held, key=requirement.topic.name, sender=broker))
 
     def _of_cluster(self, number: int, cluster: Cluster) -> Iterator[Stopper]:
         """Yield the stores of a cluster that can stop links, whatever topics those carry."""
@@ -155,10 +179,19 @@ class Stoppers:
         return links_at
 
     @cached_property
-    def cluster_of(self) -> dict[str, int]:
-        """Return the cluster of each member, if that cluster has a stopper."""
-        clusters = self._relay.topology.clusters
-        return {member.name: number for number in self._kinds for member in clusters[number].members}
+    def clusters_of(self) -> dict[str, set[int]]:
+        """Return the clusters whose stoppers depend on each member. A voter of a supercluster has several."""
+        clusters: dict[str, set[int]] = {}
+        for number, kinds in self._kinds.items():
+            for stoppers in kinds.values():
+                for name in self._judge.placement(stoppers[0].held).concerned:
+                    clusters.setdefault(name, set()).add(number)
+        return clusters
+
+    @property
+    def outages(self) -> Sequence[Outage]:
+        """Return the failures that the stores on the way must survive."""
+        return self._outages
 
     def exposure(self, held: ClusterStore) -> HolderCounts:
         """Count the holders of a store that can fail."""
@@ -168,8 +201,14 @@ class Stoppers:
         """Group the working members that can fail without their broker, and that hold the same stores."""
         clusters, set_of = self._relay.topology.clusters, self._relay.membership.set_of
         classes = []
-        for number, kinds in self._kinds.items():
+        voting = (
+            number
+            for number, cluster in enumerate(clusters)
+            if cluster.is_designed and cluster.members[0].name in self.clusters_of
+        )
+        for number in dict.fromkeys((*self._kinds, *voting)):
             cluster = clusters[number]
+            kinds = self._kinds.get(number, {})
             names = [member.name for member in cluster.members if member.name not in failed]
             shared = [name for name in names if len(set_of[name].members) > 1 or not set_of[name].is_size_known]
             sets: set[frozenset[str]] = set()
@@ -184,11 +223,18 @@ class Stoppers:
         """Return the kinds of stores that stop or may stop. `down` are the failed `members` that routing knows of."""
         failed: dict[int, set[str]] = {number: set() for number in self._never_working}
         for member in members:
-            if member in self.cluster_of:
-                failed.setdefault(self.cluster_of[member], set()).add(member)
+            for number in self.clusters_of.get(member, ()):
+                failed.setdefault(number, set()).add(member)
         clusters = self._relay.topology.clusters
         working = (number for number in failed if not all(member.name in down for member in clusters[number].members))
         return tuple(kind for number in sorted(working) for kind in self._stopped_in(number, frozenset(failed[number])))
+
+    def loses_cluster(self, members: frozenset[str], latest: Iterable[str]) -> bool:
+        """Return whether the `latest` of some failed members leave a cluster empty. Another scenario has that loss."""
+        sets = (self._relay.membership.set_of[name] for name in latest)
+        return any(
+            runners.brokers and runners.is_size_known and members.issuperset(runners.members) for runners in sets
+        )
 
     @cached_property
     def _never_working(self) -> list[int]:
@@ -227,10 +273,14 @@ def trials_of(outcomes: Outcomes, stoppers: Stoppers) -> Iterator[StoreTrial]:
             yield from _with_members(scenario, 0, stoppers)
     yield from _with_members(normal, budget, stoppers, fewest=1)
     leaves = outcomes.pruner.leaves if budget else set()
-    for scenario in tolerated(relay):
+
+    def is_spared(unit: FailureUnit) -> bool:
+        return unit.group in relay.partial_losses.idle and stoppers.clusters_of.keys().isdisjoint(unit.members)
+
+    for scenario in tolerated(relay, is_spared):
         brokers = [element for element in scenario.failed if element.kind in ("broker", "member")]
         is_leaf = any(_is_idle(scenario, element.brokers, leaves) for element in brokers)
-        if not is_leaf or any(member in stoppers.cluster_of for member in scenario.members):
+        if not is_leaf or any(member in stoppers.clusters_of for member in scenario.members):
             most = max(case.members for case in tolerance.cases if covers(case, scenario.failed))
             yield from _with_members(scenario, max(most - sum(element.size for element in brokers), 0), stoppers)
 
@@ -248,7 +298,7 @@ def _with_members(scenario: Scenario, most: int, stoppers: Stoppers, fewest: int
     for size in range(fewest, min(most, sum(map(len, classes))) + 1):
         for more in choices(classes, size):
             members = down.union(more)
-            if (kinds := stoppers.stopped(members, down)) not in seen:
+            if (kinds := stoppers.stopped(members, down)) not in seen and not stoppers.loses_cluster(members, more):
                 seen.add(kinds)
                 yield StoreTrial(scenario, members, stoppers.of_kinds(kinds))
 
@@ -261,17 +311,11 @@ def _useful_links(relay: Relay, requirements: Sequence[Requirement]) -> set[int]
         return set(range(len(topology.links)))
     heads: dict[int, list[int]] = defaultdict(list)
     tails: dict[int, list[int]] = defaultdict(list)
-    steps: list[tuple[int, int, int]] = []
-    for arc in relay.arcs:
-        for tail, head in product(*(_with_standbys(relay, arc.link, end) for end in (arc.tail, arc.head))):
-            heads[tail].append(head)
-            tails[head].append(tail)
-            steps.append((tail, head, arc.link))
+    steps = [*possible_steps(relay)]
+    for tail, head, _ in steps:
+        heads[tail].append(head)
+        tails[head].append(tail)
     publishers = {broker for requirement in requirements for broker in requirement.publishers}
     subscribers = {subscriber.broker for requirement in requirements for subscriber in requirement.subscribers}
     reached, leading = set(reachable(publishers, heads.__getitem__)), set(reachable(subscribers, tails.__getitem__))
     return {link for tail, head, link in steps if tail in reached and head in leading}
-
-
-def _with_standbys(relay: Relay, link: int, end: int) -> tuple[int, ...]:
-    return end, *dict(relay.topology.links[link].alternatives).get(end, ())

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from momlint.analysers.empty_scenarios import failed_with_targets
+from momlint.analysers.lost_clients import ClientLosses, RouteEnds
 from momlint.analysers.routed.diagnosis.blame import blame
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.subjects import row as row_subject
@@ -38,12 +39,24 @@ def find(context: CheckContext) -> Iterator[Draft]:
     are down (see `placed`).
     """
     if not context.topology.takeover:
+        if not context.checks_only_loops:
+            yield from _lost_with_zone(context.topology)
         return
     if not context.checks_only_loops:
         yield from _targets_itself(context)
         yield from _fails_with_targets(context)
         yield from _without_target(context)
     yield from _unreachable_after_failover(context)
+
+
+def _lost_with_zone(topology: Topology) -> Iterator[Draft]:
+    """Report the clients in a lost zone. With ``takeover``, `_without_target` covers them, like those of any broker."""
+    routes = [
+        RouteEnds(topic.name, topic.publishers, (*topic.subscribers, *topic.wildcard_subscribers))
+        for topic in topology.topics
+    ]
+    everyone = range(len(topology.brokers))
+    return ClientLosses(topology).findings(routes or [RouteEnds(None, everyone, everyone)])
 
 
 def _target_lists(context: CheckContext) -> Iterator[tuple[int, str, tuple[int, ...]]]:
@@ -73,9 +86,10 @@ def _targets_itself(context: CheckContext) -> Iterator[Draft]:
 
 def _fails_with_targets(context: CheckContext) -> Iterator[Draft]:
     """Report brokers that fail together with all their failover targets in some colour."""
+    losses = ClientLosses(context.topology)
     for failed, clients, named in _target_lists(context):
         targets = [target for target in named if target != failed]
-        if not targets or failed in context.other_clients:
+        if not targets or failed in context.other_clients or losses.is_accepted((failed, *targets)):
             continue
         down = context.overlay.failed_broker[context.all_colours]
         colours = context.all_colours[down[:, [failed, *targets]].all(axis=1)]
@@ -121,6 +135,8 @@ def _without_target(context: CheckContext) -> Iterator[Draft]:
     for topic in topology.topics:
         clients[[*topic.publishers, *topic.subscribers]] = True
     lost = [broker for broker in np.flatnonzero(may_fail & clients).tolist() if broker not in topology.takeover]
+    losses = ClientLosses(topology)
+    lost = [broker for broker in lost if not losses.is_accepted([broker])]
     if not lost:
         return
     lost_set = set(lost)
@@ -157,6 +173,10 @@ def _how_to_accept(topology: Topology, lost: list[int]) -> str:
     for number, group in enumerate(topology.groups):
         if any(case.covers_groups((number,)) for case in cases):
             failing.update(group.brokers)
+    losses = ClientLosses(topology)
+    in_colours = any(not set(lost).isdisjoint(colour.failed_brokers) for colour in topology.colours)
+    if not in_colours and all(losses.loss([broker]) and not losses.other_tolerated([broker]) for broker in lost):
+        return "list it under `failures.unprotected`"
     if not failing.isdisjoint(lost):
         return "add `# momlint: ignore[MOM409]` to this line"
     if any(case.brokers.among is not None for case in cases):

@@ -6,12 +6,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence, Set
 from typing import TYPE_CHECKING
 
 from momlint.base.components import connected
 from momlint.findings import Place
-from momlint.model.facts.designed_stores import CLUSTERING, EntryStore, quorum_of, store_at
+from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY, EntryStore, quorum_of, store_at
 from momlint.model.facts.stores import Cluster, ClusterMember, Store
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.resolution.context import ResolutionContext
@@ -37,8 +37,15 @@ def declared_clusters(context: ResolutionContext, locate: Locate) -> list[Cluste
         voters = [member for name in joined for member in members_of[name] if member.votes]
         quorums.update(dict.fromkeys(joined, quorum_of(product, voters)))
     assumes = CLUSTERING[product].assumes
+    unprotected = {name for _, model in context.models if model.failures for name in model.failures.unprotected or ()}
     return [
-        cluster._replace(product=product, own_stores=(quorums[cluster.name],), has_shared_address=True, assumes=assumes)
+        cluster._replace(
+            product=product,
+            is_unprotected=cluster.name in unprotected,
+            own_stores=(quorums[cluster.name],),
+            has_shared_address=True,
+            assumes=assumes,
+        )
         for cluster in clusters
     ]
 
@@ -72,9 +79,13 @@ def add_stores(context: ResolutionContext, topology: Topology, written: Sequence
     """
     rules = CLUSTERING[topology.clusters[0].product]
     entries: dict[Place, EntryStore] = {}
+    # The entries that create no topic, and only read those of others.
+    readers: set[Place] = set()
     for topic in written:
         replicas = topic.replicas or rules.default_copies
-        if replicas is not None and not topic.incomplete:
+        if rules.shares_topics and not (topic.publishers or topic.replicas):
+            readers.add(topic.place)
+        elif replicas is not None and not topic.incomplete:
             entries[topic.place] = EntryStore(
                 name=topic.name,
                 location=locate(topic.place.key)[:2],
@@ -83,10 +94,15 @@ def add_stores(context: ResolutionContext, topology: Topology, written: Sequence
                 replicas_location=locate(topic.place.below("replicas"))[:2],
                 min_insync_location=locate(topic.place.below("min_insync_replicas"))[:2],
                 publishers=frozenset(topology.brokers[broker].id for broker in topic.publishers),
+                is_stated=topic.replicas is not None,
             )
     # An entry without subscribers has no route of its own, so the routes that read its messages need its store.
     shared = [topic for topic in written if topic.replicas and (rules.shares_topics or not topic.subscribers)]
-    topology.entry_stores = _needed_stores(context, topology, entries, shared)
+    needed = _needed_stores(context, topology, entries, shared, readers)
+    if topology.publications and rules.default_copies is not None:
+        location = locate(topology.publications[0].place)[:2]
+        needed[WITHOUT_ENTRY] = (EntryStore(WITHOUT_ENTRY, location, rules.default_copies, 1, location, location),)
+    topology.entry_stores = needed
     clusters = {cluster.name: cluster for cluster in topology.clusters}
     stores: dict[str, list[Store]] = defaultdict(list)
     for topic in written:
@@ -97,9 +113,16 @@ def add_stores(context: ResolutionContext, topology: Topology, written: Sequence
 
 
 def _needed_stores(
-    context: ResolutionContext, topology: Topology, entries: Mapping[Place, EntryStore], shared: Sequence[Topic]
+    context: ResolutionContext,
+    topology: Topology,
+    entries: Mapping[Place, EntryStore],
+    shared: Sequence[Topic],
+    readers: Set[Place],
 ) -> dict[str, tuple[EntryStore, ...]]:
-    """Return the store of each entry, followed by those of the `shared` entries that overlap it."""
+    """Return the store of each entry, followed by those of the `shared` entries that overlap it.
+
+    One of the `readers` has the store of its source. It is omitted if only the analyser can find that source.
+    """
     # The matches of one written entry stay apart.
     by_filter: dict[str, dict[Place, list[EntryStore]]] = defaultdict(dict)
     for topic in shared:
@@ -107,9 +130,16 @@ def _needed_stores(
             by_filter[topic.filter].setdefault(context.origins.written(topic.place), []).append(entries[topic.place])
     index = TopicIndex(by_filter, topology.syntax)
     needed = {}
+    places = {topic.name: topic.place for topic in topology.topics}
     for topic in topology.topics:
-        stores = [entries[topic.place]] if topic.place in entries else []
-        own_entry = context.origins.written(topic.place)
+        place = topic.place
+        if place in readers:
+            sharing = topology.sharing.get(topic.name)
+            if sharing is None or sharing.source is None:
+                continue
+            place = places[sharing.source]
+        stores = [entries[place]] if place in entries else []
+        own_entry = context.origins.written(place)
         for text in index.overlapping(topic.filter):
             for written, matches in by_filter[text].items():
                 if written != own_entry:

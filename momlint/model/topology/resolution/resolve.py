@@ -142,7 +142,7 @@ class Resolver:
         recovery = RecoveryResolver(context, brokers, scenarios)
         recovery_rows, recovery_file = recovery.resolve(self._directories, colours)
         takeover, takeover_places = resolve_takeover(context, brokers)
-        tolerances = resolve_tolerate(context, brokers, declared_topics, len(scenarios.groups), clusters)
+        tolerances = resolve_tolerate(context, brokers, declared_topics, len(scenarios.groups), clusters, colours)
         topology = Topology(
             name=next((model.name for _, model in context.models if model.name), self._default_name),
             brokers=brokers.declared,

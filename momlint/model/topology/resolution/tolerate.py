@@ -12,7 +12,7 @@ from momlint.model.facts.stores import Cluster
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.labelled_groups import labelled_groups
-from momlint.model.topology.resolved import Group, Tolerate, Topic, Topology
+from momlint.model.topology.resolved import Colour, Group, Tolerate, Topic, Topology
 from momlint.model.topology.sections.failures_model import TolerateEntry, tolerated_cases
 from momlint.model.topology.service_levels import service_levels, union_of, with_tolerate
 from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
@@ -41,7 +41,12 @@ class _GroupNumbers(NamedTuple):
 
 
 def resolve_tolerate(
-    context: ResolutionContext, brokers: BrokerResolver, topics: list[Topic], groups: int, clusters: Sequence[Cluster]
+    context: ResolutionContext,
+    brokers: BrokerResolver,
+    topics: list[Topic],
+    groups: int,
+    clusters: Sequence[Cluster],
+    colours: Sequence[Colour],
 ) -> Tolerances:
     """Resolve the ``tolerate`` of the file and of each of the `topics`. The sites follow the declared `groups`."""
     written = _written(context, topics)
@@ -61,7 +66,7 @@ def resolve_tolerate(
     if has_unprotected or "failures.unprotected" in context.incomplete:
         from momlint.model.topology.resolution.unprotected import with_unprotected
 
-        combined = with_unprotected(context, brokers, combined)
+        combined = with_unprotected(context, brokers, combined, colours)
     if combined is None:
         return Tolerances(None, None, topics, sites)
     of_file = next((tolerate for place, tolerate in resolved.items() if place.path == _PATH), None)

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Place
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.resolved import Colour, Tolerate
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
 
 _PATH = ("failures", "unprotected")
 
 
-def with_unprotected(context: ResolutionContext, brokers: BrokerResolver, tolerate: Tolerate | None) -> Tolerate | None:
+def with_unprotected(
+    context: ResolutionContext, brokers: BrokerResolver, tolerate: Tolerate | None, colours: Sequence[Colour]
+) -> Tolerate | None:
     """Add the unprotected brokers of all documents to a requirement.
 
     An unreadable item drops the requirement, which would otherwise report each cut that the item accepts.
@@ -27,7 +30,14 @@ def with_unprotected(context: ResolutionContext, brokers: BrokerResolver, tolera
         names = {brokers.declared[broker].id for selected in entries.values() for broker in selected}
         unprotected = frozenset(node for name in names for node in brokers.failing_with(name))
         return replace(tolerate, unprotected=unprotected, unprotected_entries=entries)
-    if entries and context.incomplete.isdisjoint(("failures", "failures.tolerate")):
+    # For a cluster, the key also accepts the loss in a scenario.
+    failed = {broker for colour in colours for broker in colour.failed_brokers}
+    lost_clusters = {broker for broker in failed if brokers.declared[broker].id in context.origins.members}
+    if (
+        entries
+        and all(map(lost_clusters.isdisjoint, entries.values()))
+        and context.incomplete.isdisjoint(("failures", "failures.tolerate"))
+    ):
         place = Place(next(iter(entries)).document, _PATH, "key")
         help_ = "add `tolerate`, or remove `unprotected`; to accept the cut of a scenario, ignore its MOM506"
         context.drafts.append(empty_requirement(place, "unprotected", phrase("no-tolerated-failure"), help_))

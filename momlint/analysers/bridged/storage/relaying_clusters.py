@@ -1,0 +1,60 @@
+"""Finds the declared clusters that may lie on the way of a route, in normal operation or after any failure.
+
+The search ignores filters, so it may find too many. `store_detours` decides whether a route needs one of them.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import product
+
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.base.search import reachable
+from momlint.model.topology.membership import declared_members
+from momlint.model.topology.takeover import Role, targets_of
+
+
+def possible_steps(relay: Relay) -> Iterator[tuple[int, int, int]]:
+    """Yield the tail, the head and the link of each arc, also at each standby address of its ends."""
+    for arc in relay.arcs:
+        standbys = dict(relay.topology.links[arc.link].alternatives)
+        tails = (arc.tail, *standbys.get(arc.tail, ()))
+        heads = (arc.head, *standbys.get(arc.head, ()))
+        for tail, head in product(tails, heads):
+            yield tail, head, arc.link
+
+
+class RelayingClusters:
+    """The clusters of one topology that can pass on what they receive."""
+
+    def __init__(self, relay: Relay) -> None:
+        self._takeover = relay.topology.takeover
+        self._heads: dict[int, set[int]] = defaultdict(set)
+        self._tails: dict[int, set[int]] = defaultdict(set)
+        for tail, head, _ in possible_steps(relay):
+            self._heads[tail].add(head)
+            self._tails[head].add(tail)
+        self._relaying = {
+            broker for broker in declared_members(relay.topology) if self._heads[broker] and self._tails[broker]
+        }
+        # A message that returns from a dead end is new only under another name, and MirrorMaker returns none.
+        may_rename = any(
+            entry.add or entry.strip or entry.to for link in relay.topology.links for entry in link.filters or ()
+        )
+        if not may_rename or relay.topology.product == "kafka":
+            self._relaying = {broker for broker in self._relaying if len(self._heads[broker] | self._tails[broker]) > 1}
+
+    def of(self, requirement: Requirement) -> list[int]:
+        """Return the clusters between the ends of a requirement. Those of its own clients count as ends."""
+        subscribers = [subscriber.broker for subscriber in requirement.subscribers]
+        between = self._relaying.difference(requirement.publishers, subscribers)
+        if between:
+            between &= self._reachable(requirement.publishers, "publishers", self._heads)
+            between &= self._reachable(subscribers, "subscribers", self._tails)
+        return sorted(between)
+
+    def _reachable(self, homes: Iterable[int], role: Role, neighbours: Mapping[int, set[int]]) -> set[int]:
+        servers = {server for home in homes for server in (home, *targets_of(self._takeover, home, role))}
+        return set(reachable(servers, neighbours.__getitem__))
