@@ -10,7 +10,6 @@ from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.suggestions.current_flows import SuggestedFlow, current_flows, exact_flows
-from momlint.analysers.routed.competition import Routers
 from momlint.base.access import Access, reason
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
@@ -375,11 +374,9 @@ def _router_flows(topology: Topology, taken: Collection[str]) -> list[SuggestedF
         return []
     routers = tuple(sorted(link_counts))
     key = f"{_ANY_ADDRESS}-{len(taken) + 1}" if _ANY_ADDRESS in taken else _ANY_ADDRESS
-    if Routers(topology).competition(key, routers, routers):
-        # The address is not multicast, so only a single subscriber gets every message.
-        hub = max(routers, key=lambda router: link_counts[router])
-        return [SuggestedFlow(key, routers, (hub,))]
-    return [SuggestedFlow(key, routers, routers)]
+    # Several subscribers would compete for each message, unless the address is multicast.
+    hub = max(routers, key=lambda router: link_counts[router])
+    return [SuggestedFlow(key, routers, (hub,))]
 
 
 def _entry(flow: SuggestedFlow, names: Sequence[str], *, may_label: bool) -> DraftedTopic:
