@@ -22,6 +22,7 @@ def promise_changes(old: OpenedTopology, successors: Sequence[OpenedTopology]) -
 def entry_changes(old: OpenedTopology, new: OpenedTopology) -> list[EntryChange]:
     """Return the brokers that only one version has. Add the links if the files do not spell them out."""
     changes = [*_only_in(old, new, "removed"), *_only_in(new, old, "added")]
+    changes += (*_members_only_in(old, new, "removed"), *_members_only_in(new, old, "added"))
     is_expanded = old.topology.is_expanded or new.topology.is_expanded
     return [change for change in changes if is_expanded or change.noun == "broker"]
 
@@ -33,6 +34,17 @@ def entry_labels(*versions: OpenedTopology) -> dict[str, str]:
         for entry in broker_entries(version.loaded):
             labels |= {version.brokers[broker]: entry.label for broker in entry.members}
     return labels
+
+
+def _members_only_in(
+    own: OpenedTopology, other: OpenedTopology, change: Literal["added", "removed"]
+) -> Iterator[EntryChange]:
+    """Yield the members that one version adds to a broker of both."""
+    for cluster, members in own.loaded.origins.members.items():
+        known = {member.name for member in other.loaded.origins.members.get(cluster, ())}
+        names = tuple(member.name for member in members if member.name not in known)
+        if names and cluster in other.brokers:
+            yield EntryChange(change, "broker", cluster, names)
 
 
 def _only_in(own: OpenedTopology, other: OpenedTopology, change: Literal["added", "removed"]) -> Iterator[EntryChange]:

@@ -1,0 +1,113 @@
+"""`design: true` compares the sizes of clusters and the copies of topics with the deployment."""
+
+import pytest
+
+from tests.support.repositories import check, codes, verdict, write
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
+
+CLUSTER = """\
+apiVersion: kafka.strimzi.io/v1
+kind: Kafka
+metadata: {name: NAME}
+spec:
+  kafka:
+    listeners: [{name: plain, port: 9092, type: internal, tls: false}]
+    config: {default.replication.factor: 3, min.insync.replicas: 2}
+  entityOperator: {topicOperator: {}}
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaNodePool
+metadata: {name: NAME-nodes, labels: {strimzi.io/cluster: NAME}}
+spec:
+  replicas: 3
+  roles: [broker, controller]
+  storage: {type: persistent-claim, size: 1Gi}
+"""
+MIRROR = """\
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaMirrorMaker2
+metadata: {name: mirror}
+spec:
+  replicas: 1
+  target:
+    alias: west
+    bootstrapServers: west-kafka-bootstrap:9092
+    groupId: mirror
+    configStorageTopic: __mirror-config
+    offsetStorageTopic: __mirror-offsets
+    statusStorageTopic: __mirror-status
+  mirrors:
+    - source: {alias: east, bootstrapServers: "east-kafka-bootstrap:9092"}
+      topicsPattern: orders
+      sourceConnector:
+        config: {replication.factor: 3}
+"""
+DESIGN = """\
+momlint: 1
+deployment: .
+design: true
+routing: {product: kafka}
+brokers:
+  "{r}-{n}": {for_each: {r: [east, west], n: 1..3}, cluster: "{r}", site: "{r}", zone: "{r}-{n}"}
+links: [{from: east, to: west, topics: [orders]}]
+topics:
+  orders: {publishers: [east], subscribers: [east], arrives_as: "*orders", durable: true,
+           replicas: 3, min_insync_replicas: 2}
+failures:
+  tolerate: {sites: 1}
+  takeover: {east: [west]}
+"""
+FILES = {
+    "east.yaml": CLUSTER.replace("NAME", "east"),
+    "west.yaml": CLUSTER.replace("NAME", "west"),
+    "mirror.yaml": MIRROR,
+    "topology.yaml": DESIGN,
+}
+
+
+def after_edit(file, old, new):
+    assert old in FILES[file]
+    write(FILES | {file: FILES[file].replace(old, new)})
+    return check()
+
+
+def test_a_matching_deployment_is_proved_apart_from_its_placement():
+    write(FILES)
+    report = check()
+    assert not report.summary.errors, [finding.message for finding in report.findings]
+    assert verdict(report).startswith("Proved")
+    assert "designed-members" in {limit.name for limit in report.verdict.limits}
+
+
+@pytest.mark.parametrize(
+    ("file", "old", "new", "difference"),
+    [
+        ("west.yaml", "  replicas: 3", "  replicas: 5", "`west` has 5 members that hold messages instead of 3"),
+        ("west.yaml", "  replicas: 3", "  replicas: 5", "`west` has 5 controllers instead of 3"),
+        ("east.yaml", "factor: 3", "factor: 2", "`orders` of `east` has 2 copies instead of 3"),
+        ("east.yaml", "insync.replicas: 2", "insync.replicas: 1", "needs 1 copy for a write instead of 2"),
+        ("mirror.yaml", "{replication.factor: 3}", "{}", "of `west` has 2 copies instead of 3"),
+    ],
+)
+def test_a_difference_is_reported_in_the_deployed_file(file, old, new, difference):
+    findings = [finding for finding in after_edit(file, old, new).findings if finding.code == "MOM855"]
+    assert {finding.file for finding in findings} == {file}
+    assert difference in "\n".join(finding.message for finding in findings)
+
+
+def test_the_deployed_standby_needs_the_topic_too():
+    assert "MOM820 error" in codes(after_edit("topology.yaml", ' arrives_as: "*orders",', ""))
+
+
+def test_sites_cannot_divide_a_deployed_cluster():
+    report = after_edit("topology.yaml", 'site: "{r}"', 'site: "dc{n}"')
+    assert [finding.reason for finding in report.findings if finding.code == "MOM102"] == ["tolerate-key-selects-cluster"]
+
+
+def test_the_deployment_decides_the_zones():
+    assert "MOM504 error" in codes(after_edit("topology.yaml", "sites: 1", "zones: 1"))
+
+
+def test_a_deployed_cluster_that_is_lost_with_its_site_needs_a_failover_target():
+    assert "MOM409 error" in codes(after_edit("topology.yaml", "  takeover: {east: [west]}\n", ""))
