@@ -7,7 +7,7 @@ members and zones to ask whether the clients survive. ``unprotected`` accepts th
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence, Set
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -34,7 +34,9 @@ class ClientLosses:
     def __init__(self, topology: Topology) -> None:
         self._topology = topology
         self._losses = BrokerLosses(topology)
-        self._members = declared_members(topology)
+        # With a deployment, only the sites of the written members count.
+        with_sites = (number for number, broker in enumerate(topology.brokers) if broker.member_sites)
+        self._members = {*declared_members(topology), *with_sites}
         self._accepted = {cluster.name for cluster in topology.clusters if cluster.is_unprotected}
         #: The group of the zone of each plain broker.
         self._zones: dict[int, int] = {}
@@ -68,6 +70,19 @@ class ClientLosses:
             return False
         return self._losses.colour(down) is None and self.other_tolerated(down) is None
 
+    def without_exemption(self, down: Set[int], members: Collection[str]) -> set[int]:
+        """Return those of the failed brokers whose clients need a failover target. `members` have failed too."""
+        brokers = set()
+        for broker in down:
+            zone = self._topology.groups[self._zones[broker]] if broker in self._zones else None
+            has_lost_zone = zone is not None and set(zone.brokers) <= down and set(zone.members).issubset(members)
+            if (has_lost_zone or broker in self._members) and not self._is_unprotected(broker):
+                brokers.add(broker)
+        return brokers
+
+    def _is_unprotected(self, broker: int) -> bool:
+        return broker in self._topology.unprotected or self._topology.brokers[broker].id in self._accepted
+
     def findings(self, routes: Iterable[RouteEnds]) -> Iterator[Draft]:
         """Yield a finding for each list of failover targets that a loss exhausts, and for each missing list."""
         topology = self._topology
@@ -82,7 +97,7 @@ class ClientLosses:
                     is_split = broker in topology.takeover and topology.takeover[broker].is_split
                     keys[broker, role if is_split else ROLES[0]].append(route.key)
         for (broker, role), of_clients in sorted(keys.items()):
-            if broker in topology.unprotected or topology.brokers[broker].id in self._accepted:
+            if self._is_unprotected(broker):
                 continue
             down = (broker, *targets_of(topology.takeover, broker, role))
             loss = self.loss(down)

@@ -10,7 +10,7 @@ from momlint.tools.fixing.refactor.renaming import RenameRefused
 from momlint.tools.lsp.completing import names_in, offers
 from momlint.tools.lsp.hovering import on_broker
 from tests.comparison.estates import compared, start_from
-from tests.support.repositories import check, codes, verdict, write
+from tests.support.repositories import check, verdict, write
 from tests.tools.lsp.renaming import opened_of, renamed
 from tests.tools.studio.editing import edited
 
@@ -36,7 +36,7 @@ brokers:
   n2: {cluster: core, zone: b}
   n3: {cluster: core, zone: c}
   van: {zone: d}
-links: [{between: [van, core], kind: leaf}]
+links: [[van, core]]
 topics:
   scans: {publishers: [van], subscribers: [core], replicas: 3}
 failures:
@@ -127,7 +127,7 @@ def test_diff_names_the_members_of_a_cluster_that_becomes_a_plain_broker(run):
     write({"old.yaml": LISTED, "new.yaml": plain})
     output = run("diff", "old.yaml", "new.yaml").out
     assert "the members of `core` are no longer declared" in output
-    assert "`n3`" in output
+    assert "removed 3 brokers of `core`" in output
 
 
 @pytest.mark.parametrize(
@@ -159,9 +159,17 @@ def test_a_certificate_counts_the_copies_and_voters_that_a_zone_takes(run, desig
     assert "2 required stores stay writable" in run("verify", "proof").out
 
 
+@pytest.mark.parametrize(("unprotected", "result"), [("", "lost"), ("  unprotected: [east]\n", "exempt")])
+def test_only_unprotected_exempts_the_routes_of_a_lost_cluster(run, unprotected, result):
+    write({"topology.yaml": REGIONS.replace("  takeover: {east: [west]}\n", unprotected)})
+    query = ("--from", "east", "--to", "east", "--topic", "orders", "--fail", "dc-east", "--format", "json")
+    (requirement,) = json.loads(run("why", "topology.yaml", *query).out)["requirements"]
+    assert requirement["result"] == result
+
+
 def test_the_picture_has_the_members_in_their_zones(run):
     write({"topology.yaml": LISTED})
-    assert run("view", "topology.yaml", "-o", "picture.svg").code == 0
+    assert run("view", "topology.yaml", "--format", "svg", "-o", "picture.svg").code == 0
     picture = Path("picture.svg").read_text()
     for caption in (">zone a<", ">n1<", ">(zone d)<"):
         assert caption in picture
@@ -193,7 +201,7 @@ def test_the_studio_keeps_the_keys():
     after = edited(LISTED, lambda editing: editing.change_broker("van", {"site": "road"}))
     assert after == LISTED.replace("zone: d", "zone: d, site: road")
     write({"topology.yaml": edited(LISTED, lambda editing: editing.add_topic("jobs", ["core"], ["van"]))})
-    assert codes(check("topology.yaml")) == []
+    assert verdict(check("topology.yaml")).startswith("Proved: 2 required routes")
 
 
 def test_the_studio_does_not_take_a_cluster_for_its_first_member():

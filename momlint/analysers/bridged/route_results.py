@@ -31,6 +31,7 @@ from momlint.analysers.bridged.storage.domain_routes import clusters_by_broker, 
 from momlint.analysers.bridged.storage.store_detours import StalledRouteSearch
 from momlint.analysers.bridged.storage.store_outages import Situation, StoreAvailability, situations_of
 from momlint.analysers.bridged.storage.store_trials import Stopper, Stoppers
+from momlint.analysers.lost_clients import ClientLosses
 from momlint.analysers.stores.domains import any_member, domain_outages, judge_store
 from momlint.analysers.stores.outages import Outage, exactly
 from momlint.model.facts.stores import Store
@@ -73,6 +74,8 @@ class ScenarioResults:
     publishers: list[dict[Result, int]] = field(default_factory=list)
     #: A stopped store of each requirement that has one.
     stores: dict[str, Store] = field(default_factory=dict)
+    #: The failed brokers whose clients need a failover target (MOM409).
+    without_exemption: set[int] = field(default_factory=set)
 
     @cached_property
     def refusals(self) -> dict[tuple[str, str], str]:
@@ -120,6 +123,7 @@ class RouteResults(StalledRouteSearch):
             self._count_unlisted(most_blocked)
         self._required = RequiredStores(outcomes.relay)
         self._judge = StoreAvailability(outcomes.relay.topology, Engines(outcomes.engine), outcomes.queries)
+        self._client_losses = ClientLosses(outcomes.relay.topology)
         self._outages = domain_outages(outcomes.relay.topology.tolerate)
         self._default_tolerate = default_tolerate(outcomes.relay.topology)
         self._losable: dict[Tolerate | None, dict[int, Store]] = {}
@@ -162,6 +166,7 @@ class RouteResults(StalledRouteSearch):
     def of(self, scenario: Scenario) -> ScenarioResults:
         """Return the results of a scenario. A colour or ``unprotected`` exempts the routes that it disconnects."""
         results = ScenarioResults(self._verdict_of(scenario))
+        results.without_exemption = self._client_losses.without_exemption(scenario.down, scenario.members)
         if self._repaired is not None:
             repaired = self._repaired._verdict_of(replace(scenario, normal=self._repaired._relay))
             self.undecided += self._repaired.undecided
@@ -224,6 +229,9 @@ class RouteResults(StalledRouteSearch):
             for publisher in members_of(everyone):
                 if self._lost_cluster(routes.route_from(publisher), scenario) is not None:
                     yield "stalled", 1 << publisher
+        if successor is None and routes.subscriber.broker in results.without_exemption:
+            yield "lost", everyone
+        yield "lost", bit_set(broker for broker in results.without_exemption if moved[broker] is None)
         if successor is None:
             yield "exempt", everyone
             return

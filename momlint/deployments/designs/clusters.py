@@ -70,6 +70,7 @@ class ClusterComparison:
             f"deploy {wanted}, or change the members in the design",
             related=[RelatedDraft(members[0].place.key, "designed here")],
             label="differs from the design",
+            data={"broker": name, "found": found},
         )
         return Difference(draft, keys=(("cluster", name),))
 
@@ -118,5 +119,6 @@ class ClusterComparison:
             f"{advice}, or change the design",
             related=[RelatedDraft(stated, "designed here")],
             label="differs from the design",
+            data={"broker": cluster.name, "store": store.name, "key": stated.path[-1]},
         )
         return Difference(draft, keys=((stated.path[-1], location),))

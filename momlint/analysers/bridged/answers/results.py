@@ -142,6 +142,9 @@ class ScenarioAnswers:
             down.append(route.subscriber)
         status = "down" if result == "exempt" and down else self._status(routes, result)
         stop = self._stop(routes, route.publisher, result, dest)
+        if result == "lost" and down:
+            clause = f"the clients of `{self.scenario.normal.names[down[0]]}` have no working failover target"
+            stop = Stop("broker-failed", down[0], dest, clause=clause)
         walks = () if stop is None else (Walk(source, stop=stop),)
         answer = RouteAnswer(status, source, dest, walks, down=tuple(dict.fromkeys(down)))
         return answer._replace(is_cut=result == "exempt" and not down, is_unbound=self._is_unbound(routes))

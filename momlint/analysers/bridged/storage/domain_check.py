@@ -80,11 +80,14 @@ class DomainCheck:
 
     def _check_unplaced_ends(self, judge: DomainAvailability) -> None:
         """Leave the requirements unchecked that have an end outside Kubernetes."""
+        advice = OUTSIDE_KUBERNETES
+        if judge.outage.key == "zones" and not self._relay.topology.partial_topics:
+            advice = "give each broker a `zone`, and each member of a cluster its `cluster` too"
         for number, requirements in self._at.items():
             broker = self._relay.topology.brokers[self._relay.owners[number]]
             if number not in self._cluster_at and not (broker.external and self._cluster_at):
                 keys, why = (entry.topic.name for entry in requirements), phrase("not-on-kubernetes")
-                self._findings.doubt(judge.outage, broker.host or broker.id, keys, why=why, advice=OUTSIDE_KUBERNETES)
+                self._findings.doubt(judge.outage, broker.host or broker.id, keys, why=why, advice=advice)
 
     def _check_cluster(
         self,

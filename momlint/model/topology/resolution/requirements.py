@@ -63,7 +63,8 @@ def report_idle_restarts(context: ResolutionContext, topology: Topology) -> None
 def reject_idle_takeover(context: ResolutionContext, topology: Topology) -> None:
     """Report MOM102 for a ``takeover`` in a bridged topology that can move no client."""
     # A takeover needs a failure: a declared scenario, or a tolerated failure that stops brokers.
-    if topology.takeover and not (topology.colours_declared or topology.may_lose_brokers):
+    may_fail = topology.colours_declared or topology.may_lose_brokers or "failures.tolerate" in context.incomplete
+    if topology.takeover and not may_fail:
         help_ = "add `failures.colours` or `failures.tolerate: {brokers: 1}`, or remove `takeover`"
         place = context.section_places["failures.takeover"]
         context.drafts.append(Draft("MOM102", place, phrase("takeover-without-failure"), help_))

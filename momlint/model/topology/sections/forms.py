@@ -108,7 +108,9 @@ def by_direction_form(value: Any) -> str:
 
 def selector_form(value: Any) -> str:
     """Return the union tag for a selector."""
-    return "\0attributes" if isinstance(value, dict) and value.keys() & SELECTOR_KEYS else "\0broker"
+    # No selector has `zone` or `cluster`, but their error then says what to write.
+    is_selector = isinstance(value, dict) and value.keys() & {*SELECTOR_KEYS, "zone", "cluster"}
+    return "\0attributes" if is_selector else "\0broker"
 
 
 def failing_form(value: Any) -> str:

@@ -88,9 +88,10 @@ _BY_ZONE = MeantKey("tag", "select a cluster by its name, and the brokers of a z
 _COPIES = MeantKey("cluster", f"write `replicas` on each topic, and declare the members, as in {_MEMBERS}")
 _QUORUM_QUEUE = MeantKey(
     "replicas",
-    "write `replicas: 3` for a quorum queue or a replicated stream, and give each member under `brokers` its `cluster`",
+    "under `topics`, write `replicas: 3` for a quorum queue or a stream; under `brokers`, give each node its `cluster`",
     if_routed="name the product, as in `routing: {product: rabbitmq}`, and write `replicas: 3` for a quorum queue",
 )
+_QUEUE_WORDS = "quorum queue_type x_queue_type type kind replica"
 _MACHINES = MeantKey("machines", if_designed="write `brokers`, which counts plain brokers and the members of clusters")
 _WHOLE_CLUSTERS = MeantKey("sites", "give the members of each cluster one `site`, and write `sites: 1`")
 _LABEL = MeantKey("tags", "keep it in a comment, or as a label in `tags`")
@@ -145,7 +146,8 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _ROWS: _ROW_WORDS,
         _DURABLE: _DURABLE_WORDS,
         _DUPLICATES: "allow_duplicate duplicates_allowed dedup deduplicate deduplicated idempotent copie",
-        _QUORUM_QUEUE: "quorum quorum_queue queue queue_type x_queue_type type kind stream jetstream replicated ha",
+        _QUORUM_QUEUE: f"{_QUEUE_WORDS} quorum_queue queue stream jetstream replicated ha",
+        MeantKey("queue", _QUORUM_QUEUE.advice): _QUEUE_WORDS,
         MeantKey("replicas"): "replication_factor replicationfactor replication rf num_replica initial_group_size "
         "x_quorum_initial_group_size",
         MeantKey("min_insync_replicas"): "min_insync_replica min_in_sync_replica min_isr minisr isr",
@@ -154,6 +156,7 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         MeantKey("topic"): "filter subject",
         MeantKey("except"): "exclude",
     },
+    "queues": {MeantKey("consumers", _QUORUM_QUEUE.advice): _QUEUE_WORDS},
     "routing": {MeantKey("product"): "kind vendor"},
     "failures": {
         _UNPROTECTED: "except exclude excluding exempt ignore skip without unprotected",
