@@ -132,7 +132,11 @@ def test_diff_names_the_members_of_a_cluster_that_becomes_a_plain_broker(run):
 
 @pytest.mark.parametrize(
     ("old", "new", "code"),
-    [("replicas: 3", "replicas: 2", "MOM504"), ("1..3", "1..2", "MOM504"), ("from: east, to: west", "from: west, to: east", "MOM820")],
+    [
+        ("replicas: 3", "replicas: 2", "MOM504"),
+        ("1..3", "1..2", "MOM504"),
+        ("from: east, to: west", "from: west, to: east", "MOM820"),
+    ],
 )
 def test_base_fails_a_change_that_loses_the_proof(old, new, code):
     durable = REGIONS.replace("replicas: 3", "durable: true, replicas: 3")
@@ -150,7 +154,9 @@ def test_the_long_form_keeps_the_members(run, design):
     assert verdict(check("topology.yaml")) == before
 
 
-@pytest.mark.parametrize(("design", "counts"), [("regions", [[3, 2, 1], [3, 2, 1]]), ("supercluster", [[3, 2, 1], [9, 5, 3]])])
+@pytest.mark.parametrize(
+    ("design", "counts"), [("regions", [[3, 2, 1], [3, 2, 1]]), ("supercluster", [[3, 2, 1], [9, 5, 3]])]
+)
 def test_a_certificate_counts_the_copies_and_voters_that_a_zone_takes(run, design, counts):
     write({"topology.yaml": DESIGNS[design]})
     assert run("check", "topology.yaml", "--certificate", "proof").code == 0

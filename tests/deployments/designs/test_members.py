@@ -102,7 +102,9 @@ def test_the_deployed_standby_needs_the_topic_too():
 
 def test_sites_cannot_divide_a_deployed_cluster():
     report = after_edit("topology.yaml", 'site: "{r}"', 'site: "dc{n}"')
-    assert [finding.reason for finding in report.findings if finding.code == "MOM102"] == ["tolerate-key-selects-cluster"]
+    assert [finding.reason for finding in report.findings if finding.code == "MOM102"] == [
+        "tolerate-key-selects-cluster"
+    ]
 
 
 def test_the_deployment_decides_the_zones():
