@@ -8,6 +8,7 @@ from itertools import combinations
 from tests.reference.clusters import ClusterReference, faults_of
 
 PRODUCTS = "kafka", "rabbitmq", "nats"
+SUBJECTS = "any", "any", "relays", "standby", "overlap"
 NAMES = "east", "north", "south", "west"
 #: A topic, a filter that overlaps it, and an unrelated topic. MirrorMaker would skip some names under `order*`.
 TOPICS = {
@@ -52,18 +53,23 @@ def generate(product, seed):
 @lru_cache(maxsize=len(PRODUCTS))
 def _sound(product, number):
     draw = random.Random(f"{product} {number}")
-    # These stay fixed between the attempts. Otherwise most sound designs would be the simplest ones.
-    names = NAMES[: draw.choice((1, 2, 2, 3, 3, 4, 4))]
-    has_standby = len(names) > 1 and draw.random() < 0.3
-    entry_count = draw.choice((1, 1, 2))
+    # The subject stays fixed between the attempts. Otherwise most sound designs would be the simplest ones.
+    subject = draw.choice(SUBJECTS)
+    size = len(NAMES) if subject == "relays" else draw.randint(1 if subject == "any" else 2, len(NAMES))
+    topics = TOPICS[product][:2] if subject == "overlap" else draw.sample(TOPICS[product], draw.choice((1, 1, 2)))
     while True:
-        design = {"momlint": 1, "routing": {"product": product}, "brokers": _brokers(product, names, draw)}
-        if len(names) > 1:
+        design = {"momlint": 1, "routing": {"product": product}, "brokers": _brokers(product, NAMES[:size], draw)}
+        if size > 1:
             design["links"] = _nats_links(design, draw) if product == "nats" else _one_way_links(design, draw)
-        design["topics"] = {topic: _entry(design, topic, draw) for topic in draw.sample(TOPICS[product], entry_count)}
+        design["topics"] = {topic: _entry(design, topic, draw) for topic in topics}
+        first_entry = design["topics"][topics[0]]
+        if subject == "relays":
+            first_entry.update(publishers=["east"], subscribers=["west"])
+        elif subject == "standby":
+            first_entry["durable"] = True
         design["failures"] = _failures(design, draw)
         _provide_for_lost_clients(design, draw)
-        if has_standby and "takeover" not in design["failures"]:
+        if subject == "standby" and first_entry["subscribers"][0] not in design["failures"].get("takeover", ()):
             continue
         if not any(faults_of(design)):
             return design
@@ -148,6 +154,9 @@ def _nats_links(design, draw):
         if name not in joined:
             links.append({"id": f"leaf-{name}", "between": [name, draw.choice(joined)], "kind": "leaf"})
             joined.append(name)
+    for link in links:
+        if link["kind"] == "leaf" and draw.random() < 0.5:
+            link["durable"] = True  # A JetStream source carries the topics.
     return links
 
 
@@ -172,7 +181,7 @@ def _entry(design, topic, draw):
 def _numbers(design, draw):
     if draw.random() < 0.07:
         return {}
-    numbers = {"replicas": draw.choice((1, 2, 3, 3, 3, 3, 4, 5))}
+    numbers = {"replicas": draw.choice((1, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 6))}
     if design["routing"]["product"] == "kafka" and draw.random() < 0.8:
         numbers["min_insync_replicas"] = min(draw.choice((1, 2, 2, 2, 3)), numbers["replicas"])
     return numbers
@@ -268,6 +277,16 @@ def _narrow_link(design, draw):
         draw.choice(design["links"])["topics"] = [draw.choice(TOPICS[product])]
 
 
+def _change_target(design, draw):
+    """Send the publishers of a broker to another target, or its subscribers, or both."""
+    takeover = design["failures"].get("takeover")
+    if takeover:
+        name, targets = draw.choice([*takeover.items()])
+        others = [draw.choice([other for other in _names_of(design) if other != name])]
+        splits = {"publishers": targets, "subscribers": others}, {"publishers": others, "subscribers": targets}
+        takeover[name] = draw.choice((others, *splits))
+
+
 def _require_earlier_messages(design, draw):
     entry = draw.choice([*design["topics"].values()])
     if "takeover" in design["failures"]:
@@ -285,5 +304,6 @@ EDITS = (
     _add_colour,
     _remove_provision,
     _narrow_link,
-    *[_require_earlier_messages] * 3,
+    _change_target,
+    *[_require_earlier_messages] * 2,
 )

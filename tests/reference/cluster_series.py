@@ -12,8 +12,8 @@ from itertools import product
 from tests.reference.bridged_comparison import KINDS, check, entry_states, text_of
 from tests.reference.bridged_generator import is_reduced
 from tests.reference.cluster_generator import PRODUCTS, generate
+from tests.reference.cluster_stores import clusters_of, placements
 from tests.reference.clusters import faults_of
-from tests.reference.confirmations import confirmation_of
 from tests.reference.shrinking import shrunk
 
 #: The code and severity of a finding → the kinds of fault that it can report.
@@ -22,7 +22,9 @@ CLUSTER_KINDS = KINDS | {
     ("MOM820", "error"): {"empty-standby", "not-durable"},
 }
 #: Warnings about a part of the file that has no effect. The reference does not define them.
-ADVICE = {("MOM205", "warning"), ("MOM503", "warning")}
+ADVICE = {("MOM205", "warning"), ("MOM503", "warning"), ("MOM805", "warning")}
+#: z3 itself decides this query, which is about links and whole brokers. It must confirm all others.
+SOLVED_ALONE = "the tolerated failures, which the solver alone decided"
 #: One mistake gets one finding. So a kind of fault needs none beside a finding of these kinds.
 HIDDEN_BY = {
     "core-cut": {"loss", "cut", "stranded"},
@@ -37,7 +39,9 @@ def disagreements(design, report):
     if report.verdict.status == "proved":
         if faults:
             return [f"false proof: {' and '.join(sorted(expected))}"]
-        return [] if confirmation_of(report) == "confirmed" else ["z3 did not confirm the proof"]
+        proof = report.proof
+        solved = proof.decided_twice + proof.unconfirmed.count(SOLVED_ALONE)
+        return [] if solved == proof.questions else ["z3 did not confirm the proof"]
     lines = [f"failure: {failure}" for failure in report.failures]
     findings = {(finding.code, finding.severity.value) for finding in report.findings if finding.severity != "note"}
     reported = set()
@@ -47,9 +51,23 @@ def disagreements(design, report):
         if kinds.isdisjoint(expected):
             lines.append(f"false {code} {severity}")
     lines += [f"missed {kind}" for kind in sorted(expected - reported) if reported.isdisjoint(HIDDEN_BY.get(kind, ()))]
+    lines += _wrong_examples(design, report)
     if not (faults or findings):
         lines.append(f"a sound design is {report.verdict.status.value}")
     return lines or sorted({*_entry_disagreements(design, report, faults)})
+
+
+def _wrong_examples(design, report):
+    """Yield a line for each finding whose placement is not permitted, or keeps enough copies in its failure."""
+    clusters = clusters_of(design)
+    for finding in report.findings:
+        if finding.code == "MOM504" and finding.data.get("placement"):
+            cluster = clusters[finding.data["cluster"]]
+            holders = frozenset(finding.data["placement"])
+            if holders != cluster.voters and holders not in placements(cluster, len(holders)):
+                yield "a finding names an impossible placement"
+            if len(holders.difference(finding.data["failed"])) >= finding.data["needs"]:
+                yield "a finding names a placement that survives"
 
 
 def _entry_disagreements(design, report, faults):

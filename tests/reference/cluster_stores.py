@@ -21,16 +21,9 @@ class Cluster(NamedTuple):
     #: The members of which a majority must work. For NATS, they include those of the whole supercluster.
     voters: frozenset
 
-    @property
-    def capacity(self):
-        """Return the most copies that a store can have here."""
-        if self.product == "nats":
-            return min(len(self.racks or self.holders), MAX_STREAM_COPIES)
-        return len(self.holders)
-
     def refuses(self, entry):
         """Return whether a publisher cannot create the store of an entry here."""
-        return self.product != "rabbitmq" and entry.get("replicas", 1) > self.capacity
+        return self.product != "rabbitmq" and entry.get("replicas", 1) > len(self.holders)
 
     def is_writable(self, entry, down):
         """Return whether the store of an entry accepts a write under every placement, while some members are down."""
@@ -38,9 +31,10 @@ class Cluster(NamedTuple):
             return True  # Core NATS has no stream, and needs no quorum.
         if len(self.voters - down) < majority(len(self.voters)):
             return False
-        copies = min(entry.get("replicas", 1), self.capacity)
+        copies = min(entry.get("replicas", 1), len(self.holders))
         needed = min(entry.get("min_insync_replicas", 1), copies) if self.product == "kafka" else majority(copies)
-        return all(len(placement - down) >= needed for placement in placements(self, copies))
+        permitted = placements(self, copies)
+        return bool(permitted) and all(len(placement - down) >= needed for placement in permitted)
 
 
 def majority(count):
@@ -50,6 +44,8 @@ def majority(count):
 @cache
 def placements(cluster, copies):
     """Return each set of members on which the product may put the copies of a store."""
+    if cluster.product == "nats" and copies > MAX_STREAM_COPIES:
+        return frozenset()
     if not cluster.racks:
         return frozenset(map(frozenset, combinations(cluster.holders, copies)))
     found = set()
