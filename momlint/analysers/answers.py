@@ -129,6 +129,8 @@ class Scenario(NamedTuple):
     intolerant: frozenset[str | None] = frozenset()
     #: Whether the user has written a colour for it. That binds every entry.
     is_written: bool = False
+    #: Those of `names` that are zones.
+    zones: tuple[str, ...] = ()
 
     @property
     def unbound(self) -> frozenset[str | None]:

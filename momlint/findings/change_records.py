@@ -99,7 +99,7 @@ class EntryChange(NamedTuple):
     """The brokers or links of one written `entry` that only one version has."""
 
     change: Literal["added", "removed"]
-    noun: Literal["broker", "link"]
+    noun: Literal["broker", "link", "member"]
     entry: str
     names: tuple[str, ...]
 

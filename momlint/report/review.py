@@ -203,6 +203,7 @@ def _blocks(review: Review) -> Iterator[tuple[str, list[str]]]:
         nodes = (("added", deployment.added), ("removed", deployment.removed))
         noun = _noun_for([*deployment.added, *deployment.removed], deployment)
         lines = [f"{verb} {_nodes_phrase(names, deployment)}" for verb, names in nodes if names]
+        lines += [entry_sentence(change) for change in deployment.entries if change.noun == "member"]
         blocks.append((f"{noun.plural.capitalize()} in `{deployment.name}`", lines))
         links = [entry_sentence(change) for change in deployment.entries if change.noun == "link"]
         blocks.append((f"Links in `{deployment.name}`", links))

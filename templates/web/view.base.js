@@ -127,7 +127,8 @@ function failedNames(state) {
 }
 function stateName(state) {
   const elements = [...state.links.map((one) => estate.links[one].id), ...state.brokers.map(brokerName), ...failedMembers(state)];
-  const failed = state.kind === "promised" && state.failed ? state.failed : elements;
+  const withNoun = (name) => (state.zones?.includes(name) ? `zone ${name}` : name);
+  const failed = state.kind === "promised" && state.failed ? state.failed.map(withNoun) : elements;
   const what = failed.length ? `${listed(failed)} failed` : "no failures";
   return state.kind === "colour" ? `${state.name}: ${what}` : what;
 }

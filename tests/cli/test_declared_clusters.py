@@ -108,7 +108,7 @@ def test_fail_takes_a_member_a_zone_or_a_site(run, command, design, route, faile
         ("among", "brokers: 3", "brokers: 2", "the loss of any 3 brokers"),
         ("routers", "{zone: b}", "{}", "former members of `b`"),
         ("listed", ", replicas: 3", "", "no stream is checked for `scans`"),
-        ("listed", "failures:", "failures:\n  unprotected: [core]", "`core`"),
+        ("listed", "[n1]}", "[core]}\n  unprotected: [core]", "`core`"),
         ("regions", '"{r}-{n}"', '"kafka-{r}{n}"', None),
         ("regions", "1..3", "1..5", None),
         ("supercluster", '"az{n}"', '"{r}-az{n}"', None),
@@ -127,7 +127,7 @@ def test_diff_names_the_members_of_a_cluster_that_becomes_a_plain_broker(run):
     write({"old.yaml": LISTED, "new.yaml": plain})
     output = run("diff", "old.yaml", "new.yaml").out
     assert "the members of `core` are no longer declared" in output
-    assert "removed 3 brokers of `core`" in output
+    assert "removed 3 members of `core`" in output
 
 
 @pytest.mark.parametrize(
@@ -175,7 +175,7 @@ def test_only_unprotected_exempts_the_routes_of_a_lost_cluster(run, unprotected,
 
 def test_the_picture_has_the_members_in_their_zones(run):
     write({"topology.yaml": LISTED})
-    assert run("view", "topology.yaml", "--format", "svg", "-o", "picture.svg").code == 0
+    assert run("view", "topology.yaml", "--svg", "-o", "picture.svg").code == 0
     picture = Path("picture.svg").read_text()
     for caption in (">zone a<", ">n1<", ">(zone d)<"):
         assert caption in picture

@@ -187,8 +187,8 @@ class FailureComparison:
         return all(is_tolerated(replace(self._new, tolerate=level), links, brokers, members) for level in levels)
 
     def _newly_unprotected(self) -> Iterator[Weakening]:
-        # For a cluster, `unprotected` also accepts the loss in a scenario.
-        if not (self._before.has_failures or (self._members and self._old.may_lose_brokers)):
+        if not self._before.has_failures:
+            yield from self._newly_accepted_clusters()
             return
         known = self._brokers(self._before.unprotected)
         added = {place: set(brokers) - known for place, brokers in self._after.unprotected_entries.items()}
@@ -197,6 +197,14 @@ class FailureComparison:
             message = phrase("newly-unprotected", brokers=listed(names))
             location = location_of(self._new_loaded, places[0])
             yield Weakening("new-exception", message, location, "unprotected", len(names))
+
+    def _newly_accepted_clusters(self) -> Iterator[Weakening]:
+        """Yield the clusters whose loss in a scenario ``unprotected`` newly accepts. That needs no ``tolerate``."""
+        protected = {cluster.name for cluster in self._old.clusters if not cluster.is_unprotected}
+        names = [cluster.name for cluster in self._new.clusters if cluster.is_unprotected and cluster.name in protected]
+        if names and self._old.may_lose_brokers:
+            message = phrase("newly-unprotected", brokers=listed(names))
+            yield Weakening("new-exception", message, self._section("failures.unprotected"), "unprotected", len(names))
 
     def _lost_takeovers(self) -> Iterator[Weakening]:
         """Yield the brokers whose clients no longer move, which exempts their routes while they are down."""

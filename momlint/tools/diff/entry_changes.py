@@ -24,7 +24,7 @@ def entry_changes(old: OpenedTopology, new: OpenedTopology) -> list[EntryChange]
     changes = [*_only_in(old, new, "removed"), *_only_in(new, old, "added")]
     changes += (*_members_only_in(old, new, "removed"), *_members_only_in(new, old, "added"))
     is_expanded = old.topology.is_expanded or new.topology.is_expanded
-    return [change for change in changes if is_expanded or change.noun == "broker"]
+    return [change for change in changes if is_expanded or change.noun != "link"]
 
 
 def entry_labels(*versions: OpenedTopology) -> dict[str, str]:
@@ -44,7 +44,7 @@ def _members_only_in(
         known = {member.name for member in other.loaded.origins.members.get(cluster, ())}
         names = tuple(member.name for member in members if member.name not in known)
         if names and cluster in other.brokers:
-            yield EntryChange(change, "broker", cluster, names)
+            yield EntryChange(change, "member", cluster, names)
 
 
 def _only_in(own: OpenedTopology, other: OpenedTopology, change: Literal["added", "removed"]) -> Iterator[EntryChange]:

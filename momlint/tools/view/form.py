@@ -370,6 +370,8 @@ class DrawnScenario(NamedTuple):
     is_tolerated: bool = False
     #: The keys of the entries that need not survive it.
     unbound: frozenset[str | None] = frozenset()
+    #: Those of `failed` that are zones.
+    zones: tuple[str, ...] = ()
 
 
 class DrawnPath(NamedTuple):

@@ -171,7 +171,8 @@ def _caption(
     characters = int((width - 2 * _MARGIN) / CHARACTER)
     message = textwrap.shorten(finding.message.replace("`", ""), _MAX_MESSAGE, placeholder=" …")
     headline = f"{finding.code} at {finding.file}:{finding.span.start.line}: {message}"
-    failed = [*failure.failed] or [picture.links[link].id for link in failure.links]
+    failed = [f"zone {name}" if name in failure.zones else name for name in failure.failed]
+    failed = failed or [picture.links[link].id for link in failure.links]
     if not failure.failed:
         failed += (picture.brokers[broker].id for broker in failure.brokers)
     details = f"Failed: {listed(failed, 6, plain=True)}. {case.says}" if failed else case.says

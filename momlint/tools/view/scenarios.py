@@ -42,4 +42,5 @@ def state_of(
         failed=scenario.names,
         is_tolerated=kind == "promised",
         unbound=scenario.unbound,
+        zones=scenario.zones,
     )

@@ -101,7 +101,7 @@ def test_a_later_target_counts_only_if_a_failure_reaches_it(failures, empty):
 
 def test_a_nats_link_fills_a_standby_only_as_an_assumed_source():
     report = checked("{between: [east, west], kind: gateway, durable: true}", product="nats")
-    assert "jetstream-source" in {assumption.name for assumption in report.verdict.assumptions}
+    assert "jetstream-source" in {assumption.condition for assumption in report.verdict.assumptions}
 
 
 def test_an_entry_that_tolerates_no_lost_broker_needs_no_copy():

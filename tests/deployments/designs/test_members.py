@@ -24,6 +24,13 @@ spec:
   roles: [broker, controller]
   storage: {type: persistent-claim, size: 1Gi}
 """
+CONTROLLERS = """\
+---
+apiVersion: kafka.strimzi.io/v1
+kind: KafkaNodePool
+metadata: {name: voters, labels: {strimzi.io/cluster: west}}
+spec: {replicas: 2, roles: [controller], storage: {type: persistent-claim, size: 1Gi}}
+"""
 MIRROR = """\
 apiVersion: kafka.strimzi.io/v1
 kind: KafkaMirrorMaker2
@@ -84,7 +91,7 @@ def test_a_matching_deployment_is_proved_apart_from_its_placement():
     ("file", "old", "new", "difference"),
     [
         ("west.yaml", "  replicas: 3", "  replicas: 5", "`west` has 5 members that hold messages instead of 3"),
-        ("west.yaml", "  replicas: 3", "  replicas: 5", "`west` has 5 controllers instead of 3"),
+        ("west.yaml", "1Gi}\n", "1Gi}\n" + CONTROLLERS, "`west` has 5 controllers instead of 3"),
         ("east.yaml", "factor: 3", "factor: 2", "`orders` of `east` has 2 copies instead of 3"),
         ("east.yaml", "insync.replicas: 2", "insync.replicas: 1", "needs 1 copy for a write instead of 2"),
         ("mirror.yaml", "{replication.factor: 3}", "{}", "of `west` has 2 copies instead of 3"),

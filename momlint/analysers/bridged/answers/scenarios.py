@@ -68,6 +68,7 @@ class Scenarios:
         links = (arc.link for arc in self.relay.arcs if arc.is_cut(units))
         takeovers = ((broker, takeover) for broker in sorted(down) for takeover in scenario.moved.takeovers(broker))
         intolerant, is_written = self._binding(scenario)
+        groups = [self.topology.groups[unit.group] for unit in scenario.failed if unit.group is not None]
         return Scenario(
             Failure.of(links, down),
             colour=None if scenario.colour is None else self.topology.colours.index(scenario.colour),
@@ -78,6 +79,7 @@ class Scenarios:
             units=scenario.failed,
             intolerant=intolerant,
             is_written=is_written,
+            zones=tuple(group.name for group in groups if group.noun == "zone"),
         )
 
     def requires(self, scenario: scenarios.Scenario) -> bool:

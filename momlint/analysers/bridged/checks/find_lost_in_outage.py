@@ -48,7 +48,7 @@ def check_standbys(context: BridgedContext) -> list[Draft]:
     from momlint.analysers.bridged.storage.empty_standbys import StandbySearch
     from momlint.analysers.bridged.storage.standby_findings import standby_findings
 
-    if context.verdict is None or context.topology.incomplete:
+    if context.verdict is None or context.topology.incomplete & {"brokers", "links", "failures.takeover"}:
         return []
     outcomes = context.outcomes
     search = StandbySearch(outcomes.relay, context.loaded.origins.members)
@@ -66,8 +66,8 @@ def check_standbys(context: BridgedContext) -> list[Draft]:
             copy = f"{loss.requirement.label} at {outcomes.relay.names[failover.target]}"
             context.not_covered.add(Limit("empty-standby", (copy,)))
 
-    if durable.requirements and context.topology.syntax != "kafka":
-        context.assumed.add("standby-subscriptions")
+    if durable.requirements:
+        context.assumed.update(search.assumptions())
     standbys = search.empty_standbys(durable, outcomes, context.verdict)
     context.ledger.violate("MOM820", (standby.loss.requirement.topic.name for standby in standbys))
     return [*standby_findings(outcomes.relay, search.copying, standbys)]

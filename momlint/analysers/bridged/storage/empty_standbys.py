@@ -23,7 +23,8 @@ from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.broker_losses import BrokerLosses
 from momlint.base.phrasing import phrase
-from momlint.model.topology.resolved import Tolerate, Topic
+from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.topology.resolved import Tolerate, Topic, Topology
 from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.takeover import targets_of
 
@@ -104,6 +105,13 @@ class StandbySearch:
                 standbys.append(EmptyStandby(failover, loss._replace(publishers=publishers)))
         return standbys
 
+    def assumptions(self) -> Iterator[str]:
+        """Yield the conditions under which a standby keeps the messages that reach it."""
+        if self._topology.syntax != "kafka":
+            yield "standby-subscriptions"
+        if lacks_backlogs(self._topology) and any(link.durable for link in self._topology.links):
+            yield "jetstream-source"
+
     def _moves(self, requirement: Requirement) -> Iterator[tuple[Subscriber, Failover]]:
         if requirement.entry is None:
             return
@@ -145,9 +153,14 @@ def _with_subscriptions(relay: Relay, probes: Probes) -> Relay:
     return replace(relay, wanted=tuple(wanted))
 
 
+def lacks_backlogs(topology: Topology) -> bool:
+    """Return whether the links of a design's product store nothing, like those of core NATS."""
+    return topology.product is not None and FORWARDING[topology.product].backlog == "absent"
+
+
 def _with_copying_links(relay: Relay) -> Relay:
-    """Remove the links of core NATS, which store nothing. With ``durable``, a link stands for a JetStream source."""
-    if relay.topology.product != "nats":
+    """Remove the links between clusters that store nothing. With ``durable``, a link stands for a JetStream source."""
+    if not lacks_backlogs(relay.topology):
         return relay
     links = relay.topology.links
     return relay.with_arcs([arc for arc in relay.arcs if links[arc.link].durable or links[arc.link].kind == "route"])

@@ -13,7 +13,7 @@ from momlint.analysers.bridged.matching.patterns import TopicSets, whole
 from momlint.analysers.bridged.model.finding_limits import within_limit
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.search.arrivals import members_of
-from momlint.analysers.bridged.storage.empty_standbys import EmptyStandby
+from momlint.analysers.bridged.storage.empty_standbys import EmptyStandby, lacks_backlogs
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 
@@ -94,7 +94,7 @@ def _edit(relay: Relay, copying: Relay, fault: _Fault, standbys: Sequence[EmptyS
         if relay.topology.links[direct.link].kind != "identity":
             advice += _renaming_advice(relay, fault, standbys[0])
         return _Edit(direct.place, "does not forward the topic", advice)
-    if relay.topology.product == "nats":
+    if lacks_backlogs(relay.topology):
         advice = (
             f"give the stream at `{target}` a JetStream source at `{source}`, and state that with `durable: true` on "
             "the links between them"
