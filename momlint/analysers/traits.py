@@ -19,7 +19,13 @@ if TYPE_CHECKING:
 #: The fields of a broker, and of a link, that matter in no topology.
 IRRELEVANT_OF_BROKERS: Final = {
     "it is a name or a location": ("id", "place", "config_place", "address"),
-    "resolution has applied it to the selectors, the failures and loop detection": ("site", "tags", "host"),
+    "resolution has applied it to the selectors, the failures and loop detection": (
+        "site",
+        "sites",
+        "zone",
+        "tags",
+        "host",
+    ),
     "only the availability report reads it": ("availability",),
 }
 IRRELEVANT_OF_LINKS: Final = {

@@ -32,8 +32,8 @@ def _may_lose_whole_broker(topology: Topology) -> bool:
 
 
 def _has_subscriptions_beside_stores(topology: Topology) -> bool:
-    """Return whether ``subscriptions`` may depend on a store. Only the entries of ``topics`` require their stores."""
-    has_stores = any(cluster.stores or cluster.is_designed for cluster in topology.clusters)
+    """Return whether ``subscriptions`` may depend on a deployed store, which only ``topics`` can require."""
+    has_stores = any(cluster.stores and not cluster.is_designed for cluster in topology.clusters)
     return has_stores and _has_subscriptions(topology)
 
 
