@@ -109,7 +109,8 @@ def _empty_delivery(
     if not all(map(_is_local, matches)):
         return None
     takeovers = [topology.takeover.get(topic.publishers[0]) for topic in matches]
-    if any(targets.is_split for targets in takeovers if targets):
+    # The failover target of a durable entry needs a copy of its topic.
+    if any(targets.is_split or first.durable for targets in takeovers if targets):
         return None
     has_members = not declared_members(topology).keys().isdisjoint(topic.publishers[0] for topic in matches)
     if len(matches) > 1 and not (first.forbids or first.arrives_as or has_members):

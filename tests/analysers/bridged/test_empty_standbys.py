@@ -104,6 +104,14 @@ def test_a_nats_link_fills_a_standby_only_as_an_assumed_source():
     assert "jetstream-source" in {assumption.condition for assumption in report.verdict.assumptions}
 
 
+def test_a_fleet_of_local_entries_checks_its_standby():
+    fleet = ', "jobs/{n}": {for_each: {n: 1..3}, publishers: ["s{n}"], subscribers: ["s{n}"], durable: true}'
+    failures = 'tolerate: {brokers: 1}, takeover: {"s*": [east]}'
+    options = {"product": "mosquitto", "brokers": "[east, s1, s2, s3]", "more": fleet}
+    assert codes(checked('{from: "s*", to: east}', AT_EAST, failures, **options)) == []
+    assert empty_standbys(checked("{from: [s1, s2], to: east}", AT_EAST, failures, **options)) == ["east"]
+
+
 def test_an_entry_that_tolerates_no_lost_broker_needs_no_copy():
     assert empty_standbys(checked(MIRROR, f"{DURABLE}, tolerate: {{links: 1}}")) == []
 

@@ -13,6 +13,8 @@ pytestmark = pytest.mark.usefixtures("repository")
         ("top", "clusters: {eu: {nodes: [a, b]}}", "the key `cluster`"),
         ("top", "regions: [eu, us]", "its region as `site`"),
         ("top", "zones: [a, b]", "give each broker a `zone`"),
+        ("top", "clients: {billing: {connects: a}}", "under `publishers` or `subscribers`"),
+        ("broker", "failover: b", "takeover"),
         ("broker", "nodes: 3", "the key `cluster`"),
         ("broker", "replicas: 3", "`replicas` on each topic"),
         ("broker", "zones: [a, b, c]", "one `zone`"),

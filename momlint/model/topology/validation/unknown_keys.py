@@ -94,6 +94,10 @@ _QUORUM_QUEUE = MeantKey(
 _QUEUE_WORDS = "quorum queue_type x_queue_type type kind replica"
 _MACHINES = MeantKey("machines", if_designed="write `brokers`, which counts plain brokers and the members of clusters")
 _WHOLE_CLUSTERS = MeantKey("sites", "give the members of each cluster one `site`, and write `sites: 1`")
+_FAILOVER = MeantKey("site", "say where the clients of a broker move, as in `failures: {takeover: {east: [west]}}`")
+_CLIENT = MeantKey(
+    "site", "name a client's broker or cluster under `publishers` or `subscribers`, in place of the client"
+)
 _LABEL = MeantKey("tags", "keep it in a comment, or as a label in `tags`")
 _LABEL_WORDS = "owner team label description comment note"
 _ROW_WORDS = "row csv inventory loop with_item"
@@ -129,6 +133,8 @@ _OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _LABEL: _LABEL_WORDS,
         _ROWS: _ROW_WORDS,
         _ROLE: "role",
+        _FAILOVER: "failover standby",
+        _CLIENT: "connect connects_to",
         _NODES: "node member server instance size cluster_size",
         _COPIES: "replica replication_factor default_replication_factor",
         _ZONES: "zone",
