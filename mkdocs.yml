@@ -34,6 +34,7 @@ nav:
   - Tutorial: tutorial.md
   - Topology files:
       - Build an estate: guides/build-an-estate.md
+      - Survive the loss of a zone: guides/survive-the-loss-of-a-zone.md
       - The language: reference/topology-files.md
       - Bridged topologies: reference/bridged-topologies.md
       - Failures: reference/failures.md

@@ -42,6 +42,9 @@ BAD = [
 ESTATES = {
     "designs/nats.yaml": 26,
     "designs/kafka.yaml": 3,
+    "designs/kafka-zones.yaml": 2,
+    "designs/nats-zones.yaml": 4,
+    "designs/rabbitmq-zones.yaml": 2,
     "service-levels/topology.yaml": 15,
     "estates/routers.yaml": 2108,
     "estates/weather.yaml": 209,
