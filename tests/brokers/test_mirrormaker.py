@@ -15,6 +15,7 @@ from tests.brokers.edits.kafka_images import Launch
 from tests.brokers.edits.kafka_project import STUCK_SECONDS
 from tests.brokers.java import JavaProgram
 from tests.brokers.kafka import KAFKA_3, Console, cluster, compose_file, running
+from tests.brokers.mirrormaker import MIRROR, SETTINGS, run_mirrormaker
 from tests.support.repositories import check, write
 
 pytestmark = [
@@ -24,18 +25,6 @@ pytestmark = [
 ]
 
 CLUSTERS = cluster("east") | cluster("west")
-SETTINGS = {
-    "west.bootstrap.servers": "west:9092",
-    "replication.factor": 1,
-    "offset-syncs.topic.replication.factor": 1,
-    "config.storage.replication.factor": 1,
-    "offset.storage.replication.factor": 1,
-    "status.storage.replication.factor": 1,
-    "offset.storage.partitions": 1,
-    "status.storage.partitions": 1,
-    "emit.heartbeats.enabled": "false",
-    "emit.checkpoints.enabled": "false",
-}
 TOPICS = (
     *("orders", "orders2", "Orders", "orders-eu", "orders.eu", "preorders", "audit7", "audit77", "secret.keys"),
     *("west.stock", "west-stock", "orders.west.new", "orders.west", "north.west.stock"),
@@ -51,7 +40,6 @@ FLOWS = {
     "identity": ("", {"replication.policy.class": IDENTITY, "topics.blacklist": "secret.*"}),
     "separator": ("separator-", {"replication.policy.separator": "-", "topics": "(?!audit).*"}),
 }
-MIRROR = {"mirror": {"image": "mirror:1"}}
 
 
 def properties(aliases: Sequence[str], without: str = "") -> str:
@@ -90,8 +78,7 @@ def start_mirror(console: Console, text: str, topics: Sequence[str]) -> None:
     """Write each topic's name to that topic on `east`, and start MirrorMaker."""
     console.require(f"east:9092 create {topic} 1 1" for topic in topics)
     console.require(f"east:9092 write {topic} {topic}" for topic in topics)
-    program = JavaProgram(Path(__file__).with_name("MirrorMakerMain.java"), "mirrormaker")
-    console.project.run("mirror", Launch(program, ("/mm2.properties",), files={"/mm2.properties": text}))
+    run_mirrormaker(console, text)
 
 
 def test_each_flow_replicates_the_topics_that_momlint_proves() -> None:
