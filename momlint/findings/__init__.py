@@ -24,6 +24,7 @@ from momlint.findings.meaning import Meaning
 from momlint.findings.root_causes import LostProof, RootCause
 from momlint.findings.summary import Summary as Summary
 from momlint.findings.verdict import (
+    AssumedDetail,
     Coverage,
     Credit,
     ExemptRoute,
@@ -522,6 +523,8 @@ class Proof:
     with_planned_levels: int = 0
     #: What the claims do not cover.
     limits: frozenset[Limit] = frozenset()
+    #: The brokers and settings that some conditions in `assumed` concern.
+    assumed_details: frozenset[AssumedDetail] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

@@ -253,6 +253,13 @@ class Assumption(NamedTuple):
     links: int = 0
 
 
+class AssumedDetail(NamedTuple):
+    """The `condition` of an `Assumption`, and a text that names one of the things which it concerns."""
+
+    condition: str
+    subject: str = ""
+
+
 class Limit(NamedTuple):
     """Something that momlint did not check, although a reader could take a claim to include it.
 

@@ -123,6 +123,7 @@ def _counted_nodes(topology: Topology) -> Proof:
     if topology.tolerate is not None:
         for brokers in topology.tolerate.unprotected_entries.values():
             proof.unprotected += tuple(names.shown(topology.brokers[number].id) for number in brokers)
+    proof.unprotected += tuple(cluster.name for cluster in topology.clusters if cluster.is_unprotected)
     return proof
 
 
@@ -157,6 +158,11 @@ def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis
     assert loaded.topology is not None
     names = loaded.topology.names
     drafts = [*map(names.in_finding, analysis.drafts())]
+    if any(group.noun == "zone" for group in loaded.topology.groups):
+        from momlint.analysers.zones import assumed_of_zones, with_zone_advice
+
+        drafts = [*with_zone_advice(loaded.topology, drafts)]
+        add_proof(result.proof, assumed_of_zones(loaded.topology))
     kept = _reported(loaded, drafts, FindingFilter(options, result.suppressions), analysis.disagreed)
     for draft in _with_rows(loaded, kept):
         _add_draft(result, loaded, draft, options)

@@ -208,6 +208,7 @@ def add_proof(total: Proof, part: Proof) -> None:
     total.scenario_descriptions |= part.scenario_descriptions
     total.specifications_without_failures |= part.specifications_without_failures
     total.allowing_duplicates |= part.allowing_duplicates
+    total.assumed_details |= part.assumed_details
     total.limits |= part.limits
     total.tolerated |= part.tolerated
     total.slowest_ms = max(total.slowest_ms, part.slowest_ms)

@@ -74,6 +74,14 @@ _OTHER_CONDITIONS: Final = {
     BASE_RUNS: "the base revision is what runs, and nobody has moved its state by hand",
     "brokers-start": "the brokers start; momlint does not validate all their settings",
     "copies-caught-up": "the other copies of a store have caught up before a member restarts without its data",
+    "copies-in-sync": "all copies of a durable topic were in sync before a failure took `min_insync_replicas` of them",
+    "topics-as-designed": "internal and mirrored topics have the `replicas` and `min_insync_replicas` of their entry",
+    "queues-as-designed": "the queues of links are quorum queues with the `replicas` of their entry",
+    "changed-defaults": "these settings differ from their defaults",
+    "fewer-copies": "a cluster with too few members lowers `replicas`",
+    "fewer-insync-replicas": "Kafka lowers `min_insync_replicas` to `replicas`, although older releases refuse writes",
+    "mirror-workers": "MirrorMaker's workers survive each failure",
+    "outside-zones": "the brokers without `zone` stay up when a zone fails",
     "accepted-cycles": "loop prevention ends the cycles that you have accepted",
     "deduplication": "the receivers of `deduplicated` links drop every message that they have already seen",
     "idle-fallbacks": "a fallback, such as a dead letter route, takes no message from a working link",
@@ -145,6 +153,13 @@ _BRIEFLY: Final = {
     "no-peers": "nodes are routers or clients, not peers",
     "bound-objects": "services declare what bindings need",
     "brokers-start": "brokers start",
+    "copies-in-sync": "all copies were in sync",
+    "topics-as-designed": "internal and mirrored topics are replicated alike",
+    "queues-as-designed": "links' queues are replicated alike",
+    "changed-defaults": "some defaults are changed",
+    "fewer-copies": "small clusters lower `replicas`",
+    "fewer-insync-replicas": "Kafka lowers `min_insync_replicas` to `replicas`",
+    "mirror-workers": "MirrorMaker's workers survive",
     "copies-caught-up": "copies have caught up",
     "existing-consumers": "JetStream consumers already exist",
     "idle-fallbacks": "fallbacks take no message from working links",
@@ -210,6 +225,7 @@ def assumed_briefly(report: Report) -> str:
     wordings = _OTHER_CONDITIONS | _RECOVERY_MODES | _BRIEFLY
     wordings |= {condition: texts[0] for condition, texts in _guessed(report.verdict).items() if len(texts) == 1}
     wordings[WRITTEN_ONLY] = _written_only(report.proof, _MAX_WRITTEN_BRIEFLY)
+    wordings["outside-zones"] = _outside_zones(report.proof, _MAX_WRITTEN_BRIEFLY)
     clauses += (wordings[condition] for condition in conditions if condition in wordings)
     clauses += (proviso for claim in report.proof.claims for proviso in claim.provisos)
     return f"Assumed: {'; '.join(dict.fromkeys(clauses))}." if clauses else ""
@@ -219,6 +235,19 @@ def _written_only(proof: Proof, most: int) -> str:
     """Return the clause about the links and brokers that no configuration confirms. It names `most` of them."""
     names = sorted(set(proof.written_only))
     return f"{listed(names, most, plain=True)} {'works' if len(names) == 1 else 'work'} as written"
+
+
+def _subjects(proof: Proof, condition: str) -> list[str]:
+    return sorted(
+        detail.subject for detail in proof.assumed_details if detail.condition == condition and detail.subject
+    )
+
+
+def _outside_zones(proof: Proof, most: int) -> str:
+    """Return the clause about the brokers that no zone stops. It names `most` of them."""
+    names = _subjects(proof, "outside-zones")
+    verbs = "has no `zone`, and stays" if len(names) == 1 else "have no `zone`, and stay"
+    return f"{listed(names, most)} {verbs} up when a zone fails"
 
 
 def _guessed(verdict: Verdict) -> dict[str, list[str]]:
@@ -261,6 +290,10 @@ def assumed_conditions(report: Report) -> Iterator[str]:
             yield f"Assumed: applications declare {objects}, which bindings need."
         elif condition == WRITTEN_ONLY:
             yield f"Assumed: {_written_only(report.proof, _MAX_WRITTEN)}."
+        elif condition == "outside-zones":
+            yield f"Assumed: {_outside_zones(report.proof, _MAX_WRITTEN)}."
+        elif subjects := _subjects(report.proof, condition):
+            yield f"Assumed: {_OTHER_CONDITIONS[condition]}: {'; '.join(subjects)}."
         elif condition == ACCEPTED_EXEMPTIONS:
             yield from exempt_lines(report.proof)
         elif clauses := _guessed(report.verdict).get(condition, []):

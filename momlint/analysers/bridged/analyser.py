@@ -177,6 +177,7 @@ class _BridgedAnalysis:
                 requirements=context.ledger.records(context.loaded),
                 claims=claims | survivors,
                 assumed=dict.fromkeys(sorted(context.assumed - context.settled), 0),
+                assumed_details=frozenset(context.assumed_details),
                 limits=frozenset((*context.not_covered, *declared_limits(topology, properties))),
                 checked=frozenset(properties),
                 credits=credits_of(

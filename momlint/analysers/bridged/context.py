@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
     from momlint.analysers.bridged.loops.advice import Adviser
     from momlint.analysers.bridged.propagation.outcomes import Outcomes
-    from momlint.findings.verdict import Limit
+    from momlint.findings.verdict import AssumedDetail, Limit
     from momlint.model.topology.load import LoadedTopology
 
 #: The default time limit per query, in seconds.
@@ -60,6 +60,7 @@ class BridgedContext:
         self.domain_outages: Counter[str] = Counter()
         #: The conditions that the clusters of the required stores assume, and those that the clients' links replace.
         self.assumed: set[str] = set()
+        self.assumed_details: set[AssumedDetail] = set()
         self.settled: frozenset[str] = frozenset()
         #: What the checks have left out, for the verdict's ``Not covered``.
         self.not_covered: set[Limit] = set()

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from momlint.analysers.custom_rules.form import CustomRule, RuleLabel
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.selectors import Attributes
+    from momlint.model.topology.short_forms.origins import Origins
 
 _PLAIN_SCALAR = re.compile(r"[A-Za-z][A-Za-z0-9_-]*")
 
@@ -46,7 +48,7 @@ def find_misspelt_labels(
     assert topology is not None
     if not topology.incomplete.isdisjoint(("brokers", "links", "topics")):
         return  # An unreadable entry may have the label, or the selector that wants it.
-    for key, holders in _labels_of(topology).items():
+    for key, holders in _labels_of(topology, loaded.origins).items():
         section, kind = key
         in_rules = {label.text for policy in policies for label in _labels_in(policy, key)}
         if section == "brokers":
@@ -65,16 +67,18 @@ def _labels_in(policy: CustomRule, key: tuple[str, str]) -> list[RuleLabel]:
     return [label for label in policy.labels if (label.section, label.kind) == key]
 
 
-def _labels_of(topology: Topology) -> dict[tuple[str, str], _Holders]:
+def _labels_of(topology: Topology, origins: Origins) -> dict[tuple[str, str], _Holders]:
     """Return the labels by what has them (``brokers`` or ``topics``) and by their kind (``site`` or ``tag``)."""
     sites: _Holders = {}
     tags: _Holders = {}
     topic_tags: _Holders = {}
     for broker in topology.brokers:
-        if broker.site is not None:
-            sites.setdefault(broker.site, []).append(_Holder(broker.id, broker.place.below("site")))
-        for tag in broker.tags:
-            tags.setdefault(tag, []).append(_Holder(broker.id, broker.place.below("tags")))
+        labelled: Sequence[tuple[str, Place, Attributes]] = origins.members.get(broker.id, ())
+        for name, place, attributes in labelled or [(broker.id, broker.place, broker)]:
+            for site in attributes.sites:
+                sites.setdefault(site, []).append(_Holder(name, place.below("site")))
+            for tag in attributes.tags or ():
+                tags.setdefault(tag, []).append(_Holder(name, place.below("tags")))
     for topic in topology.topics:
         for tag in topic.tags:
             topic_tags.setdefault(tag, []).append(_Holder(topic.name, topic.place.below("tags")))

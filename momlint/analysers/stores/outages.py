@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, combinations
 from typing import NamedTuple
 
-from momlint.analysers.stores.dealing import most_lost
+from momlint.analysers.stores.dealing import most_lost, rounds_of
 from momlint.model.facts.stores import Cluster, Store
 
 
@@ -81,6 +81,20 @@ class CopyPlacement(NamedTuple):
     def lost(self, copies: int, failed: frozenset[str]) -> int:
         """Return the most copies that the zones allow on some failed members."""
         return most_lost(copies, [(len(zone), len(failed.intersection(zone))) for zone in self.zones])
+
+    def worst(self, copies: int, failed: frozenset[str]) -> tuple[str, ...]:
+        """Return the holders of a placement that loses as many as `lost` counts. It is empty if none fits."""
+        if copies > self.room:
+            return ()
+        rounds, left = rounds_of(copies, [len(zone) for zone in self.zones])
+        chosen: list[str] = []
+        in_last_round: list[str] = []
+        for zone in self.zones:
+            failed_first = sorted(zone, key=lambda name: name not in failed)
+            chosen += failed_first[:rounds]
+            in_last_round += failed_first[rounds : rounds + 1]
+        chosen += sorted(in_last_round, key=lambda name: name not in failed)[:left]
+        return tuple(name for name in self.concerned if name in chosen)
 
 
 def placement_of(cluster: Cluster, store: Store) -> CopyPlacement:

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from momlint.base.phrasing import counted
 from momlint.model.facts.stores import Location, Store, StoreSetting
 
 #: With fewer copies for a write, an acknowledged message can be lost with one member.
-_SAFE_NEEDS = 2
+SAFE_NEEDS = 2
 
 
 class HolderCounts(NamedTuple):
@@ -25,6 +26,8 @@ class HolderCounts(NamedTuple):
     failed_if_grown: int
     #: Whether the store would survive if the members that fail together shared a rack.
     lacks_racks: bool = False
+    #: Whether two groups that may each fail have all holders. No number of copies then keeps a majority.
+    has_two_groups: bool = False
 
 
 class Remedy(NamedTuple):
@@ -61,9 +64,9 @@ def _numbers(store: Store, failed: int, holders: int) -> tuple[int, int]:
     copies, needs = min(store.copies or store.requested_copies or 1, holders), _stated_needs(store)
     if store.is_majority:
         return max(copies, 2 * failed + 1), needs
-    if store.needs_setting is not None and needs > _SAFE_NEEDS:
-        room = copies if copies - failed >= _SAFE_NEEDS else holders
-        needs = min(needs, max(room - failed, _SAFE_NEEDS))
+    if store.needs_setting is not None and needs > SAFE_NEEDS:
+        room = copies if copies - failed >= SAFE_NEEDS else holders
+        needs = min(needs, max(room - failed, SAFE_NEEDS))
     return max(copies, needs + failed), needs
 
 
@@ -73,6 +76,9 @@ def _without_room(store: Store, exposure: HolderCounts) -> Remedy:
     copies, needs = _numbers(store, exposure.failed_if_grown, exposure.holders)
     if store.max_copies is not None and copies > store.max_copies:
         help_ = f"tolerate fewer failures: these need {copies} copies, and at most {store.max_copies} are allowed"
+    elif store.is_majority and exposure.has_two_groups:
+        added = counted(copies - exposure.holders, "member")
+        help_ = f"add {added} in a third group, because two cannot both leave a majority, and {setting.help(copies)}"
     elif store.holders is not None and "{count}" not in setting.advice:
         help_ = setting.help()
     else:

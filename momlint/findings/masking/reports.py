@@ -31,6 +31,8 @@ def mask_report(report: Report) -> None:
     report.proof.external = mask_data(report.proof.external)
     report.proof.external_resources = tuple((noun, mask(name)) for noun, name in report.proof.external_resources)
     report.proof.written_only = mask_data(report.proof.written_only)
+    details = report.proof.assumed_details
+    report.proof.assumed_details = frozenset(detail._replace(subject=mask(detail.subject)) for detail in details)
     report.uncertified = mask_data(report.uncertified)
     report.sections = [
         replace(section, title=mask(section.title), lines=mask_data(section.lines), data=mask_data(section.data))

@@ -36,7 +36,7 @@ def masked_topology(topology: Topology) -> Topology:
     brokers = []
     for broker, name in zip(topology.brokers, masked_names(broker.id for broker in topology.brokers), strict=True):
         address, site = broker.address and mask(broker.address), broker.site and mask(broker.site)
-        brokers.append(replace(broker, id=name, address=address, site=site))
+        brokers.append(replace(broker, id=name, address=address, site=site, zone=broker.zone and mask(broker.zone)))
     links = zip(topology.links, masked_names(link.id for link in topology.links), strict=True)
     topics = zip(topology.topics, masked_names(topic.name for topic in topology.topics), strict=True)
     colours = zip(topology.colours, masked_names(colour.name for colour in topology.colours), strict=True)

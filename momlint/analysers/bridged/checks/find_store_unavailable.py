@@ -8,6 +8,7 @@ from functools import partial
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
+from momlint.model.facts.stores import Store
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
@@ -24,8 +25,10 @@ def check_stores(context: BridgedContext) -> list[Draft]:
         return []
     from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
     from momlint.analysers.bridged.storage.store_check import StoreCheck
+    from momlint.analysers.stores.design_assumptions import assumed_of_stores
 
     writable: dict[Hashable, bool] = {}
+    designed: dict[int, list[Store]] = {}
 
     def in_level(search: LevelSearch) -> list[Draft]:
         tolerate, topics, _ = search.level
@@ -42,9 +45,13 @@ def check_stores(context: BridgedContext) -> list[Draft]:
         for store, is_writable in check.writable.items():
             writable[store] = is_writable and writable.get(store, True)
         context.assumed |= check.assumed
+        for held in check.designed.values():
+            designed.setdefault(held.cluster, []).append(held.store)
         return check.drafts()
 
     drafts = context.in_levels(in_level)
+    context.assumed_details.update(assumed_of_stores(context.topology, designed))
+    context.assumed.update(detail.condition for detail in context.assumed_details)
     context.writable_stores = sum(writable.values())
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
     return drafts

@@ -38,6 +38,12 @@ class ClusterStore(NamedTuple):
         """Return a value that is equal for the stores that the same failures stop."""
         return self.placing, self.store.copies, self.store.needs
 
+    @property
+    def numbers(self) -> Hashable:
+        """Return a value that is equal for the stores of one cluster with the same stated and effective numbers."""
+        store = self.store
+        return self.cluster, store.copies, store.needs, store.requested_copies, store.requested_needs
+
 
 class RequiredStores:
     """Looks up the stores of one topology."""

@@ -33,6 +33,7 @@ from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Severity, Witness
 from momlint.model.topology.forbidden import ForbiddenBrokers
+from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topic
 
 
@@ -55,8 +56,12 @@ class _Confinement:
         self._entries = {topic.name: topic for topic in selected_entries(policy, outcomes.relay)}
         #: The brokers outside that have no finding yet. An internal step counts as the broker that it belongs to.
         self._outside = set()
+        members = declared_members(outcomes.relay.topology)
         for number, declared in enumerate(outcomes.relay.topology.brokers):
-            if declared.part_of is None and not policy.brokers.fits(declared.id, declared.tags, declared.site):
+            # Any member that holds messages may get a copy.
+            labels = [(member.tags, member.site) for member in members.get(number, ()) if not member.holds_nothing]
+            labels = labels or [(declared.tags, declared.site)]
+            if declared.part_of is None and not all(policy.brokers.fits(declared.id, *label) for label in labels):
                 self._outside.add(number)
         #: The clients of the selected topics at each broker outside.
         self._clients: dict[int, list[_Client]] = defaultdict(list)

@@ -16,6 +16,7 @@ from momlint.analysers.bridged.model.required_stores import ClusterStore, Requir
 from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import Engines
+from momlint.analysers.bridged.storage.design_findings import DesignFindings
 from momlint.analysers.bridged.storage.store_detours import Detours, TrialSpread
 from momlint.analysers.bridged.storage.store_findings import StoppedStore, StoreFindings
 from momlint.analysers.bridged.storage.store_outages import Situation, StoreAvailability, situations_of
@@ -53,13 +54,15 @@ class StoreCheck:
         self.assumed: set[str] = set()
         #: Describes the failures of machines and zones, and the drains, that were checked.
         self.domain_outages: list[str] = []
+        #: The required stores of the declared clusters, one for each value of `ClusterStore.numbers`.
+        self.designed: dict[Hashable, ClusterStore] = {}
         self._domains: DomainCheck | None = None
         self._outcomes, self._ledger = outcomes, ledger
         self._relay = relay = outcomes.relay
         self._required = RequiredStores(relay)
         engines = Engines(outcomes.engine, outcomes.solver, outcomes.timeout)
         self._judge = StoreAvailability(relay.topology, engines, outcomes.queries)
-        self._findings = StoreFindings(relay, ledger)
+        self._findings = DesignFindings(relay, ledger) if self._required.are_designed else StoreFindings(relay, ledger)
 
     def drafts(self) -> list[Draft]:
         """Return the findings so far."""
@@ -78,8 +81,16 @@ class StoreCheck:
         writable: dict[Hashable, bool] = {}
         for number, (uses, situations) in enumerate(self._uses()):
             has_failures = any(situation.outage.brokers or situation.outage.groups for situation in situations)
+            outages = [situation.outage for situation in situations]
+            # One store of each kind that a durable entry needs.
+            durable: dict[Hashable, ClusterStore] = {}
             for identity, use in uses.items():
                 held, key = use.held, (number, use.held.kind)
+                self._findings.require(held, outages)
+                if self._required.are_designed and held.store.is_topic:
+                    self.designed.setdefault(held.numbers, held)
+                    if any(topic.durable for topic in use.topics.values()):
+                        durable[key] = held
                 if key not in decided:
                     decided[key] = self._decide(held, situations)
                     self.assumed.update(clusters[held.cluster].assumes)
@@ -90,6 +101,8 @@ class StoreCheck:
                     self._findings.doubt(held, self._judge.unknown(held), use.topics.values())
                 if has_failures and len(clusters[held.cluster].members) > 1 and not held.store.holds_nothing:
                     writable[identity] = result is _Writability.PROVED and writable.get(identity, True)
+            if any(self._judge.may_lose_acknowledged(held, outages) for held in durable.values()):
+                self.assumed.add("copies-in-sync")
         self.writable = writable
         if self._may_share_machines():
             self.assumed.add("separate-machines")
@@ -100,6 +113,7 @@ class StoreCheck:
         stoppers = Stoppers(self._relay, self._judge, self._situations)
         stoppers.collect(self._requirements, self._required)
         self.assumed.update(stoppers.assumed)
+        self.designed |= stoppers.passed
         if stoppers.may_stop:
             search = Detours(self._outcomes, self._ledger, self._findings, stoppers)
             search.run(trials_of(self._outcomes, stoppers), spread)

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from itertools import islice
@@ -28,10 +28,9 @@ from momlint.analysers.bridged.solver.cross_check import Queries
 from momlint.analysers.bridged.storage.store_findings import StoppedStore, StoreFindings
 from momlint.analysers.bridged.storage.store_trials import Stopper, Stoppers, StoreTrial
 from momlint.analysers.ledger import Ledger
-from momlint.analysers.stores.outages import MemberFailure
+from momlint.analysers.stores.outages import MemberFailure, placement_of
 from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import ReplayError
-from momlint.model.facts.stores import Location
 
 #: The search blames at most this many settings. The ledger still gets every requirement that fails.
 MAX_BLAMED = 100
@@ -172,7 +171,7 @@ class Detours:
         self._relay, self._ledger, self._findings, self._stoppers = outcomes.relay, ledger, findings, stoppers
         self._routes = StalledRouteSearch(outcomes)
         self._topics = {entry.topic.name: entry.topic for entry in self._routes.requirements if entry.subscribers}
-        self._blamed: set[Location] = set()
+        self._blamed: set[Hashable] = set()
 
     def run(self, trials: Iterable[StoreTrial], spread: TrialSpread | None) -> None:
         """Check the trials. Raises `TooLarge` or `ReplayError`.
@@ -222,6 +221,7 @@ class Detours:
             setting = _setting(stopper)
             with_setting = [*certain[:position], *(other for other in certain if _setting(other) == setting)]
             keys = self._in_order(lost(with_setting, failing))
+            self._findings.require(stopper.held, self._stoppers.outages)
             self._findings.add(self._stop(trial, stopper), [self._topics[key] for key in keys])
             self._blamed.add(setting)
             certain = [other for other in certain if _setting(other) != setting]
@@ -244,19 +244,21 @@ class Detours:
     def _stop(self, trial: StoreTrial, stopper: Stopper) -> StoppedStore:
         """Describe a stopped store for its finding, with the failures inside and outside its cluster."""
         scenario, topology = trial.scenario, self._relay.topology
-        cluster_members = [member.name for member in topology.clusters[stopper.held.cluster].members]
+        cluster_members = placement_of(topology.clusters[stopper.held.cluster], stopper.held.store).concerned
         members = tuple(name for name in cluster_members if name in trial.members)
         more = sorted(trial.members.difference(scenario.members, members))
         groups = [
-            element
+            topology.groups[element.group]
             for element in scenario.failed
-            if element.kind == "group" and {*element.members} & {*cluster_members}
+            if element.group is not None and (stopper.sender is not None or {*element.members} & {*cluster_members})
         ]
         shown = {*members, *map(self._relay.membership.spelling, members), *(group.name for group in groups)}
         others = (name for name in (*scenario.names, *map(self._relay.membership.spelling, more)) if name not in shown)
         return StoppedStore(
             stopper.held,
-            failure=MemberFailure(members, tuple(group.name for group in groups)),
+            failure=MemberFailure(
+                members, tuple(group.name for group in groups), tuple(group.noun for group in groups)
+            ),
             exposure=self._stoppers.exposure(stopper.held),
             colour=scenario.colour,
             link=topology.links[stopper.links[0]].id if stopper.links else "",
@@ -264,6 +266,8 @@ class Detours:
         )
 
 
-def _setting(stopper: Stopper) -> Location:
+def _setting(stopper: Stopper) -> Hashable:
+    """Identify the edit that a stopper needs. Each declared cluster may need its own members or racks."""
     store = stopper.held.store
-    return store.location if store.copies_setting is None else store.copies_setting.location
+    location = store.location if store.copies_setting is None else store.copies_setting.location
+    return location, stopper.sender

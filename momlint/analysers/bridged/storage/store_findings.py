@@ -12,7 +12,7 @@ from typing import NamedTuple
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
 from momlint.analysers.ledger import Ledger
-from momlint.analysers.stores.outages import MemberFailure
+from momlint.analysers.stores.outages import MemberFailure, Outage
 from momlint.analysers.stores.remedies import HolderCounts, Remedy, remedy_for
 from momlint.base.phrasing import counted, joined, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
@@ -37,9 +37,14 @@ class StoppedStore(NamedTuple):
     link: str = ""
     others: tuple[str, ...] = ()
 
+    @property
+    def needs_failure(self) -> bool:
+        """Return whether the store stops only after a failure, as opposed to never being writable."""
+        return bool(self.failure.members or self.others or self.colour)
+
 
 @dataclass
-class _Fault:
+class StoreFault:
     """The stores that one setting makes unavailable. `stop` is the example, and `remedy` covers them all."""
 
     stop: StoppedStore
@@ -54,8 +59,11 @@ class StoreFindings:
     def __init__(self, relay: Relay, ledger: Ledger) -> None:
         self._topology, self._ledger = relay.topology, ledger
         self._membership, self._stores = relay.membership, RequiredStores(relay)
-        self._faults: dict[Location, _Fault] = {}
+        self._faults: dict[Location, StoreFault] = {}
         self._gaps: dict[tuple[int, str], Draft] = {}
+
+    def require(self, held: ClusterStore, outages: Sequence[Outage]) -> None:
+        """Record the outages that a store must survive. The remedy of a deployed store needs only its `exposure`."""
 
     def add(self, stop: StoppedStore, topics: Collection[Topic]) -> None:
         """Record that some requirements fail because of a store."""
@@ -63,10 +71,10 @@ class StoreFindings:
         remedy = remedy_for(store, stop.exposure)
         fault = self._faults.get(remedy.location)
         if fault is None:
-            fault = self._faults[remedy.location] = _Fault(stop, remedy)
+            fault = self._faults[remedy.location] = StoreFault(stop, remedy)
         if remedy.strength > fault.remedy.strength:
             fault.remedy = remedy
-        if _is_failure(fault.stop) and not _is_failure(stop):
+        if fault.stop.needs_failure and not stop.needs_failure:
             fault.stop = stop
         fault.stores.add((stop.held.cluster, store.node, store.name))
         fault.topics.update((topic.name, topic) for topic in topics)
@@ -98,7 +106,10 @@ class StoreFindings:
         """Return the findings."""
         return [*map(self._draft, self._faults.values()), *self._gaps.values()]
 
-    def _draft(self, fault: _Fault) -> Draft:
+    def _message(self, stop: StoppedStore) -> str:
+        return _stop_message(stop, described_store(stop.held.store, self._topology.clusters[stop.held.cluster]))
+
+    def _draft(self, fault: StoreFault) -> Draft:
         stop, topics = fault.stop, [*fault.topics.values()]
         store, cluster = stop.held.store, self._topology.clusters[stop.held.cluster]
         failed = (*map(self._membership.spelling, stop.failure.members), *stop.others)
@@ -107,12 +118,12 @@ class StoreFindings:
         draft = Draft(
             code="MOM504",
             place=_at(topics[0], fault.remedy.location),
-            message=_message(stop, described_store(store, cluster)),
+            message=self._message(stop),
             help=fault.remedy.help,
             witness=Witness(cut=failed) if failed else None,
             affected=Affected(tuple(fault.topics), sum(topic.routes for topic in topics)),
             related=related,
-            label=f"also applies to {counted(others, 'other store')}" if others else "",
+            label=f"also applies to {counted(others, 'other store')}" if others > 0 else "",
             data={"cluster": cluster.name, "store": store.name, "failed": failed},
         )
         if stop.colour is None:
@@ -131,11 +142,6 @@ def _at(topic: Topic, location: Location) -> Place:
     return topic.place.key.at_setting(location)
 
 
-def _is_failure(stop: StoppedStore) -> bool:
-    """Return whether a store stops only after a failure, as opposed to never being writable."""
-    return bool(stop.failure.members or stop.others or stop.colour)
-
-
 def described_store(store: Store, cluster: Cluster) -> str:
     """Return the name of a store for a message."""
     if not store.name:
@@ -147,7 +153,7 @@ def _named(noun: str, names: Sequence[str]) -> str:
     return f"{noun if len(names) == 1 else noun + 's'} {listed(names, len(names))}"
 
 
-def _message(stop: StoppedStore, name: str) -> str:
+def _stop_message(stop: StoppedStore, name: str) -> str:
     """Return the message for a stopped store: the failure that stops it, the link that stalls, and the reason."""
     store, holders = stop.held.store, stop.exposure.holders
     assert store.copies is not None
@@ -158,7 +164,7 @@ def _message(stop: StoppedStore, name: str) -> str:
     else:
         why = phrase("store-lacks-copies", copies=counted(store.copies, "copy", "copies"), needs=store.needs)
     effect = phrase("store-stops-link", link=stop.link) if stop.link else ""
-    if not _is_failure(stop):
+    if not stop.needs_failure:
         return phrase("store-never-writable", store=name, effect=effect, why=why)
     members, groups, _ = stop.failure
     parts = []

@@ -6,7 +6,7 @@ An outage is a set of possible failures of cluster members. A store is a replica
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from itertools import chain
 from typing import NamedTuple
 
@@ -163,6 +163,14 @@ class StoreAvailability(CrossCheck):
             self._failures[key] = failure
         return self._failures[key]
 
+    def may_lose_acknowledged(self, held: ClusterStore, outages: Iterable[Outage]) -> bool:
+        """Return whether an outage can take as many copies as acknowledge a write, although the store has others."""
+        copies = held.store.copies or 0
+        needs = held.store.needs or 0
+        if held.store.is_majority or needs >= copies:
+            return False
+        return any(most_copies_lost(self.placement(held), copies, outage) >= needs for outage in outages)
+
     def exposure(self, held: ClusterStore, outages: list[Outage]) -> HolderCounts:
         """Count the holders of a store that the worst of some outages fails."""
         store, placement = held.store, self.placement(held)
@@ -175,7 +183,15 @@ class StoreAvailability(CrossCheck):
                 failed = max(most_copies_lost(placement, copies, outage) for outage in outages)
                 if copies - failed >= (store.requested_needs or store.needs or 0):
                     break
-        return HolderCounts(placement.room, failed, grown, store.racks is not None and self._depends_on_racks(held))
+        holders = frozenset(chain.from_iterable(placement.zones))
+        parts = {group.names & holders for outage in outages for group in outage.groups} - {holders}
+        return HolderCounts(
+            holders=placement.room,
+            failed=failed,
+            failed_if_grown=grown,
+            lacks_racks=store.racks is not None and self._depends_on_racks(held),
+            has_two_groups=any(holders - part in parts for part in parts),
+        )
 
     def _confirm(self, held: ClusterStore, shape: StoreQuery, *, stops: bool) -> None:
         if (shape, stops) not in self._confirmed:

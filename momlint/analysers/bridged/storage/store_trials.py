@@ -107,6 +107,7 @@ class Stoppers:
 
     def _collect_designed(self, requirements: Sequence[Requirement], required: RequiredStores) -> None:
         relaying = RelayingClusters(self._relay)
+        durable: dict[Hashable, ClusterStore] = {}
         for requirement in requirements:
             for broker in relaying.of(requirement):
                 stores = [*required.of_entry(requirement, broker)]
@@ -116,10 +117,14 @@ class Stoppers:
                 cluster = self._relay.topology.clusters[number]
                 self.assumed.update(cluster.assumes)
                 for held in stores:
-                    self.passed.setdefault((held.kind, held.store.requested_copies), held)
+                    self.passed.setdefault(held.numbers, held)
+                    if requirement.topic.durable:
+                        durable[held.numbers] = held
                 for held in (*stores, *(ClusterStore(number, store) for store in cluster.own_stores)):
                     if self._may_stop(held):
                         self._add(Stopper(held, key=requirement.topic.name, sender=broker))
+        if any(self._judge.may_lose_acknowledged(held, self._outages) for held in durable.values()):
+            self.assumed.add("copies-in-sync")
 
     def _of_cluster(self, number: int, cluster: Cluster) -> Iterator[Stopper]:
         """Yield the stores of a cluster that can stop links, whatever topics those carry."""

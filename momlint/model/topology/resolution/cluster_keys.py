@@ -41,7 +41,7 @@ def _inapplicable(entry: Place, key: str, why: str, help_: str) -> tuple[Place, 
 
 
 def _of_other_product(entry: Place, key: str, product: str | None) -> Iterator[tuple[Place, _Mistake]]:
-    if product in CLUSTERING and key not in CLUSTERING[product].keys:
+    if product is not None and product in CLUSTERING and key not in CLUSTERING[product].keys:
         owners = joined([f"`{name}`" for name, rules in CLUSTERING.items() if key in rules.keys])
         yield _inapplicable(entry, key, phrase("key-of-products", products=owners), f"remove `{key}`")
 

@@ -150,7 +150,7 @@ def _needed_stores(
 
 def _serving(topology: Topology, topic: Topic) -> set[str]:
     """Return the names of the brokers of an entry's clients, and of their failover targets."""
-    brokers = set()
+    brokers: set[int] = set()
     for role in ROLES:
         for home in getattr(topic, role):
             brokers.update((home, *targets_of(topology.takeover, home, role)))

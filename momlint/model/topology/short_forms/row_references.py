@@ -16,7 +16,7 @@ from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import only_misspelt
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.topology.rows import USED_BY_ENTRY, ColumnRepair, Row, RowEntry, for_all_places
+from momlint.model.topology.rows import LABEL_KEYS, USED_BY_ENTRY, ColumnRepair, Row, RowEntry, for_all_places
 from momlint.model.topology.sections.selector_text import as_compound, items_of
 from momlint.model.topology.selectors import BrokerIndex
 from momlint.model.topology.short_forms.cell_spellings import (
@@ -134,7 +134,9 @@ class WrongColumns:
             variable = variables.pop()
             for expansion, rows in self._csv_rows():
                 for use in rows[0].entry.uses:
-                    is_label = rows[0].entry.place.section == "brokers" and use.path[:1] in ((), ("site",), ("tags",))
+                    is_label = rows[0].entry.place.section == "brokers" and (
+                        not use.path or use.path[0] in LABEL_KEYS - {"address"}
+                    )
                     is_cell = variable in bindings and use.variable in rows[0].values
                     if is_label and is_cell and any(row.values[use.variable] == bindings[variable] for row in rows):
                         self._search(expansion, rows, selector.replace(f"{{{variable}}}", f"{{{use.variable}}}"))

@@ -1,0 +1,150 @@
+"""Words MOM504 for the clusters that a topology file declares: what fails, what remains, and what a write needs.
+
+The stores of one entry share a finding, and so do all stores that need the same edit.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Hashable, Iterable, Sequence
+from dataclasses import replace
+
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.required_stores import ClusterStore
+from momlint.analysers.bridged.storage.store_findings import StoppedStore, StoreFault, StoreFindings, described_store
+from momlint.analysers.ledger import Ledger
+from momlint.analysers.stores.design_remedies import EntryRemedies, quorum_remedy
+from momlint.analysers.stores.member_changes import ExposedCluster
+from momlint.analysers.stores.outages import Outage, placement_of
+from momlint.analysers.stores.remedies import Remedy
+from momlint.base.phrasing import counted, joined, listed, phrase
+from momlint.findings import Draft
+from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY
+from momlint.model.facts.stores import Cluster, Location, Store
+from momlint.model.topology.resolved import Topic
+
+
+class DesignFindings(StoreFindings):
+    """Collects the stores of a design that stop. A remedy needs all of them, so `drafts` chooses it."""
+
+    def __init__(self, relay: Relay, ledger: Ledger) -> None:
+        super().__init__(relay, ledger)
+        self._stops: dict[Hashable, list[tuple[StoppedStore, Collection[Topic]]]] = defaultdict(list)
+        #: The outages that each entry's store or each quorum must survive, by cluster.
+        self._outages: dict[Hashable, dict[int, list[Outage]]] = defaultdict(dict)
+        self._entries = {entry.name: entry for entries in relay.topology.entry_stores.values() for entry in entries}
+        self._exposures: dict[Hashable, ExposedCluster] = {}
+        self._remedies = EntryRemedies()
+
+    def require(self, held: ClusterStore, outages: Sequence[Outage]) -> None:
+        """Record the outages that a store must survive."""
+        self._outages[_owner(held.store)].setdefault(held.cluster, []).extend(outages)
+
+    def add(self, stop: StoppedStore, topics: Collection[Topic]) -> None:
+        """Record that some requirements fail because of a store."""
+        self._stops[_owner(stop.held.store)].append((stop, topics))
+        self._ledger.violate("MOM504", (topic.name for topic in topics))
+
+    def drafts(self) -> list[Draft]:
+        """Return the findings."""
+        faults: dict[Remedy, StoreFault] = {}
+        for stops in self._stops.values():
+            example = next((stop for stop, _ in stops if not stop.needs_failure), stops[0][0])
+            remedy = Remedy(*self._remedy(example.held), strength=(False, 0))
+            fault = faults.setdefault(remedy, StoreFault(example, remedy))
+            for stop, topics in stops:
+                store = stop.held.store
+                if store.is_topic:
+                    fault.stores.add((stop.held.cluster, store.node, store.name))
+                fault.topics.update((topic.name, topic) for topic in topics)
+        return [self._with_placement(self._draft(fault), fault.stop) for fault in faults.values()]
+
+    def _remedy(self, held: ClusterStore) -> tuple[Location, str]:
+        store = held.store
+        outages = self._outages[_owner(store)]
+        clusters = self._topology.clusters
+        exposed = [self._exposure(number, outages[number]) for number in sorted(outages)]
+        if not store.is_topic:
+            return store.location, quorum_remedy(exposed)
+        entry = self._entries[store.name]
+        remedy = self._remedies.of(entry, exposed)
+        if entry.name == WITHOUT_ENTRY:
+            return entry.location, f"declare the topic under `topics`, and {remedy.help}"
+        locations = {"replicas": entry.replicas_location, "min_insync_replicas": entry.min_insync_location}
+        return locations.get(remedy.key, clusters[held.cluster].holders_of(store)[0].location), remedy.help
+
+    def _exposure(self, number: int, outages: Sequence[Outage]) -> ExposedCluster:
+        key = number, *outages
+        if key not in self._exposures:
+            self._exposures[key] = _exposed(self._topology.clusters[number], outages)
+        return self._exposures[key]
+
+    def _with_placement(self, draft: Draft, stop: StoppedStore) -> Draft:
+        placement = self._placement(stop)
+        zones = [name for name, noun in zip(stop.failure.groups, stop.failure.nouns, strict=True) if noun == "zone"]
+        data = {**draft.data, "placement": placement, "needs": stop.held.store.needs or 0}
+        if zones:
+            data["zones"] = tuple(zones)
+        label = f"its copies may lie on {listed(placement)}" if len(placement) > 1 and stop.held.store.is_topic else ""
+        return replace(draft, data=data, label="; ".join(filter(None, (label, draft.label))))
+
+    def _placement(self, stop: StoppedStore) -> tuple[str, ...]:
+        """Return the members with a copy in the worst placement. There are none if the cluster refuses the store."""
+        store = stop.held.store
+        placement = placement_of(self._topology.clusters[stop.held.cluster], store)
+        return placement.worst(store.copies or 0, frozenset(stop.failure.members))
+
+    def _message(self, stop: StoppedStore) -> str:
+        store = stop.held.store
+        cluster = self._topology.clusters[stop.held.cluster]
+        name = described_store(store, cluster)
+        placement = self._placement(stop)
+        if not placement:
+            return phrase("store-never-writable", store=name, effect="", why=_refusal(cluster, store))
+        left = [member for member in placement if member not in stop.failure.members]
+        noun = "copy" if store.is_topic else CLUSTERING[cluster.product].voter_noun
+        total = counted(len(placement), noun, "copies" if store.is_topic else None)
+        remaining = f"{len(left)} of its {total} ({listed(left)})" if left else f"none of its {total}"
+        if len(placement) == 1:
+            remaining = f"no {noun}"
+        failed = self._failed(stop)
+        fields = {"failed": joined(failed), "verb": "fails" if len(failed) == 1 else "fail", "store": name}
+        if store.is_topic:
+            return phrase("too-few-copies-left", **fields, left=remaining, needs=store.needs)
+        return phrase("too-few-voters-left", **fields, left=remaining, needs=store.needs)
+
+    def _failed(self, stop: StoppedStore) -> list[str]:
+        """Name the failed groups, and then what has failed outside them."""
+        failure = stop.failure
+        groups = set(zip(failure.groups, failure.nouns, strict=True))
+        names = []
+        in_groups: set[str] = set()
+        for group in self._topology.groups:
+            if (group.name, group.noun) in groups:
+                names.append(f"{group.noun} `{group.name}`")
+                in_groups.update(group.members, (self._topology.brokers[broker].id for broker in group.brokers))
+        return names + [f"`{name}`" for name in (*failure.members, *stop.others) if name not in in_groups]
+
+
+def _owner(store: Store) -> Hashable:
+    """Identify the entry of a store, or a quorum by its voters."""
+    return store.name if store.is_topic else store.holders
+
+
+def _exposed(cluster: Cluster, outages: Iterable[Outage]) -> ExposedCluster:
+    """Keep only the groups that concern a cluster, because the search for a remedy checks each outage often."""
+    members = frozenset(placement_of(cluster, cluster.own_stores[0]).concerned)
+    narrowed = []
+    for outage in outages:
+        names = members | outage.given
+        groups = tuple(group for group in outage.groups if not names.isdisjoint(group.names))
+        narrowed.append(outage._replace(groups=groups))
+    return ExposedCluster(cluster, tuple(dict.fromkeys(narrowed)))
+
+
+def _refusal(cluster: Cluster, store: Store) -> str:
+    copies = counted(store.copies or store.requested_copies or 0, "copy", "copies")
+    if not store.copies:
+        return phrase("too-many-copies", copies=copies, most=store.max_copies)
+    place = "rack" if store.zones and not store.racks else "member"
+    return phrase("store-refused", copies=copies, members=counted(placement_of(cluster, store).room, place))

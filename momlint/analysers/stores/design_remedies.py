@@ -1,0 +1,198 @@
+"""Chooses the edit after which a store of a design survives its outages.
+
+Each candidate is applied to the records and checked again, so the advice is known to be enough. An entry has one
+``replicas`` for all clusters, so a candidate must suit each cluster that holds its store.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+from itertools import product
+from typing import Final, NamedTuple
+
+from momlint.analysers.stores.member_changes import (
+    ExposedCluster,
+    MemberChange,
+    additions,
+    after_change,
+    new_places,
+    rack_advice,
+    rack_keys,
+)
+from momlint.analysers.stores.outages import Outage, placement_of, stopping_failure
+from momlint.analysers.stores.remedies import SAFE_NEEDS
+from momlint.base.phrasing import counted, joined, listed
+from momlint.model.facts.designed_stores import CLUSTERING, EntryStore, store_at
+from momlint.model.facts.stores import Cluster, Store, majority
+
+#: Advice raises ``replicas`` at most to this.
+_MOST_COPIES: Final = 9
+_NO_CHANGE: Final = MemberChange()
+
+
+class EntryRemedy(NamedTuple):
+    """The advice for an entry. `key` is the one to edit, or empty if only members change."""
+
+    key: str
+    help: str
+
+
+class _Plan(NamedTuple):
+    """An entry with other numbers, and the change that each cluster needs besides."""
+
+    entry: EntryStore
+    changes: Sequence[MemberChange]
+
+    @property
+    def added(self) -> int:
+        """Count the new members."""
+        return sum(change.added for change in self.changes)
+
+
+class EntryRemedies:
+    """Finds the remedies for the entries of one topology. Many entries ask a cluster the same question."""
+
+    def __init__(self) -> None:
+        self._changes: dict[Hashable, MemberChange | None] = {}
+
+    def of(self, entry: EntryStore, clusters: Sequence[ExposedCluster]) -> EntryRemedy:
+        """Return the smallest edit with which the store of an entry stays writable at all `clusters`."""
+        plan = next(self._plans(entry, clusters, may_grow=False), None)
+        if plan is not None:
+            return _worded(entry, plan, clusters)
+        remedy = EntryRemedy("replicas", "tolerate fewer failures, or spread the members more widely")
+        plan = min(self._plans(entry, clusters, may_grow=True), key=lambda plan: plan.added, default=None)
+        if plan is not None:
+            remedy = _worded(entry, plan, clusters)
+        unsafe = entry._replace(min_insync_replicas=1)
+        if all(self._change(unsafe, exposed, may_grow=False) == _NO_CHANGE for exposed in clusters):
+            risk = "alternatively, set `min_insync_replicas: 1`, but acknowledged messages can then be lost"
+            return remedy._replace(help=f"{remedy.help}; {risk}")
+        return remedy
+
+    def _plans(self, stated: EntryStore, clusters: Sequence[ExposedCluster], *, may_grow: bool) -> Iterator[_Plan]:
+        for entry in _other_numbers(stated, clusters):
+            changes = []
+            for exposed in clusters:
+                change = self._change(entry, exposed, may_grow=may_grow)
+                if change is None:
+                    break
+                changes.append(change)
+            else:
+                yield _Plan(entry, changes)
+
+    def _change(self, entry: EntryStore, exposed: ExposedCluster, *, may_grow: bool) -> MemberChange | None:
+        name = exposed.cluster.name
+        key = name, exposed.outages, entry.replicas, entry.min_insync_replicas, name in entry.publishers, may_grow
+        if key not in self._changes:
+            sizes = [_NO_CHANGE, *additions()] if may_grow else [_NO_CHANGE]
+            self._changes[key] = _smallest_change(entry, exposed, sizes)
+        return self._changes[key]
+
+
+def _survives(exposed: ExposedCluster, store: Store) -> bool:
+    placement = placement_of(exposed.cluster, store)
+    copies = store.copies or 0
+    return all(stopping_failure(placement, copies, store.needs or 0, outage) is None for outage in exposed.outages)
+
+
+def _other_numbers(entry: EntryStore, clusters: Sequence[ExposedCluster]) -> Iterator[EntryStore]:
+    """Yield the entry with each pair of numbers to try. More copies are better than a weaker write.
+
+    It gets fewer copies only if a cluster refuses its own.
+    """
+    yield entry
+    rules = CLUSTERING[clusters[0].cluster.product]
+    fits = all(_survives(ExposedCluster(cluster, (Outage(),)), store_at(cluster, entry)) for cluster, _ in clusters)
+    most = rules.max_copies or _MOST_COPIES
+    for needs in reversed(range(min(entry.min_insync_replicas, SAFE_NEEDS), min(entry.min_insync_replicas, most) + 1)):
+        counts = range(max(entry.replicas, needs) if fits else needs, most + 1)
+        for replicas in sorted(counts, key=lambda count: abs(count - entry.replicas)):
+            yield entry._replace(replicas=replicas, min_insync_replicas=needs)
+
+
+def _smallest_change(entry: EntryStore, exposed: ExposedCluster, sizes: Sequence[MemberChange]) -> MemberChange | None:
+    for size, key in product(sizes, rack_keys(exposed.cluster)):
+        change = size._replace(racks_by=key)
+        changed = after_change(exposed, change)
+        store = store_at(changed.cluster, entry)
+        if not _survives(changed, store) or (change.added and _breaks_quorum(exposed, change)):
+            continue
+        # New racks apply to the other entries too.
+        others = {(other.copies, other.needs): other for other in exposed.cluster.stores if key}
+        working = (other for other in others.values() if _survives(exposed, other))
+        if all(_survives(changed, other._replace(zones=store.zones)) for other in working):
+            return change
+    return None
+
+
+def _breaks_quorum(exposed: ExposedCluster, change: MemberChange) -> bool:
+    """Return whether the added members vote, and their failure stops a quorum that survives without them."""
+    (quorum,) = exposed.cluster.own_stores
+    if _has_roles(exposed.cluster) or not _survives(exposed, quorum):
+        return False
+    changed = after_change(exposed, change)
+    return not _survives(changed, _with_voters(quorum, changed.cluster, change))
+
+
+def _with_voters(quorum: Store, changed: Cluster, change: MemberChange) -> Store:
+    voters = (*(quorum.holders or ()), *(member.name for member in changed.members[-change.added :]))
+    return quorum._replace(holders=voters, copies=len(voters), needs=majority(len(voters)))
+
+
+def _has_roles(cluster: Cluster) -> bool:
+    return any(member.holds_nothing or not member.votes for member in cluster.members)
+
+
+def _worded(entry: EntryStore, plan: _Plan, clusters: Sequence[ExposedCluster]) -> EntryRemedy:
+    growing: dict[str, list[str]] = defaultdict(list)
+    with_racks: dict[str, list[ExposedCluster]] = defaultdict(list)
+    for exposed, change in zip(clusters, plan.changes, strict=True):
+        cluster = exposed.cluster
+        if change.added:
+            holders = [member.name for member in cluster.members if not member.holds_nothing]
+            added = _new_members(exposed, change, holders, "broker")
+            growing[added].append(cluster.name)
+        if change.racks_by:
+            with_racks[change.racks_by].append(exposed)
+    steps = [f"add {added} to {listed(names)}" for added, names in growing.items()]
+    steps += (rack_advice(alike, key) for key, alike in with_racks.items())
+    keys = [key for key in ("replicas", "min_insync_replicas") if getattr(plan.entry, key) != getattr(entry, key)]
+    steps += (f"set `{key}: {getattr(plan.entry, key)}`" for key in keys)
+    return EntryRemedy(keys[0] if keys else "", ", and ".join(steps))
+
+
+def _new_members(exposed: ExposedCluster, change: MemberChange, present: Sequence[str], role: str) -> str:
+    """Describe the members to add beside those that are `present`, with the keys that they need."""
+    has_roles = _has_roles(exposed.cluster)
+    keys = [f"`roles: [{role}]`"] if has_roles else []
+    holds_copies = role == "broker" or not has_roles
+    if holds_copies and not change.racks_by and any(member.rack for member in exposed.cluster.members):
+        keys.append("a new `rack` each" if change.are_apart else "a new `rack`")
+    added = counted(change.added, "member") + new_places(exposed, change, present)
+    return f"{added}, with {joined(keys)}," if keys else added
+
+
+def quorum_remedy(clusters: Sequence[ExposedCluster]) -> str:
+    """Return the advice for a quorum, which several `clusters` share in a supercluster."""
+    cluster = clusters[0].cluster
+    (quorum,) = cluster.own_stores
+    voters = quorum.holders or ()
+    noun = CLUSTERING[cluster.product].voter_noun
+    is_shared = len(voters) > len(cluster.members)
+    for change in additions():
+        if all(_keeps_quorum(exposed, change, is_shared=is_shared) for exposed in clusters):
+            if is_shared:
+                added = counted(change.added, noun) + new_places(clusters[0], change, voters)
+                return f"add {added}, as a new cluster with a gateway to `{cluster.name}`, so that a majority is left"
+            added = _new_members(clusters[0], change, voters, "controller")
+            return f"add {added} to `{cluster.name}`, so that a majority is left"
+    return f"spread the {noun}s evenly over at least three places, or tolerate fewer failures"
+
+
+def _keeps_quorum(exposed: ExposedCluster, change: MemberChange, *, is_shared: bool) -> bool:
+    (quorum,) = exposed.cluster.own_stores
+    changed = after_change(exposed, change, beside=(quorum.holders or ()) if is_shared else ())
+    grown = _with_voters(quorum, changed.cluster, change)
+    return _survives(changed._replace(cluster=exposed.cluster) if is_shared else changed, grown)
