@@ -10,6 +10,7 @@ from tests.support.timing import HANG_SECONDS
 _METHOD, _HEADER, _BODY = 1, 2, 3
 _CONNECTION_CLOSE, _CHANNEL_CLOSE, _GET_EMPTY = (10, 50), (20, 40), (60, 72)
 _NO_TICKET, _NO_ARGUMENTS = b"\0\0", b"\0\0\0\0"
+_NO_PROPERTIES, _PERSISTENT = b"\0\0", b"\x10\0\2"
 _ACCESS_REFUSED, _NOT_FOUND, NOT_ALLOWED = 403, 404, 530
 
 
@@ -58,11 +59,12 @@ class Client:
         names = _short(queue) + _short(exchange) + _short(key)
         return self._accepts((50, 20), _NO_TICKET + names + b"\0" + _NO_ARGUMENTS)
 
-    def publish(self, exchange: str, key: str, text: str = "") -> bool:
+    def publish(self, exchange: str, key: str, text: str = "", *, is_persistent: bool = False) -> bool:
         """Publish a message, and wait for its confirmation."""
         body = text.encode()
         self._send((60, 40), _NO_TICKET + _short(exchange) + _short(key) + b"\0")
-        self._write(_HEADER, 1, struct.pack(">HHQH", 60, 0, len(body), 0))
+        properties = _PERSISTENT if is_persistent else _NO_PROPERTIES
+        self._write(_HEADER, 1, struct.pack(">HHQ", 60, 0, len(body)) + properties)
         if body:
             self._write(_BODY, 1, body)
         return self._attempt() is not None

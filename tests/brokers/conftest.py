@@ -16,6 +16,7 @@ _GROUPS = {
     "test_designs": "shared-rabbitmq",
     "test_lone_subscribers": "shared-rabbitmq",
     "test_rabbitmq": "shared-rabbitmq",
+    "test_rabbitmq_backlogs": "shared-rabbitmq",
     "test_rabbitmq_choices": "shared-rabbitmq",
     "test_rabbitmq_kinds": "shared-rabbitmq",
     "test_rabbitmq_outages": "shared-rabbitmq",

@@ -42,6 +42,11 @@ class Proxy:
         self._target = target
         self._partners: dict[socket.socket, socket.socket] = {}
 
+    @property
+    def is_connected(self) -> bool:
+        """Return whether a connection is open."""
+        return bool(self._partners)
+
     def run(self) -> None:
         """Serve until the state is ``closed``."""
         while self.state != "closed":

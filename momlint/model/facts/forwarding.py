@@ -40,6 +40,8 @@ class Forwarding(NamedTuple):
     multicasts: bool = True
     #: Whether a node runs as a peer by default. A router does not forward between two peers.
     has_peers: bool = False
+    #: Whether two brokers without transit can connect to each other.
+    has_edge_links: bool = True
     #: The most brokers with transit in one network.
     max_transit_brokers: int | None = None
     #: The first release that sends a copy for each matching filter of a link by default.
@@ -81,7 +83,9 @@ FORWARDING: Final[Mapping[str, Forwarding]] = {
         picks_addresses=True,
         backlog="queue",
     ),
-    "zenoh": Forwarding("shortest-path", "mqtt", {}, uplinks="one", has_key_expressions=True, has_peers=True),
+    "zenoh": Forwarding(
+        "shortest-path", "mqtt", {}, uplinks="one", has_key_expressions=True, has_peers=True, has_edge_links=False
+    ),
 }
 
 
@@ -103,7 +107,8 @@ class LinkKind(NamedTuple):
     keys: tuple[str, ...] = ()
     #: Whether one connection always carries both directions.
     is_two_way: bool = True
-    #: Whether its ``topics`` apply as they are written. Otherwise the product has a list of allowed and denied topics.
+    #: Whether its ``topics`` and ``alternatives`` apply as they are written. Otherwise the product has a list of
+    #: allowed and denied topics.
     keeps_filters: bool = False
     #: Whether parallel links read one queue, so that a message crosses only one of them.
     shares_queue: bool = False

@@ -78,8 +78,6 @@ class Risks(NamedTuple):
     links: dict[tuple[str, str], str]
     #: The events that lose no message only because another path avoids them.
     avoided: set[Hashable]
-    #: What the links that the messages cross assume.
-    assumed: set[str]
 
 
 def check_durability(
@@ -108,7 +106,8 @@ def check_durability(
         else:
             ledger.leave_unchecked(f"it is unknown whether the link `{link}` keeps messages in an outage", [key])
     routes = sum(requirement.stated_routes for requirement in durable)
-    return routes, [_draft(ends, risk) for risk in risks.examples], risks.assumed
+    assumed = {stated.assumes for filters in outages.durability for stated in filters if stated.assumes}
+    return routes, [_draft(ends, risk) for risk in risks.examples], assumed
 
 
 def other_picks(relay: Relay, requirements: Sequence[Requirement]) -> Iterator[Mapping[int, Arc | None]]:
@@ -157,7 +156,7 @@ def find_risks(
 
     The requirements without a risk are also checked under the `picks`, which come from `other_picks`.
     """
-    risks = Risks(examples=[], links={}, avoided=set(), assumed=set())
+    risks = Risks(examples=[], links={}, avoided=set())
     examples: dict[Hashable, Risk] = {}
     for picked in chain([relay], (rewired(relay, changed) for changed in picks)):
         check = _checked(picked, requirements, hazard, cross_check)
@@ -165,7 +164,6 @@ def find_risks(
             examples.setdefault(setting, risk)
         risks.links.update(check.at_risk)
         risks.avoided.update(check.avoided)
-        risks.assumed.update(check.assumed)
         failed = {key for key, _ in check.at_risk}
         requirements = [requirement for requirement in requirements if requirement.topic.name not in failed]
         if not requirements:
@@ -191,7 +189,6 @@ class _Check:
         self.risks: dict[Hashable, Risk] = {}
         self.at_risk: dict[tuple[str, str], str] = {}
         self.avoided: set[Hashable] = set()
-        self.assumed: set[str] = set()
         self._counts: Counter[str] = Counter()
         self._relay = relay
         self._connections, self._durability = hazard
@@ -208,9 +205,7 @@ class _Check:
         relay, arrivals = self._relay, followed.arrivals
         guarantees = Guarantees(relay, arrivals, followed.accepted) if meets_fork(relay, topic_class) else None
         origins = possible_origins(followed) if guarantees is None else guarantees.origins()
-        crossed = [self._of(step) for steps in topic_class.steps.values() for step in steps]
-        self.assumed.update(stated.assumes for stated in crossed if stated.assumes)
-        if all(stated.state == "kept" for stated in crossed):
+        if all(self._of(step).state == "kept" for steps in topic_class.steps.values() for step in steps):
             return safe_routes(followed, origins, exposed)
         for source in arrivals.senders:
             nearest = arrivals.paths_from(source)

@@ -19,6 +19,7 @@ from momlint.model.topology.resolution.bridged import with_valid_filters
 from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.links import Links
+from momlint.model.topology.resolution.products import with_renaming_order
 from momlint.model.topology.resolved import Link
 from momlint.model.topology.syntaxes import Syntax
 
@@ -123,6 +124,9 @@ class DesignResolver:
         self._links.resolve(self._written)
         mistakes = len(context.drafts)
         written = [with_valid_filters(context, self._syntax, link) for link in self._links.take()]
+        products = (model.routing.product for _, model in self._written if model.routing is not None)
+        product = next(filter(None, products), None)
+        written = [with_renaming_order(link, product) for link in written]
         documents = (context.documents[number] for number, _ in self._written)
         has_lost_entries = any({"links", "brokers"} & (checked.incomplete | checked.lost) for checked in documents)
         has_mistakes = len(written) < len(self._entries) or mistakes < len(context.drafts)

@@ -153,6 +153,10 @@ class KindLowering:
         for end, standbys in link.alternatives:
             if stated := tuple(standby for standby in standbys if standby in listed):
                 alternatives.append((end, stated))
+        written = self._written[link_number(route.at.span)]
+        written_kind = self._check.kind_of(written)
+        if written_kind is not None and written_kind.keeps_filters:
+            alternatives = [*written.alternatives]
         entry = self._check.entries[link.place]
         kind = None if is_implied(route.at) else link.kind
         return replace(

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from dataclasses import replace
+from itertools import groupby
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.forwarding import FORWARDING, is_deployed, is_router
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
-from momlint.model.topology.resolved import Topology
+from momlint.model.topology.resolved import Link, Topology
 
 if TYPE_CHECKING:
     from momlint.model.topology.model import BrokerEntry, RoutingEntry
@@ -44,10 +46,36 @@ def apply_product(context: ResolutionContext, topology: Topology, *, has_files: 
     forwarding = FORWARDING[topology.product]
     if forwarding.max_transit_brokers is not None:
         _report_too_many_routers(context, topology, forwarding.max_transit_brokers)
+    if not forwarding.has_edge_links:
+        _report_edge_links(context, topology)
+    if not has_files:
+        topology.links = [with_renaming_order(link, topology.product) for link in topology.links]
     if forwarding.copies_per_filter_since is not None and not (has_files or topology.partial_topics):
         from momlint.model.topology.resolution.filter_copies import add_copies
 
         add_copies(context, topology, forwarding.copies_per_filter_since)
+
+
+def with_renaming_order(link: Link, product: str | None) -> Link:
+    """Return a written link with its filters in the order in which a product applies them. No ``deny`` moves."""
+    if product is None or not FORWARDING[product].prefers_renaming or len(link.filters or ()) < 2:
+        return link
+    ordered = []
+    for _, entries in groupby(link.filters or (), key=lambda entry: entry.deny):
+        ordered += sorted(entries, key=lambda entry: not (entry.strip or entry.add or entry.to))
+    return replace(link, filters=tuple(ordered))
+
+
+def _report_edge_links(context: ResolutionContext, topology: Topology) -> None:
+    """Report each written entry that links two brokers without transit."""
+    drafts: dict[Place, Draft] = {}
+    for link in topology.links:
+        tail, head = topology.brokers[link.tail], topology.brokers[link.head]
+        if not (tail.transit or head.transit):
+            message = phrase("clients-cannot-link", product=topology.product, first=tail.id, second=head.id)
+            help_ = "link each client to a router instead, or run one of them as a router, without `transit: false`"
+            drafts.setdefault(context.origins.written(link.place), Draft("MOM206", link.place, message, help_))
+    context.drafts += drafts.values()
 
 
 def _report_too_many_routers(context: ResolutionContext, topology: Topology, limit: int) -> None:

@@ -12,6 +12,11 @@ ROUTING_OF_OTHERS: Final = {
     "{protocol: relay, syntax: amqp, guard: {split_horizon: connection}}": "artemis",
     "{protocol: relay, syntax: mqtt}": "emqx hivemq nanomq rsmb vernemq mqtt",
 }
+#: What else to write for a product whose kinds of link differ in their loop prevention.
+_LINK_ADVICE: Final = {
+    "artemis": ", which describes AMQP federation; also give `unguarded: true` to each core bridge, AMQP sender and "
+    "AMQP receiver, and `max_hops: 1` to each link of core federation",
+}
 _ANY_PRODUCT: Final = (
     "for another product, write `routing: {protocol: relay, syntax: mqtt}` with its own `syntax` and `guard` if its "
     "brokers bridge, or `routing: {protocol: shortest-path}` if they compute routes"
@@ -41,7 +46,7 @@ def advice_for_word(path: tuple[str | int, ...], word: str, *, is_misspelt: bool
     if path == ("routing", "product"):
         for routing, products in ROUTING_OF_OTHERS.items():
             if plain in products.split():
-                return f"write `routing: {routing}`"
+                return f"write `routing: {routing}`{_LINK_ADVICE.get(plain, '')}"
         return None if is_misspelt else _ANY_PRODUCT
     if path[0] == "links" and path[2:] == ("kind",):
         return next((advice for advice, words in _KIND_ADVICE.items() if plain in words.split()), None)

@@ -20,6 +20,7 @@ from momlint.readers.products.rabbitmq.linking.cluster_names import check_cluste
 from momlint.readers.products.rabbitmq.linking.cluster_routes import ClusterRoutes
 from momlint.readers.products.rabbitmq.linking.crossings import crossing_route, forget_crossing_addresses
 from momlint.readers.products.rabbitmq.linking.forwarding import Forwarding
+from momlint.readers.products.rabbitmq.linking.other_uris import report_other_uris
 from momlint.readers.products.rabbitmq.linking.peers import (
     ResolvedFederation,
     ResolvedShovel,
@@ -95,6 +96,7 @@ def _wire(brokers: Sequence[Broker], peers: Peers) -> Wiring:
         server.definitions.partial |= server.definitions.open and has_unread_packaging(broker)
     wiring = Wiring(linker)
     wiring.resolve()
+    report_other_uris(wiring)
     forget_crossing_addresses(wiring)
     merge_competing_shovels(wiring)
     return wiring

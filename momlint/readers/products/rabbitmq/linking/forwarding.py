@@ -32,6 +32,7 @@ from momlint.readers.products.rabbitmq.exchanges.names import mqtt_words
 from momlint.readers.products.rabbitmq.exchanges.routing import QUEUES, Entry, KeyFlow, binding_words, takes
 from momlint.readers.products.rabbitmq.exchanges.topics import passes, topic_filter
 from momlint.readers.products.rabbitmq.linking.mixed_types import crossing
+from momlint.readers.products.rabbitmq.linking.other_uris import other_targets
 from momlint.readers.products.rabbitmq.linking.peers import (
     ResolvedFederation,
     ResolvedShovel,
@@ -91,7 +92,7 @@ class Forwarding:
         self.note_clients()
         self.traffic.gather(
             [(feed, pull.target) for pull, feeds in self.pulls for feed in feeds]
-            + [(feed, move.target) for move, feed in self.shovels]
+            + [(feed, target) for move, feed in self.shovels for target in self._targets(move)]
         )
         routes = {(pull.broker.id, pull.route.id): self.pull_routes(pull, feeds) for pull, feeds in self.pulls}
         returns: dict[str, list[Route]] = {}
@@ -247,7 +248,8 @@ class Forwarding:
         _, arrivals, filters, *_ = self.traffic.of(feed)
         route = route._replace(filters=_located(filters, route.at))
         route = route._replace(durability=worst(route.durability, self.durability_of(move.source, move.shovel.source)))
-        self.arrive(move.broker, route.at, move.target, arrivals)
+        for target in self._targets(move):
+            self.arrive(move.broker, route.at, target, arrivals)
         returns = []
         if move.source == move.target:
             node = End(move.broker.id, f"shovel:{route.id}")
@@ -259,6 +261,9 @@ class Forwarding:
         branches = self.traffic.branches(feed, link, route.at, is_local=move.source == move.target)
         route = route._replace(choice=self.choices.of_shovel(move), connection=route.id if branches else None)
         return [route, *(branch(route, number, *part) for number, part in enumerate(branches, 1))], returns
+
+    def _targets(self, move: ResolvedShovel) -> list[VhostId]:
+        return [move.target, *other_targets(self.wiring, move).values()]
 
     def arrive(self, broker: BrokerBuilder, at: At, target: VhostId, arrivals: Sequence[Entry]) -> None:
         """Record that the link at `at` publishes to these exchanges and queues."""

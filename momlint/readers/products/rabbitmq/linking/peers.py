@@ -123,20 +123,6 @@ class Wiring:
                 self.pull(broker, federation)
             for shovel in rabbit(broker).shovels:
                 self.add_shovel(broker, shovel)
-            for first, *others in rabbit(broker).alternatives:
-                for other in others:
-                    other_broker = self.broker_at(broker, other)
-                    differs = other_broker and (
-                        other_broker is not self.broker_at(broker, first) or other.path != first.path
-                    )
-                    # If the first URI leads to another product, a URI that does not is no node of the same cluster.
-                    if differs or (self.foreign_at(broker, first) and not self.foreign_at(broker, other)):
-                        message = phrase("first-uri-only")
-                        broker.incomplete(
-                            other.at,
-                            message,
-                            "if the hosts are nodes of one cluster, list them as its `hosts` in a topology file",
-                        )
 
     def foreign_at(self, broker: BrokerBuilder, address: Address) -> str:
         """Return the id of the broker of another product at an address, or an empty string."""
@@ -240,9 +226,11 @@ class Wiring:
             return End(addresses=addresses, external_id=spot)
         return End(spot.broker, rabbit(self.leaders[spot.broker]).keys[spot.vhost], addresses)
 
-    def remote_end(self, broker: BrokerBuilder, spot: VhostId, addresses: tuple[Address, ...]) -> End:
-        """Return the remote end of a link of `broker`, with the virtual hosts at its other URIs as standby nodes."""
-        standby = []
+    def other_vhosts(
+        self, broker: BrokerBuilder, spot: VhostId, addresses: tuple[Address, ...]
+    ) -> dict[Address, VhostId]:
+        """Return the known virtual hosts at the other URIs of a link of `broker`, whose first URI leads to `spot`."""
+        vhosts = {}
         for first, *others in rabbit(broker).alternatives:
             if addresses != (first,):
                 continue
@@ -250,7 +238,13 @@ class Wiring:
             for address in others:
                 peer, vhost = self.broker_at(broker, address), address.path or default_vhost
                 if peer is not None and vhost in rabbit(peer).keys:
-                    standby.append(NodeId(peer.id, rabbit(peer).keys[vhost]))
+                    vhosts[address] = VhostId(peer.id, vhost)
+        return vhosts
+
+    def remote_end(self, broker: BrokerBuilder, spot: VhostId, addresses: tuple[Address, ...]) -> End:
+        """Return the remote end of a link of `broker`, with the virtual hosts at its other URIs as standby nodes."""
+        other_ends = map(self.end, self.other_vhosts(broker, spot, addresses).values())
+        standby = [NodeId(other.broker, other.key) for other in other_ends]
         returns = FORWARDING["rabbitmq"].returns
         end = self.end(spot, addresses)._replace(standby=tuple(standby), returns=returns, can_return=False)
         nodes = tuple(dict.fromkeys((NodeId(end.broker, end.key), *standby)))
