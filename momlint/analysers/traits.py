@@ -21,6 +21,7 @@ IRRELEVANT_OF_BROKERS: Final = {
     "it is a name or a location": ("id", "place", "config_place", "address"),
     "resolution has applied it to the selectors, the failures and loop detection": (
         "site",
+        "member_sites",
         "zone",
         "tags",
         "host",

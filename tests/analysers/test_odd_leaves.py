@@ -8,7 +8,7 @@ from typing import NamedTuple
 import pytest
 
 from momlint.analysers.bridged.failure_search.twin_failures import TwinFailures
-from momlint.analysers.bridged.fault_tolerance.failover import distinct_receivers
+from momlint.analysers.bridged.fault_tolerance.receivers import distinct_receivers
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.leaves import Leaves
 from momlint.analysers.bridged.model.requirements import requirements_of
@@ -65,8 +65,12 @@ TRAITS = {
     "durable": Trait(link={"durable": True}),
     "connection": Trait(link={"connection": "trunk"}),
     "choice": Trait(link={"choice": _CHOICE}),
-    "optional": Trait(link={"choice": _CHOICE | {"optional": True}}, on_all_links={"choice": _CHOICE}),
-    "fallback": Trait(link={"choice": _CHOICE | {"fallback": True}}, on_all_links={"choice": _CHOICE}),
+    "optional": Trait(
+        link={"choice": _CHOICE | {"optional": True}}, on_all_links={"choice": _CHOICE}, only=_NOT_AT_RECEIVERS
+    ),
+    "fallback": Trait(
+        link={"choice": _CHOICE | {"fallback": True}}, on_all_links={"choice": _CHOICE}, only=_NOT_AT_RECEIVERS
+    ),
     "alternatives": Trait(link={"alternatives": {"hub": ["spare"]}}, only=_NOT_AT_RECEIVERS),
     "returns": Trait(link={"returns": False}, on_all_links={"alternatives": {"hub": ["spare"]}}),
     "latency_ms": Trait(link={"latency_ms": 50}, only=_TIMED),
@@ -102,6 +106,8 @@ def links_of(leaf, trait):
             link |= trait.link
             for key, value in trait.filter.items():
                 entry[key] = value.format(way=way) if isinstance(value, str) else value
+        if way == "down" and "choice" in trait.on_all_links:
+            del link["choice"]  # A choice between the leaves would make each of them odd.
         hub = link.pop("hub", "hub")
         link["from"], link["to"] = (leaf, hub) if way == "up" else (hub, leaf)
         yield link | {"topics": [entry, f"{way}-other/#"]}

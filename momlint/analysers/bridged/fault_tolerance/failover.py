@@ -7,13 +7,14 @@ Removing a link creates no loop or duplicate, so only a scenario that puts a lin
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import compress, islice
 from typing import NamedTuple
 
 from momlint.analysers.bridged.choices.ways import TrafficEnds
+from momlint.analysers.bridged.fault_tolerance.receivers import distinct_receivers, hearing_leaves
 from momlint.analysers.bridged.loops import diagnosis
 from momlint.analysers.bridged.loops.advice import ForwardingFault
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -24,7 +25,6 @@ from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, FailureUnit,
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
 from momlint.analysers.bridged.propagation.reduction import Reduction
-from momlint.analysers.traits import failure_sets
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Draft, Repair
 from momlint.findings.verdict import Trusted
@@ -165,7 +165,9 @@ class Failovers:
     def _ways(self) -> list[Way]:
         """Return the picks under which faults are searched. Raises `TooLarge`."""
         leaves = self._pruner.leaves
-        return self._ways_to(leaves if len(leaves) <= _FEW_LEAVES else distinct_receivers(self._relay, self._pruner))
+        if len(leaves) <= _FEW_LEAVES:
+            return self._ways_to(leaves)
+        return self._ways_to(hearing_leaves(self._relay, leaves) & distinct_receivers(self._relay, self._pruner))
 
     def _ways_to(self, receivers: Collection[int]) -> list[Way]:
         """Combine the picks of every publisher with those of the core and of some leaves. Raises `TooLarge`."""
@@ -252,20 +254,6 @@ class Failovers:
             drafts += (after_move(draft, relay, move) for draft in loops)
         self.has_skipped_moves = next(moves, None) is not None
         return drafts
-
-
-def distinct_receivers(relay: Relay, pruner: Pruner) -> set[int]:
-    """Return one leaf of each group of twins that have the same clients, and the same part in every failure."""
-    topology = relay.topology
-    link_sets, broker_sets = failure_sets(topology)
-    first_twins: dict[Hashable, int] = {}
-    for leaf in sorted(pruner.leaves):
-        traits: Hashable = leaf
-        if leaf not in topology.takeover:
-            of_links = tuple(link_sets[arc.link] for arc in pruner.rim.arcs_of(leaf))
-            traits = pruner.rim.role_with_clients(leaf), broker_sets[leaf], of_links
-        first_twins.setdefault(traits, leaf)
-    return set(first_twins.values())
 
 
 def after_move(draft: Draft, relay: Relay, move: Mapping[int, Arc]) -> Draft:
