@@ -18,7 +18,7 @@ from tests.reference.shrinking import shrunk
 
 #: The code and severity of a finding → the kinds of fault that it can report.
 CLUSTER_KINDS = KINDS | {
-    ("MOM504", "error"): {"store", "refused"},
+    ("MOM504", "error"): {"store"},
     ("MOM820", "error"): {"empty-standby", "not-durable"},
 }
 #: Warnings about a part of the file that has no effect. The reference does not define them.

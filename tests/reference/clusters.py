@@ -5,8 +5,7 @@ adds these kinds of fault:
 
 | Kind | Meaning |
 |---|---|
-| refused | A publisher's cluster cannot hold as many copies as the entry states |
-| store | A store at an end of a route, or one on each of its paths, lacks copies or a quorum |
+| store | A store at an end of a route, or one on each of its paths, cannot be created, or lacks copies or a quorum |
 | stranded | Clients lose their cluster or their zone, and have no working failover target |
 | empty-standby | The subscribers of a durable entry move to a broker that has no earlier messages for them |
 | not-durable | A durable entry has no stream at a NATS cluster, or needs a NATS link without a backlog |
@@ -113,10 +112,7 @@ class ClusterReference(Reference):
     # What is required
 
     def faults(self):
-        for key, entry in self.entries.items():
-            for name in entry["publishers"]:
-                if name in self.clusters and self.clusters[name].refuses(entry):
-                    yield Fault("refused", key, broker=name)
+        for key in self.entries:
             routes = [route for route in self.requirements if route.subscriber.key == key]
             for outage, route in product(self.outages_of(key), routes):
                 for kind, broker in self._violations(route, outage):
@@ -154,7 +150,8 @@ class ClusterReference(Reference):
                     entries.append(entry)
         unwritable = set()
         for (name, cluster), entry in product(self.clusters.items(), entries):
-            if not cluster.is_writable(entry, down):
+            is_refused = name in entry["publishers"] and cluster.refuses(entry)
+            if is_refused or not cluster.is_writable(entry, down):
                 unwritable.add(name)
         return unwritable
 

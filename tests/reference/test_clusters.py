@@ -1,0 +1,85 @@
+"""Runs a sample of the series of designs with clusters, and checks that the series can find each kind of fault."""
+
+import pytest
+
+from tests.reference.bridged_comparison import check, text_of
+from tests.reference.bridged_generator import is_reduced
+from tests.reference.cluster_generator import PRODUCTS, generate
+from tests.reference.cluster_series import disagreements
+from tests.reference.clusters import faults_of
+from tests.support.budget import seeds
+
+pytestmark = pytest.mark.slow
+
+
+def members(cluster, zones="abc"):
+    return {
+        f"{cluster}-{number}": {"cluster": cluster, "site": cluster, "zone": f"{cluster}-{zone}"}
+        for number, zone in enumerate(zones, 1)
+    }
+
+
+def flow(source, target):
+    return {"id": f"{source}-to-{target}", "from": source, "to": target}
+
+
+ENTRY = {"publishers": ["east"], "subscribers": ["east"], "replicas": 3}
+ORDERS = ENTRY | {"arrives_as": "*orders", "min_insync_replicas": 2, "durable": True}
+STANDBY = {
+    "momlint": 1,
+    "routing": {"product": "kafka"},
+    "brokers": members("east") | members("west"),
+    "links": [flow("east", "west")],
+    "topics": {"orders": ORDERS},
+    "failures": {"tolerate": [{"zones": 1}, {"sites": 1}], "takeover": {"east": ["west"]}},
+}
+SUPERCLUSTER = STANDBY | {
+    "routing": {"product": "nats"},
+    "links": [{"id": "gateway", "between": ["east", "west"], "kind": "gateway"}],
+    "topics": {"orders": ENTRY},
+}
+#: Neither `north` nor `south` keeps its quorum without its first zone.
+TWO_PATHS = STANDBY | {
+    "brokers": STANDBY["brokers"] | members("north", "aab") | members("south", "aab"),
+    "links": [flow("east", "north"), flow("east", "south"), flow("north", "west"), flow("south", "west")],
+    "topics": {"orders": ENTRY | {"subscribers": ["west"], "arrives_as": "*orders", "duplicates": "allow"}},
+    "failures": {"tolerate": {"zones": 1}},
+}
+EXAMPLES = {
+    "standby": (STANDBY, set()),
+    "copies-share-a-zone": (STANDBY | {"brokers": members("east", "aabbcc") | members("west")}, {"store"}),
+    "too-many-copies": (STANDBY | {"topics": {"orders": ORDERS | {"replicas": 4}}}, {"store"}),
+    "no-takeover": (STANDBY | {"failures": {"tolerate": {"sites": 1}}}, {"stranded"}),
+    "reversed-mirror": (STANDBY | {"links": [flow("west", "east")]}, {"empty-standby"}),
+    "other-name": (STANDBY | {"topics": {"orders": ENTRY | {"durable": True}}}, {"empty-standby"}),
+    "meta-group": (SUPERCLUSTER, {"store"}),
+    "two-paths": (TWO_PATHS, set()),
+    "one-path": (TWO_PATHS | {"links": TWO_PATHS["links"][:-1]}, {"store"}),
+}
+
+
+@pytest.mark.parametrize("name", EXAMPLES)
+def test_both_find_the_known_faults(name):
+    design, kinds = EXAMPLES[name]
+    assert {fault.kind for fault in faults_of(design)} == kinds
+    assert disagreements(design, check(design)) == []
+
+
+def test_the_series_notices_a_false_proof_and_a_false_alarm():
+    broken, _ = EXAMPLES["copies-share-a-zone"]
+    assert disagreements(broken, check(STANDBY)) == ["false proof: store"]
+    assert disagreements(STANDBY, check(broken)) == ["false MOM504 error"]
+
+
+@pytest.mark.parametrize("name", ["copies-share-a-zone", "meta-group", "one-path"])
+def test_z3_refutes_a_wrong_count_of_copies(name, monkeypatch):
+    monkeypatch.setattr("momlint.analysers.bridged.storage.store_outages.stopping_failure", lambda *_: None)
+    design, _ = EXAMPLES[name]
+    assert [finding.code for finding in check(design).findings if finding.severity != "note"] == ["MOM902"]
+
+
+@pytest.mark.parametrize("seed", seeds(40))
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_check_agrees_with_the_reference(product, seed):
+    design = generate(product, seed)
+    assert disagreements(design, check(design, reduced=is_reduced(seed))) == [], text_of(design)
