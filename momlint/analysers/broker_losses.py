@@ -53,7 +53,7 @@ class BrokerLosses:
 
     def tolerated(self, tolerate: Tolerate | None, down: Sequence[int], up: int | None = None) -> Loss | None:
         """Return such a failure that `tolerate` covers, or None."""
-        for case in tolerate.cases if tolerate else ():
+        for case in (tolerate or Tolerate()).cases:
             loss = self.in_case(case, down, up)
             if loss is not None:
                 return loss

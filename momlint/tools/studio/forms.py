@@ -32,7 +32,7 @@ def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[
         "brokers": [
             {
                 "name": broker.id,
-                "shared": _shared(loaded, broker.place),
+                "shared": _shared(loaded, broker.place, is_cluster=broker.id in loaded.origins.members),
                 "site": broker.site or "",
                 "address": broker.address or "",
                 "tags": list(broker.tags),
@@ -80,9 +80,8 @@ def _by_deployed_link(designed: list[dict[str, Any]], picture: Picture) -> list[
     return [found[0] if len(found) == 1 else None for found in candidates][: picture.declared_links]
 
 
-def _shared(loaded: LoadedTopology, place: Place) -> str:
+def _shared(loaded: LoadedTopology, place: Place, *, is_cluster: bool = False) -> str:
     match = loaded.origins.match_of(place)
-    is_cluster = place.path[0] == "brokers" and place.path[1] in loaded.origins.members
     if match is None and not is_cluster:
         return ""
     file, span, _ = loaded.locate(place if match is None else match.entry)

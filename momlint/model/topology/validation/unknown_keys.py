@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
+from momlint.base.phrasing import joined
 from momlint.base.spelling import nearest
+from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.model.topology.validation.slots import home_of
 
 #: A key that is valid in another section counts as a misspelling only at this similarity or above.
@@ -67,15 +69,16 @@ _UNPROTECTED = MeantKey(
 )
 _DURABLE_WORDS = "guaranteed reliable persistent"
 _ROWS = MeantKey("for_each", "repeat the entry with `for_each: sites.csv`, and use a column as `{site}`")
+_PRODUCTS = f"unless the product is {joined([f'`{name}`' for name in CLUSTERING], 'or')}, write a cluster as one broker"
 _MEMBERS = '`"eu-{z}": {for_each: {z: [a, b, c]}, cluster: eu, zone: "{z}"}`'
 _CLUSTERS = MeantKey(
     "brokers",
-    f"give each member of a Kafka, RabbitMQ or NATS cluster the key `cluster` under `brokers`, as in {_MEMBERS}, and "
-    "name the cluster in links and topics; for another product, write a cluster as one broker",
+    f"give each member of a cluster the key `cluster` under `brokers`, as in {_MEMBERS}, and "
+    f"name the cluster in links and topics; {_PRODUCTS}",
 )
 _NODES = MeantKey(
     "cluster",
-    f"declare each member of a Kafka, RabbitMQ or NATS cluster with the key `cluster`, as in {_MEMBERS}",
+    f"declare each member of the cluster with the key `cluster`, as in {_MEMBERS}; {_PRODUCTS}",
     if_routed="remove the field, or name the product of the cluster, as in `routing: {product: kafka}`",
 )
 _ZONES = MeantKey("zone", f"give each broker or member of a cluster one `zone`, as in {_MEMBERS}")
@@ -89,7 +92,7 @@ _COPIES = MeantKey("cluster", f"write `replicas` on each topic, and declare the 
 _QUORUM_QUEUE = MeantKey(
     "replicas",
     "under `topics`, write `replicas: 3` for a quorum queue or a stream; under `brokers`, give each node its `cluster`",
-    if_routed="name the product, as in `routing: {product: rabbitmq}`, and write `replicas: 3` for a quorum queue",
+    if_routed="set `routing.product`, and write `replicas: 3` for a quorum queue",
 )
 _QUEUE_WORDS = "quorum queue_type x_queue_type type kind replica"
 _MACHINES = MeantKey("machines", if_designed="write `brokers`, which counts plain brokers and the members of clusters")

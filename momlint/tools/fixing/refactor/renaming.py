@@ -215,7 +215,15 @@ def _verify(
         if problem is not None and len(now.problems) > len(old.problems):
             raise RenameRefused(f"cannot rename to `{new}`: {problem.message}")
         if not _has_same_meaning(old, now, use, new):
-            raise RenameRefused(f"renaming to `{new}` would change the meaning of the topology")
+            reason = f"renaming to `{new}` would change the meaning of the topology"
+            if old.topology is not None and _has_derived_names(old.topology):
+                reason += "; its links derive prefixes or connections from the name, so rename it manually"
+            raise RenameRefused(reason)
+
+
+def _has_derived_names(topology: Topology) -> bool:
+    """Return whether the product names something after the brokers: a mirrored topic, or a wire of a cluster."""
+    return topology.product == "kafka" or any(link.wiring.noun for link in topology.links)
 
 
 def _has_same_meaning(old: LoadedTopology, now: LoadedTopology, use: NameOccurrence, new: str) -> bool:
