@@ -25,6 +25,7 @@ ROLES = "publishers", "subscribers"
 SHORT_FORMS = {"none": {}, "single-link": {"links": 1}, "single-broker": {"brokers": 1}}
 #: The kinds of fault that are warnings. All kinds withhold the proof.
 WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut", "standby-leak", "standby-escape"})
+WARNINGS |= {"fragile-specification", "undeclared-loop"}
 
 
 class Fault(NamedTuple):
@@ -43,6 +44,8 @@ class Fault(NamedTuple):
     | detour | A copy that a subscriber may keep exceeds ``hops-within`` |
     | interruption | A route of ``survives`` loses a message in normal operation, or in a failure of that rule |
     | specification | A specification is false in normal operation or in a colour |
+    | fragile-specification | A specification is false only in a tolerated failure that has no colour |
+    | undeclared-loop | A copy can circle if any broker publishes any topic |
     """
 
     kind: str
@@ -77,7 +80,10 @@ class Requirement(NamedTuple):
 
 def faults_of(document):
     """Yield the faults of a topology, those of normal operation first."""
-    return Reference(document).faults()
+    reference = Reference(document)
+    yield from reference.faults()
+    yield from reference.fragile_specifications()
+    yield from reference.undeclared_loops()
 
 
 def as_list(value):
@@ -372,18 +378,55 @@ class Reference:
     # Specifications
 
     def _false_specifications(self):
-        """Yield a fault for each false specification. They omit the tolerated failures that have no colour."""
-        colours = {name: self.stopped(names) for name, names in self.failures.get("colours", {}).items()}
-        places = self._places_after_repairs(frozenset().union(*colours.values(), *self.tolerated()))
+        """Yield a fault for each message that violates a specification in normal operation or in a colour."""
         for spec in self.specifications:
-            states = [failed for name, failed in [(None, frozenset()), *colours.items()] if spec.covers(name, failed)]
-            scenarios = [Scenario(self, failed, placed=placed) for placed, failed in product(places, states)]
-            # A formula that no declared message meets is about all the topics of its source.
-            is_declared = self.declares_publishers and any(scenario.topics_of(spec) for scenario in scenarios)
-            for scenario in scenarios:
-                for topic in scenario.topics_of(spec, is_declared=is_declared):
-                    if not spec.holds(scenario.network, topic):
-                        yield Fault("specification", None, tuple(sorted(scenario.failed)), spec.source, topic)
+            yield from self.violations_in_colours(spec)
+
+    def fragile_specifications(self):
+        """Yield the violations of the other specifications in the tolerated failures."""
+        for spec in self.specifications:
+            if not any(self.violations_in_colours(spec)):
+                yield from self.violations_when_tolerated(spec)
+
+    def violations_in_colours(self, spec):
+        colours = {name: self.stopped(names) for name, names in self.failures.get("colours", {}).items()}
+        states = [failed for name, failed in [(None, frozenset()), *colours.items()] if spec.covers(name, failed)]
+        for placed, failed in product(self.places, states):
+            yield from Scenario(self, failed, placed=placed).violations_of(spec, "specification")
+
+    def violations_when_tolerated(self, spec):
+        """A tolerated failure is a further colour, unless one declares it. It excuses what it exempts from delivery."""
+        states = [failed for failed in self.tolerated() if failed and failed not in self.colours]
+        for placed, failed in product(self.places, states):
+            scenario = Scenario(self, failed, placed=placed)
+            if spec.covers(None, failed) and not scenario.excuses(spec):
+                yield from scenario.violations_of(spec, "fragile-specification")
+
+    @cached_property
+    def places(self):
+        return self._places_after_repairs(frozenset().union(*self.colours, *self.tolerated()))
+
+    # Undeclared topics
+
+    def undeclared_loops(self):
+        """Yield a fault if a message on any topic can loop. Only ``publications`` says that no other topics exist."""
+        if "publications" in self.document or not self.entries:
+            return
+        origins = [name for name, broker in self.document["brokers"].items() if not broker.get("external")]
+        has_once = any(guard.get("once") for guard in self.normal.network.guards.values())
+        searched = []
+        for placed, failed in product(self.places, [frozenset(), *self.colours, *self.tolerated()]):
+            # The subscribers of other topics are unknown too, so every link has demand.
+            network = self.network_of(failed, None, placed)
+            arcs = {(arc.number, arc.sender, arc.receiver) for arcs in network.leaving.values() for arc in arcs}
+            # Fewer links give a copy no new path, unless a broker uses only the first of its parallel links.
+            if arcs in searched or (not has_once and any(arcs <= earlier for earlier in searched)):
+                continue
+            searched.append(arcs)
+            for origin, topic in product(origins, self.topics):
+                if network.may_loop(origin, topic):
+                    yield Fault("undeclared-loop", None, tuple(sorted(failed)), origin, topic)
+                    return
 
     # What may fail
 
@@ -434,6 +477,7 @@ class Reference:
         return [*failures]
 
     def faults(self):
+        """Yield the faults that make a generated file faulty. `faults_of` adds two kinds that any file may have."""
         yield from self.normal.faults()
         yield from self.normal.unserved_subscriptions()
         yield from self._clients_outside()
@@ -551,14 +595,34 @@ class Scenario:
         requirement = Requirement(publisher, subscriber, topic)
         return [copy for run in self.runs(publisher, topic) for copy in self._received(requirement, run)]
 
+    def _start_of(self, spec):
+        """Return the broker that serves the source of a specification. Without one, its clients stay where they are."""
+        return self._servers[spec.source, "publishers"] or spec.source
+
+    def violations_of(self, spec, kind):
+        # A formula that no declared message meets is about all the topics of its source.
+        is_declared = self.reference.declares_publishers and bool(self.reference.normal.topics_of(spec))
+        for topic in self.topics_of(spec, is_declared=is_declared):
+            if not spec.holds(self.network, self._start_of(spec), topic):
+                yield Fault(kind, None, tuple(sorted(self.failed)), spec.source, topic)
+
+    def excuses(self, spec):
+        """Return whether a tolerated failure stops the source, or exempts each broker that the body must reach."""
+        start = self._servers[spec.source, "publishers"]
+        if start is None:
+            return True
+        goals = spec.goals(self.brokers)
+        for goal in goals - self.failed:
+            if goal in self.network.reachable(start) or all(self._reaches_core(spec.source, start, goal, goal)):
+                return False
+        return bool(goals)
+
     def topics_of(self, spec, *, is_declared=True):
-        """Return the topics that meet the premise of a specification, as its source stores them."""
-        reference, prefix = self.reference, self.brokers[spec.source].get("prefix", "")
+        """Return the topics that meet the premise of a specification, as the broker of its source stores them."""
+        reference, prefix = self.reference, self.brokers[self._start_of(spec)].get("prefix", "")
         topics = [prefix + topic for topic in reference.topics]
         if is_declared:
-            publishers = [client for client in reference.publishers if self.server(client, "publishers") == spec.source]
-            stranded = (client for client in reference.publishers if not self.server(client, "publishers"))
-            publishers += [client for client in stranded if client.home == spec.source]
+            publishers = [client for client in reference.publishers if client.home == spec.source]
             topics = [
                 prefix * publisher.has_prefix + topic
                 for publisher in publishers
@@ -674,19 +738,24 @@ class Scenario:
         A moved route is judged like any other. The manual exempts one that is disconnected with its own ends working
         too, but that is an error unless the user accepts the cut.
         """
-        listed = set(self.reference.failures.get("unprotected", ()))
-        core = {name for name in self.brokers if name not in listed | self.failed and self.network.relays(name)}
-        reaches_core = []
-        if {requirement.publisher.home, source} <= listed:
-            reaches_core.append(bool(core & self.network.reachable(source, through_any=False)))
-        if {requirement.subscriber.home, destination} <= listed:
-            reaches_core.append(any(destination in self.network.reachable(name, through_any=False) for name in core))
+        reaches_core = self._reaches_core(requirement.publisher.home, source, requirement.subscriber.home, destination)
         # A colour that stops exactly what a tolerated failure of the entry stops is judged as that failure.
         is_tolerated = self.failed in self.reference.level_of(self.reference.entry_of(requirement.subscriber))
         if not (is_tolerated and reaches_core):
             yield "cut"
         elif all(reaches_core):
             yield "core-cut"
+
+    def _reaches_core(self, publisher_home, source, subscriber_home, destination):
+        """Return, for each unprotected end of a route, whether links join it to the core."""
+        listed = set(self.reference.failures.get("unprotected", ()))
+        core = {name for name in self.brokers if name not in listed | self.failed and self.network.relays(name)}
+        reaches_core = []
+        if {publisher_home, source} <= listed:
+            reaches_core.append(bool(core & self.network.reachable(source, through_any=False)))
+        if {subscriber_home, destination} <= listed:
+            reaches_core.append(any(destination in self.network.reachable(name, through_any=False) for name in core))
+        return reaches_core
 
     def _exceeds_budget(self, requirement):
         entry = self.reference.entry_of(requirement.subscriber)

@@ -21,6 +21,7 @@ KINDS = {
     ("MOM601", "error"): {"budget"},
     ("MOM602", "error"): {"budget"},
     ("MOM701", "error"): {"specification"},
+    ("MOM701", "warning"): {"fragile-specification"},
     ("MOM801", "error"): {"loop"},
     ("MOM803", "error"): {"loss", "cut"},
     ("MOM803", "warning"): {"partial-loss"},
@@ -39,6 +40,7 @@ RULE_CODES = {"stays-within": "ACME1", "hops-within": "ACME2", "survives": "ACME
 #: declared failures, and may withhold the proof.
 ADVICE = {"MOM201", "MOM202", "MOM203", "MOM204", "MOM205", "MOM503", "MOM603", "MOM801", "MOM805", "MOM807", "MOM812"}
 UNDECIDED = "MOM901"
+LOOP_RULES = "MOM801", "MOM807"
 #: One mistake gets one finding. So a kind of fault needs none beside a finding of these kinds.
 HIDDEN_BY = {
     "budget": {"loss", "cut"},
@@ -48,6 +50,7 @@ HIDDEN_BY = {
     "partial-loss": {"loss"},
     "standby-leak": {"leak"},
     "standby-escape": {"escape"},
+    "undeclared-loop": {"loop"},
 }
 
 
@@ -101,6 +104,8 @@ def advice_of(report):
 
 
 def kinds_of(finding):
+    if finding.reason == "undeclared-loop" and "standby" not in finding.data:
+        return {"undeclared-loop"}
     return KINDS.get((finding.code, finding.severity.value), set())
 
 
@@ -131,6 +136,9 @@ def disagreements(document, report):
     expected, reported = {fault.kind for fault in faults}, reported_kinds(report)
     lines = [f"failure: {failure}" for failure in report.failures]
     has_advice = bool(advice_of(report))
+    # The warning about a standby that leads a declared message into a loop also covers that loop's other topics.
+    if any(finding.code in LOOP_RULES and finding.reason == "after-failover" for finding in report.findings):
+        reported.add("undeclared-loop")
     for finding in report.findings:
         name = f"{finding.code} {finding.severity.value}"
         if kinds_of(finding):

@@ -214,6 +214,19 @@ class Network:
             self._repeats[broker, topic] = any(copy.loops for run in runs for copy in run.copies), sorted(repeated)
         return self._repeats[broker, topic]
 
+    def may_loop(self, broker, topic):
+        """Return whether a message loops in some run. Each path is tried as if its copies won every race."""
+        waiting = [(Copy(Header(broker, topic)), frozenset())]
+        while waiting:
+            copy, seen = waiting.pop()
+            if copy.is_deduplicated and copy.identity in seen:
+                continue
+            if copy.loops:
+                return True
+            onward = set().union(*(sent for sent, _ in self._picks(copy, topic)))
+            waiting += [(sent, seen | {copy.identity}) for sent in onward]
+        return False
+
     def names_together(self, broker, topic):
         """Return each broker that gets a message under several names in one run, with those names."""
         if (broker, topic) not in self._names:

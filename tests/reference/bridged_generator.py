@@ -277,7 +277,7 @@ def _tolerate(document, rng):
     if case not in cases:
         failures["tolerate"] = [*cases, case] if cases else case
     if rng.random() < 0.5:
-        cuts = [fault for fault in faults_of(document) if fault.kind == "cut"]
+        cuts = [fault for fault in Reference(document).faults() if fault.kind == "cut"]
         edges = {name for fault in cuts for name in (fault.publisher, fault.broker) if name.startswith("edge")}
         if edges:
             failures["unprotected"] = sorted({*failures.get("unprotected", ()), *edges})
@@ -362,7 +362,8 @@ def after_edit(document, rng, edit, *, sound):
         try:
             edit(edited, rng)
             # A faulty file is judged in full, so that it is not too large for the reference.
-            is_sound = next(faults_of(edited), None) is None if sound else not [*faults_of(edited)]
+            faults = Reference(edited).faults()
+            is_sound = next(faults, None) is None if sound else not [*faults]
         except TooLarge:
             continue
         if is_sound == sound:

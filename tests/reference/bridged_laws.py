@@ -16,6 +16,7 @@ from collections import defaultdict
 from tests.reference.bridged import Reference, as_list
 from tests.reference.bridged_agreement import agreement
 from tests.reference.bridged_comparison import (
+    LOOP_RULES,
     advice_of,
     check,
     disagreements,
@@ -40,6 +41,8 @@ LASTING = {
     "interruption": {"interruption"},
     "specification": {"specification"},
 }
+#: More leaves than any search takes one by one.
+IDLE_LEAVES = 5
 #: Other names. The brokers change their alphabetical order.
 NAMES = {"hub1": "zinc", "hub2": "tin", "hub3": "iron", "edge1": "lead", "edge2": "gold", "edge3": "brass"}
 LEVELS = {"a": "w", "b": "d", "p": "c", "q": "m", "x": "k", "y": "e"}
@@ -49,7 +52,8 @@ def _verdict_change(before, after):
     """Describe how the verdicts of two files with one meaning differ. Advice on unused parts may differ."""
     if is_undecided(before) or is_undecided(after):
         return []
-    is_sound = [not reported_kinds(report) for report in (before, after)]
+    # Only `publications` says that a file lists all its topics.
+    is_sound = [not reported_kinds(report) - {"undeclared-loop"} for report in (before, after)]
     is_proved = [report.verdict.status == "proved" for report in (before, after)]
     if is_sound[0] != is_sound[1] or (is_proved[0] != is_proved[1] and advice_of(before) == advice_of(after)):
         return [f"{before.verdict.status.value} becomes {after.verdict.status.value}"]
@@ -187,6 +191,39 @@ def more_never_helps(document, seed, report):
     return [f"a {addition} removes a {kind}" for kind in removed if kinds & (LASTING[kind] - {"loop"} | {kind})]
 
 
+def _has_loop(report):
+    return any(finding.code in LOOP_RULES for finding in report.findings)
+
+
+def another_topic(document, seed, report):
+    """Declaring another topic hides no loop. The file first loses its clients, so that topic is its only one."""
+    bare = {key: document[key] for key in ("momlint", "brokers", "routing", "links")}
+    if not _has_loop(check(bare, reduced=is_reduced(seed))):
+        return None
+    publisher, subscriber = random.Random(seed).sample([*bare["brokers"]], 2)
+    entry = {"publishers": [publisher], "subscribers": [subscriber]}
+    reports = {"one topic hides": check(bare | {"topics": {"unrelated": entry}}, reduced=is_reduced(seed))}
+    if not document.keys() & {"publications", "subscriptions"}:
+        reports["the topics of the file hide"] = report
+    return [f"{subject} a loop" for subject, after in reports.items() if not (_has_loop(after) or is_undecided(after))]
+
+
+def idle_leaves(document, seed, report):
+    """Further leaves without clients hide no fault. They come first, so a sample of the leaves would take them."""
+    kinds = reported_kinds(report)
+    if not (kinds and Reference(document).declares_publishers) or is_undecided(report):
+        return None
+    more = copy.deepcopy(document)
+    hub = random.Random(seed).choice([*more["brokers"]])
+    names = [f"aside{number}" for number in range(IDLE_LEAVES)]
+    more["brokers"] = {name: {"transit": False} for name in names} | more["brokers"]
+    more["links"] = [{"id": f"from-{name}", "from": name, "to": hub} for name in names] + more["links"]
+    after = check(more, reduced=is_reduced(seed))
+    if is_undecided(after):
+        return []
+    return [f"idle leaves hide a {kind}" for kind in sorted(kinds - reported_kinds(after))]
+
+
 def allowing_copies(document, seed, report):
     """``duplicates: allow`` on every entry removes no fault but duplicates, and adds none."""
     allowing = copy.deepcopy(document)
@@ -282,7 +319,7 @@ def no_silent_doubt(document, seed, report):
 
 #: The laws that seldom need a further check, and those that check a further file or run a further command.
 QUICK_LAWS = no_silent_doubt, exit_status, breaking_never_helps, allowing_copies
-COSTLY_LAWS = spelling, more_never_helps, irrelevance, size, agreement, one_scope
+COSTLY_LAWS = spelling, more_never_helps, irrelevance, size, agreement, one_scope, another_topic, idle_leaves
 LAWS = {law.__name__: law for law in (*QUICK_LAWS, *COSTLY_LAWS, alone)}
 
 

@@ -8,7 +8,7 @@ import random
 from functools import lru_cache
 from itertools import count
 
-from tests.reference.bridged import Reference, faults_of
+from tests.reference.bridged import Reference
 from tests.reference.bridged_generator import (
     CLIENT_EDITS,
     FAILURE_EDITS,
@@ -59,7 +59,7 @@ def _random_level(document, rng):
 
 def _exempt_faulty_entries(document):
     """Write ``tolerate: none`` on each entry that a failure breaks."""
-    for key in {fault.entry for fault in faults_of(document) if fault.failed}.intersection(subscribed_keys(document)):
+    for key in {fault.entry for fault in Reference(document).faults() if fault.failed}.intersection(subscribed_keys(document)):
         document["topics"][key]["tolerate"] = "none"
 
 
@@ -67,7 +67,7 @@ def _own_level(document, rng):
     """Give an entry failures of its own. Sometimes list the edges that they cut off as unprotected."""
     _any_subscribed(document, rng)["tolerate"] = _random_level(document, rng)
     if rng.random() < 0.4:
-        cuts = [fault for fault in faults_of(document) if fault.kind == "cut"]
+        cuts = [fault for fault in Reference(document).faults() if fault.kind == "cut"]
         edges = {name for fault in cuts for name in (fault.publisher, fault.broker) if name.startswith("edge")}
         if edges:
             failures = document.setdefault("failures", {})

@@ -34,6 +34,7 @@ class Specification:
         premise, body = (item.get("ctl") or item["ltl"]).split(" -> ")
         operators, self._broker = body.rsplit(" ", 1)
         self._body = (BODIES | FLEET_BODIES)[operators + " {}"]
+        self._operators = operators
         self.source = re.search(r"src = (\w+)", premise)[1]
         topic = re.search(r'topic = "(.*)"', premise)
         self.filter = topic and topic[1]
@@ -47,9 +48,15 @@ class Specification:
         is_named = not failed if name == "normal" else name == colour
         return is_named == (operator == "=")
 
-    def holds(self, network, topic):
+    def goals(self, brokers):
+        """Return the brokers of which the body asks a copy to reach one. A body that only forbids has none."""
+        if self._operators.endswith(" ="):
+            return {self._broker}
+        return {*brokers} - {self._broker} if "X" in self._operators else set()
+
+    def holds(self, network, start, topic):
         """Return whether the body holds for one message under every pick. Deduplication does not count."""
-        published = Header(self.source, topic)
+        published = Header(start, topic)
         return all(self._body(paths, self._broker) for paths in _paths_of_each_pick(network, published))
 
 

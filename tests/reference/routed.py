@@ -380,6 +380,13 @@ class RoutedNetwork:
         is_connected = route.subscriber in self.reachable(NORMAL.failed, route.publisher)
         if failed not in self.tolerated_by(route.topic) or not is_connected:
             return {"cut"}
+        ends_reach_core = self.ends_reach_core(failed, route)
+        if not ends_reach_core:
+            return {"cut"}
+        return {"core-cut"} if all(ends_reach_core) else set()
+
+    def ends_reach_core(self, failed, route):
+        """Return, for each unprotected end of a route, whether a path joins it to the core."""
         source, dest = self.servers(failed, route)
         core = set(self.brokers) - self.edges - self.unprotected - failed
         ends_reach_core = []
@@ -387,9 +394,7 @@ class RoutedNetwork:
             ends_reach_core.append(not core.isdisjoint(self.reachable(failed, source)))
         if {route.subscriber, dest} <= self.unprotected:
             ends_reach_core.append(any(dest in self.reachable(failed, broker) for broker in core))
-        if not ends_reach_core:
-            return {"cut"}
-        return {"core-cut"} if all(ends_reach_core) else set()
+        return ends_reach_core
 
     def path_faults(self, failed, topic, path):
         """Return ``lost``, or ``late`` and ``long`` if a path exceeds the latency and the hops that a topic allows."""

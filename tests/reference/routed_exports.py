@@ -28,7 +28,7 @@ from tests.reference.routed_series import (
     text_of,
     topology_of,
 )
-from tests.reference.routed_specs import random_spec
+from tests.reference.routed_specs import formula_of, random_spec, spec_result
 
 _SPECS = 4
 
@@ -100,9 +100,11 @@ def compare(seed):
     wrong = differences(topology, report)
     for solver, answers in (("NuSMV", by_nusmv), ("z3", answers_of_z3(script, list(delivers)))):
         wrong += (f"{solver} is wrong about {colour}" for colour in delivers if answers[colour] != delivers[colour])
-    for (name, result), is_true in zip(results.items(), true_specs, strict=True):
+    for spec, is_true in zip(topology["specs"], true_specs, strict=True):
+        # The model omits the tolerated failures that have no colour.
+        result = spec_result(network, formula_of(spec), with_tolerated=False)
         if is_true != (result == "holds"):
-            wrong.append(f"{name}: {result}, but NuSMV says {is_true}")
+            wrong.append(f"{spec['name']}: {result}, but NuSMV says {is_true}")
     label = "delivers" if all(delivers.values()) else "loses"
     label += "".join(f", {count} {result}" for result, count in sorted(Counter(results.values()).items()))
     return Outcome(label, wrong, features_of(topology))

@@ -258,6 +258,21 @@ def one_scope(rng, topology, report):
     yield from _hidden_by_colour(rng, topology)
 
 
+def idle_leaves(rng, topology, report):
+    """Yield the faults that further edges without clients hide. They come first, so a sample would take them."""
+    before = _all_results(topology, report)
+    if set(before.values()) <= {"holds"} or "topics" not in topology or "recovery" in topology["failures"]:
+        return
+    hub = rng.choice(list(topology["brokers"]))
+    edges = {f"aside{number}": {"transit": False} for number in range(3)}
+    links = [{"between": [name, hub]} for name in edges]
+    more = topology | {"brokers": edges | topology["brokers"], "links": links + topology["links"]}
+    after = _all_results(more, checked(more, is_reduced=True))
+    for name, result in before.items():
+        if result != "holds" == after[name]:
+            yield f"beside idle leaves, {name} holds instead of {result}"
+
+
 def exit_code(rng, topology, report):
     """Yield the exit code if a promise is refuted, and the code is not 1 with the default settings."""
     if "fails" not in _all_results(topology, report).values():
@@ -333,6 +348,7 @@ def _shows_loop(report):
 
 
 LAWS = spelling, more_never_helps, irrelevance, size, no_silent_doubt, breaking_never_helps, one_scope, exit_code
+LAWS += (idle_leaves,)
 
 
 def broken_laws(seed, laws=(*LAWS, alone), *, has_levels=False):

@@ -8,6 +8,8 @@ spelling.
 from itertools import permutations, product
 from random import Random
 
+from tests.reference.routed import Route
+
 _CONNECTIVES = {"&": lambda left, right: left and right, "|": lambda left, right: left or right}
 _CONNECTIVES["->"] = lambda left, right: right or not left
 
@@ -54,12 +56,14 @@ def _rest(brokers):
 
 
 def _messages(network, formula):
-    """Yield each message that a formula covers, with its scenario. Specifications omit tolerated failures."""
+    """Yield each message that a formula covers, with its scenario."""
     routes = [(None, *pair) for pair in product(network.brokers, repeat=2)]
     if any(part[:2] == ("in", "topic") for part in _parts(formula)):
         routes = network.routes()
-    for scenario, (topic, source, dest) in product(network.declared_scenarios(), routes):
+    for scenario, (topic, source, dest) in product(network.scenarios(), routes):
         failed = scenario.failed
+        if _is_only_tolerated(scenario) and None in network.servers(failed, Route(topic, source, dest)):
+            continue
         # Clients without a working failover target stay at their failed broker.
         start = network.server(failed, source, "publishers") or source
         goal = network.server(failed, dest, "subscribers") or dest
@@ -67,19 +71,34 @@ def _messages(network, formula):
         yield scenario, message | {"servers": {"src": start, "dest": goal}}
 
 
-def spec_result(network, formula):
-    """Return ``holds``, ``fails``, or ``doubted`` if only another way to break a tie violates a formula."""
+def _is_only_tolerated(scenario):
+    return scenario.colour is None and bool(scenario.failed)
+
+
+def _is_excused(network, message):
+    """Return whether `unprotected` lets a tolerated failure cut the route of a message."""
+    start, goal = message["servers"].values()
+    failed, route = message["failed"], Route(message["topic"], message["src"], message["dest"])
+    return goal not in network.reachable(failed, start) and not all(network.ends_reach_core(failed, route))
+
+
+def spec_result(network, formula, *, with_tolerated=True):
+    """Return ``holds``, ``fails``, or ``doubted`` if only another tie or a tolerated failure violates a formula."""
     result = "holds"
     for scenario, message in _messages(network, formula):
         if network.recovery and scenario.colour is None:
             continue  # The brokers have no table to follow.
         start, goal = message["servers"].values()
+        if not holds(formula[1], message, (start,)):
+            continue  # The premise is about the start of a path.
+        if _is_only_tolerated(scenario) and (not with_tolerated or _is_excused(network, message)):
+            continue
         for closed in network.unused_uplinks(scenario.failed, start, goal):
             paths = network.paths(scenario, start, goal, closed)
             first, *tied = (holds(formula, message, path.brokers) for path in paths)
-            if not first:
+            if not first and not _is_only_tolerated(scenario):
                 return "fails"
-            result = result if all(tied) else "doubted"
+            result = result if first and all(tied) else "doubted"
     return result
 
 

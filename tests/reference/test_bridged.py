@@ -48,6 +48,16 @@ FAULTY_SECTIONS = {
         "links": [UPLINK, ONWARD, {"id": "probe", "from": "hub", "to": "lab"}],
         "specs": [{"ctl": "src = plant -> AG loc != lab"}],
     },
+    "fragile-specification": {
+        "brokers": TREE["brokers"] | {"lab": {}},
+        "links": [UPLINK, ONWARD, {"id": "probe", "from": "hub", "to": "lab"}],
+        "groups": {"duct": ["probe"]},
+        "failures": {"tolerate": {"groups": 1}},
+        "specs": [{"ctl": "src = plant -> EF loc = lab"}],
+    },
+    "undeclared-loop": {
+        "links": [UPLINK, ONWARD, {"id": "back", "from": "cloud", "to": "plant", "topics": [{"filter": "status"}]}]
+    },
     "escape": {"rules": {"stays-within": {"brokers": {"names": ["plant", "cloud"]}}}},
     "standby-escape": {
         "brokers": TREE["brokers"] | {"lab": {}},
@@ -78,9 +88,10 @@ def test_the_reference_imports_nothing_of_momlint():
 @pytest.mark.parametrize("kind", FAULTY_SECTIONS)
 def test_the_comparison_notices_a_missed_and_a_false_fault(kind):
     faulty = TREE | FAULTY_SECTIONS[kind]
-    assert {fault.kind for fault in faults_of(faulty)} == {kind}
+    kinds = [kind, "undeclared-loop"] if kind == "loop" else [kind]
+    assert {fault.kind for fault in faults_of(faulty)} == set(kinds)
     assert disagreements(faulty, check(faulty)) == []
-    assert disagreements(faulty, check(TREE)) == [f"false proof: {kind}"]
+    assert disagreements(faulty, check(TREE)) == [f"false proof: {' and '.join(kinds)}"]
     assert any(line.startswith(("false MOM", "false ACME")) for line in disagreements(TREE, check(faulty)))
 
 
