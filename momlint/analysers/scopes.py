@@ -12,6 +12,9 @@ from momlint.model.topology.tolerated import describe_cases
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Tolerate, Topology
 
+#: The share of the time limit for a search that only widens a claim. The verdict names one that exceeds it.
+WIDER_SEARCH_SHARE = 1 / 6
+
 
 def tolerated_loss(topology: Topology) -> str:
     """Return a phrase such as ``the loss of any one link``, or an empty string if no element may fail."""
@@ -37,12 +40,6 @@ def described_loss(topology: Topology, tolerate: Tolerate | None) -> str:
         of_brokers = case.brokers._replace(names=_as_patterns(case.brokers.names, brokers))
         limits.append((of_brokers, case.links, case.groups, case.sites))
     return f"the loss of {describe_cases(limits, single='one ')}"
-
-
-def specifications_without_failures(topology: Topology) -> frozenset[bool]:
-    """Return the field of that name in the `Proof` of a topology."""
-    omits_failures = topology.specs and topology.tolerate is not None and topology.tolerate.has_failures
-    return frozenset([topology.colours_declared] if omits_failures else [])
 
 
 def _as_patterns(names: Sequence[str], brokers: Collection[str]) -> tuple[str, ...]:

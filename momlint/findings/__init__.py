@@ -422,8 +422,8 @@ class Proof:
     #: The number of decided specifications, and of violated ones.
     specifications: int = 0
     false_specifications: int = 0
-    #: For each topology whose specifications omit its tolerated failures: whether it declares failure scenarios.
-    specifications_without_failures: frozenset[bool] = frozenset()
+    #: The properties of bridged topologies that were checked only for the declared messages.
+    of_declared_topics: frozenset[Property] = frozenset()
     #: The keys of the entries with ``duplicates: allow``.
     allowing_duplicates: frozenset[str] = frozenset()
     #: The number of topologies that were checked under failures without recovery routes, by ``after_failure`` mode.

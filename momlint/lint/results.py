@@ -206,7 +206,7 @@ def add_proof(total: Proof, part: Proof) -> None:
         total.domain_outages[outage] = total.domain_outages.get(outage, 0) + routes
     total.reaching += part.reaching
     total.scenario_descriptions |= part.scenario_descriptions
-    total.specifications_without_failures |= part.specifications_without_failures
+    total.of_declared_topics |= part.of_declared_topics
     total.allowing_duplicates |= part.allowing_duplicates
     total.assumed_details |= part.assumed_details
     total.limits |= part.limits

@@ -29,7 +29,6 @@ from momlint.findings.verdict import (
     Credit,
     Evidence,
     ExemptRoute,
-    Limit,
     Property,
     PropertyState,
     RequirementState,
@@ -75,7 +74,7 @@ def decide(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Verdi
         exemptions=proof.exemptions,
         unprotected=tuple(sorted(set(proof.unprotected))),
         service_levels=proof.service_levels,
-        limits=merged_limits(_limits(proof)),
+        limits=merged_limits(proof.limits),
     )
 
 
@@ -232,12 +231,6 @@ def _assumptions(proof: Proof) -> Iterator[Assumption]:
         yield Assumption("after-failure-heal")
     if proof.keeping:
         yield Assumption("after-failure-keep")
-
-
-def _limits(proof: Proof) -> Iterator[Limit]:
-    yield from proof.limits
-    if proof.specifications_without_failures:
-        yield Limit("specifications-in-failures")
 
 
 def _evidence(findings: Iterable[Finding]) -> tuple[Evidence, ...]:

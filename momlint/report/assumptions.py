@@ -82,6 +82,7 @@ _OTHER_CONDITIONS: Final = {
     "fewer-insync-replicas": "Kafka lowers `min_insync_replicas` to `replicas`, although older releases refuse writes",
     "mirror-workers": "MirrorMaker's workers survive each failure",
     "outside-zones": "the brokers without `zone` stay up when a zone fails",
+    "accepted-loops": "no client publishes into the loops that you have accepted",
     "accepted-cycles": "loop prevention ends the cycles that you have accepted",
     "deduplication": "the receivers of `deduplicated` links drop every message that they have already seen",
     "idle-fallbacks": "a fallback, such as a dead letter route, takes no message from a working link",

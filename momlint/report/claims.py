@@ -49,10 +49,16 @@ def is_free_of_loops_and_duplicates(verdict: Verdict) -> bool:
 
 def no_loops_or_duplicates(proof: Proof) -> str:
     """Return the claim about loops and duplicates, with the entries that allow duplicates."""
+    if Property.LOOP_FREEDOM in proof.of_declared_topics:
+        loops, duplicates = "no loops", "no duplicates among the declared publications"
+    elif Property.DUPLICATE_FREEDOM in proof.of_declared_topics:
+        loops, duplicates = "no message loops,", "no duplicates of the declared topics"
+    else:
+        loops, duplicates = "no message loops", "no duplicates"
     if not proof.allowing_duplicates:
-        return "no message loops and no duplicates"
+        return f"{loops} and {duplicates}"
     keys = listed(sorted(proof.allowing_duplicates), _MAX_ALLOWING)
-    return f"no message loops, and no duplicates except for the subscribers of {keys}"
+    return f"{loops.removesuffix(',')}, and {duplicates} except for the subscribers of {keys}"
 
 
 def proved(report: Report) -> tuple[str, list[str]]:

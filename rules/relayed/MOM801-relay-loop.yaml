@@ -7,11 +7,17 @@ verdict:
   fault: message loop
   refutes: [loop-freedom]
   withdrawn_by: [blocked-routes]
+  by_reason:
+    undeclared-loop:
+      fault: loop of undeclared topics
+      faults: loops of undeclared topics
+      accepted_as: accepted-loops
 why: >-
   A single message floods every broker in the loop and all their subscribers. A bridge only avoids sending a message
   back over the connection on which it arrived. That does not stop a loop over two connections, or through three or more
   brokers. A loop that arises only when a link moves to its standby address is a warning, unless a failure scenario or
-  `tolerate` covers that failure. On AWS, dead-letter queues, buses and function destinations can form a loop.
+  `tolerate` covers that failure. So is a loop that no declared message enters, and a suppression accepts that one as an
+  assumption. On AWS, dead-letter queues, buses and function destinations can form a loop.
 remedy: >-
   Remove one connection or direction from the loop, or narrow a filter so that returning messages no longer match.
   A full mesh in a topology file can keep its links with `max_hops: 1`, if the brokers enforce a hop limit.

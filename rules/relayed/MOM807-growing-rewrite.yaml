@@ -7,6 +7,11 @@ verdict:
   fault: message loop
   refutes: [loop-freedom]
   withdrawn_by: [blocked-routes]
+  by_reason:
+    undeclared-loop:
+      fault: loop of undeclared topics
+      faults: loops of undeclared topics
+      accepted_as: accepted-loops
 why: >-
   A bridge adds a prefix to mark forwarded messages, but the prefixed topic still matches the filter. The message loops
   until its topic exceeds the broker's length limit.

@@ -59,7 +59,8 @@ def _random_level(document, rng):
 
 def _exempt_faulty_entries(document):
     """Write ``tolerate: none`` on each entry that a failure breaks."""
-    for key in {fault.entry for fault in Reference(document).faults() if fault.failed}.intersection(subscribed_keys(document)):
+    broken = {fault.entry for fault in Reference(document).faults() if fault.failed}
+    for key in broken.intersection(subscribed_keys(document)):
         document["topics"][key]["tolerate"] = "none"
 
 

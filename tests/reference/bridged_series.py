@@ -1,13 +1,16 @@
 """Compares ``check`` with the reference on a series of random bridged files.
 
-python -m tests.reference.bridged_series FIRST COUNT [--combined | --levels] [--shrink]
+python -m tests.reference.bridged_series FIRST COUNT [--combined | --levels] [--shrink] [--log FILE]
 """
 
 import argparse
 import gc
+import json
 import sys
 from collections import Counter
 from itertools import combinations
+from pathlib import Path
+from typing import NamedTuple
 
 from momlint.base.errors import UsageError
 from tests.reference.bridged import faults_of
@@ -61,30 +64,64 @@ def parser_of(description):
     parser.add_argument("first", type=int, help="the first seed")
     parser.add_argument("count", type=int, help="the number of files")
     parser.add_argument("--shrink", action="store_true", help="print a shrunk file for each class of disagreement")
+    parser.add_argument("--log", type=Path, help="keep each result in this file, and skip the seeds that it has")
     files = parser.add_mutually_exclusive_group()
     files.add_argument("--combined", action="store_true", help="combine features that seldom meet otherwise")
     files.add_argument("--levels", action="store_true", help="give entries of `topics` their own `tolerate`")
     return parser
 
 
+class _Result(NamedTuple):
+    """What a series keeps of one file."""
+
+    status: str
+    confirmation: str
+    features: list
+    lines: list
+
+
+def _document_of(arguments, seed):
+    if arguments.levels:
+        return with_levels(seed)
+    return combined(seed) if arguments.combined else generate(seed)
+
+
+def _results(arguments, compare):
+    """Yield each seed with its result, from the log if that has one."""
+    logged = {}
+    if arguments.log is not None and arguments.log.exists():
+        logged = {seed: _Result(*result) for seed, *result in map(json.loads, arguments.log.read_text().splitlines())}
+    for seed in range(arguments.first, arguments.first + arguments.count):
+        if seed in logged:
+            yield seed, logged[seed]
+            continue
+        document = _document_of(arguments, seed)
+        report = check(document, reduced=is_reduced(seed))
+        status = "undecided" if is_undecided(report) else report.verdict.status.value
+        confirmation = confirmation_of(report) if status == "proved" else ""
+        result = _Result(status, confirmation, sorted(features_of(document)), compare(document, seed, report))
+        if arguments.log is not None:
+            with arguments.log.open("a") as log:
+                print(json.dumps([seed, *result]), file=log)
+        yield seed, result
+
+
 def run(arguments, compare):
     """Print the disagreements and the coverage of a series, and return the exit code."""
     gc.set_threshold(100_000)  # The collector would spend a tenth of the time on the caches.
     classes, statuses, pairs = Counter(), Counter(), {"sound": set(), "faulty": set()}
-    proofs, document_of = Counter(), combined if arguments.combined else generate
-    for seed in range(arguments.first, arguments.first + arguments.count):
-        document = with_levels(seed) if arguments.levels else document_of(seed)
+    proofs = Counter()
+    for seed, result in _results(arguments, compare):
         group = "faulty" if seed % 2 or arguments.combined else "sound"
-        report = check(document, reduced=is_reduced(seed))
-        statuses[group, "undecided" if is_undecided(report) else report.verdict.status.value] += 1
-        if report.verdict.status == "proved":
-            proofs[confirmation_of(report)] += 1
-        pairs[group].update(combinations(sorted(features_of(document)), 2))
-        for line in compare(document, seed, report):
+        statuses[group, result.status] += 1
+        if result.status == "proved":
+            proofs[result.confirmation] += 1
+        pairs[group].update(combinations(result.features, 2))
+        for line in result.lines:
             print(f"{seed}: {line}", flush=True)
             classes[line] += 1
             if arguments.shrink and classes[line] == 1:
-                describe(smallest(document, seed, line, compare), seed)
+                describe(smallest(_document_of(arguments, seed), seed, line, compare), seed)
     print(f"{arguments.count} files, {classes.total()} disagreements")
     for line, count in classes.most_common():
         print(f"  {count} {line}")

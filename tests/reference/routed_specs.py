@@ -55,14 +55,15 @@ def _rest(brokers):
     return brokers[1:] or brokers
 
 
-def _messages(network, formula):
+def _messages(network, formula, *, with_exempt=False):
     """Yield each message that a formula covers, with its scenario."""
     routes = [(None, *pair) for pair in product(network.brokers, repeat=2)]
     if any(part[:2] == ("in", "topic") for part in _parts(formula)):
         routes = network.routes()
     for scenario, (topic, source, dest) in product(network.scenarios(), routes):
         failed = scenario.failed
-        if _is_only_tolerated(scenario) and None in network.servers(failed, Route(topic, source, dest)):
+        is_exempt = _is_only_tolerated(scenario) and None in network.servers(failed, Route(topic, source, dest))
+        if is_exempt and not with_exempt:
             continue
         # Clients without a working failover target stay at their failed broker.
         start = network.server(failed, source, "publishers") or source
@@ -80,6 +81,18 @@ def _is_excused(network, message):
     start, goal = message["servers"].values()
     failed, route = message["failed"], Route(message["topic"], message["src"], message["dest"])
     return goal not in network.reachable(failed, start) and not all(network.ends_reach_core(failed, route))
+
+
+def exempting_failures(network, formula):
+    """Return the failures that exempt or excuse a message which meets the premise of a formula."""
+    failures = set()
+    for scenario, message in _messages(network, formula, with_exempt=True):
+        servers = message["servers"]
+        if not holds(formula[1], message, (servers["src"],)):
+            continue
+        if not scenario.failed.isdisjoint(servers.values()) or _is_excused(network, message):
+            failures.add(scenario.failed)
+    return failures
 
 
 def spec_result(network, formula, *, with_tolerated=True):

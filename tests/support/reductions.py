@@ -69,6 +69,7 @@ THRESHOLDS = {
     f"{_ROUTED}.smt.witnessed.SEARCH_UP_TO": 0,
     f"{_ROUTED}.smt.witnessed.expected_run_seconds": lambda overlay: 0,
     f"{_ROUTED}.specs.states._BLOCK": 100,
+    f"{_ROUTED}.specs.tolerated.CUT_SEARCH_FROM": 0,
     f"{_ROUTED}.specs.twin_destinations.TWINS_FROM": 0,
 }
 

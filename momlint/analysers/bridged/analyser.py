@@ -17,13 +17,13 @@ from momlint.analysers.bridged.credits import credits_of
 from momlint.analysers.bridged.limits import declared_limits
 from momlint.analysers.checks import checks_of
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
-from momlint.analysers.scopes import specifications_without_failures, tolerated_loss
+from momlint.analysers.scopes import tolerated_loss
 from momlint.analysers.service_levels import level_scopes
 from momlint.analysers.stopping import stopped_analysis
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import CheckedRequirement, Draft, Proof, Summary
-from momlint.findings.verdict import Property
+from momlint.findings.verdict import Limit, Property
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -161,7 +161,7 @@ class _BridgedAnalysis:
                 decided_twice=confirmed,
                 unconfirmed=tuple(context.followed.queries.left_out if context.followed is not None else ()),
                 specifications=context.specifications,
-                specifications_without_failures=specifications_without_failures(topology),
+                of_declared_topics=_of_declared_topics(context),
                 allowing_duplicates=keys_allowing_duplicates(context.loaded),
                 bridged=int(bool(topology.links)),
                 with_subscriptions=int(has_subscriptions),
@@ -200,6 +200,15 @@ def _has_messages_to_follow(context: BridgedContext) -> bool:
     has_interest = topology.subscriptions is not None or topology.publications is not None
     has_claims = topology.topics or topology.specs or context.request.policies
     return bool(topology.links or has_interest or has_claims or context.has_scenarios)
+
+
+def _of_declared_topics(context: BridgedContext) -> frozenset[Property]:
+    """Return those of loop freedom and duplicate freedom that were checked only for the declared messages."""
+    if context.followed is None or not (context.topology.links and context.followed.relay.omits_topics):
+        return frozenset()
+    if context.topology.publications is not None or Limit("undeclared-loops") in context.not_covered:
+        return frozenset({Property.LOOP_FREEDOM, Property.DUPLICATE_FREEDOM})
+    return frozenset({Property.DUPLICATE_FREEDOM})
 
 
 def _find_faults(outcomes: Outcomes) -> Literal[True]:

@@ -20,10 +20,11 @@ def credits_of(
     # Each failure scenario repeats the queries of delivery.
     add_credit(recorded, [Property.FAULT_TOLERANCE], recorded.get(Property.DELIVERY, by_graph))
     if engine == "nusmv":
-        recorded[Property.SPECIFICATIONS] = Credit(("ctl", "nusmv") if confirmed else ("ctl",))
+        in_colours = Credit(("ctl", "nusmv") if confirmed else ("ctl",))
     else:
         engines = ("ctl", "smt") if confirmed else ("ctl",)
-        recorded[Property.SPECIFICATIONS] = counted_credit(engines, solved=confirmed, asked=specifications)
+        in_colours = counted_credit(engines, solved=confirmed, asked=specifications)
+    add_credit(recorded, [Property.SPECIFICATIONS], in_colours)
     if outcomes is not None:
         for name, work in sorted(outcomes.queries.trusted):
             recorded[name] = recorded.get(name, by_graph).trusting(work)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.ledger import Ledger
 from momlint.analysers.routed.query_runner import Disagreement, QueryRunner, UndecidedScope
-from momlint.analysers.scopes import specifications_without_failures, tolerated_loss
+from momlint.analysers.scopes import tolerated_loss
 from momlint.analysers.service_levels import level_scopes
 from momlint.findings import CheckedRequirement, Proof, Summary
 from momlint.findings.verdict import Credit, Property
@@ -96,7 +96,7 @@ def proof_of(
         refuted=sum(level.refuted_pairs for level in levels) if context.is_whole("links") else 0,
         specifications=ask.specifications,
         false_specifications=ask.false_specifications,
-        specifications_without_failures=specifications_without_failures(topology),
+        limits=frozenset(context.not_covered),
         healing=int(is_checked and context.assumed == "heal"),
         keeping=int(is_checked and context.assumed == "keep"),
         bounds=bounds,

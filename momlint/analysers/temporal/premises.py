@@ -7,10 +7,11 @@ The test knows the messages and the scenarios, but not the links. It assumes tha
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from functools import partial
-from itertools import permutations, product
-from typing import TYPE_CHECKING, Final
+from functools import cached_property, partial
+from itertools import compress, permutations, product
+from typing import TYPE_CHECKING, Final, NamedTuple
 
+from momlint.analysers.broker_losses import BrokerLosses
 from momlint.analysers.temporal.formula import (
     FALSE,
     TRUE,
@@ -27,17 +28,21 @@ from momlint.analysers.temporal.formula import (
     fold,
 )
 from momlint.analysers.temporal.reading import can_check, read_spec, title
+from momlint.analysers.temporal.tolerated import in_other_colour, read_when_tolerated
+from momlint.analysers.temporal.unmet_premises import PREMISE_HELP, may_lack_brackets
 from momlint.analysers.temporal.vocabulary import names_of, with_normal_operation
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.model.topology.covering import covers, overlap
-from momlint.model.topology.takeover import targets_of
+from momlint.model.topology.takeover import Role, targets_of
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
 
 #: With more filters than this in a premise, the test assumes that a topic can match any of them.
 _MAX_FILTERS: Final = 8
+#: Likewise for the brokers whose state a premise reads.
+_MAX_WATCHED: Final = 8
 
 
 def find_impossible_premises(topology: Topology) -> Iterator[Draft]:
@@ -48,15 +53,20 @@ def find_impossible_premises(topology: Topology) -> Iterator[Draft]:
     names = names_of(topology)
     for spec in topology.specs:
         match read_spec(names, spec.text, spec.logic):
-            case (formula, "overlay"):
+            case (formula, "overlay") if not may_lack_brackets(spec):
                 premise = _premise(formula)
             case _:
                 continue
-        if _PremiseSearch(topology, premise, has_topics=bool(_sets(formula, "topic"))).is_met():
+        has_topics = bool(_sets(formula, "topic"))
+        if _PremiseSearch(topology, premise, has_topics=has_topics).is_met():
             continue
-        help_ = "correct the condition before `->`, or remove the specification"
+        with_colours = read_when_tolerated(topology, names, spec)
+        after_failure = FALSE if with_colours is None else fold(_premise(with_colours), in_other_colour)
+        if _PremiseSearch(topology, after_failure, has_topics=has_topics).is_met_when_tolerated():
+            continue
+        help_ = PREMISE_HELP
         if any(isinstance(atom, BrokerUp) for atom in atoms(premise)):
-            help_ += "; a broker is down only in the scenarios that you declare, and not in those of `tolerate`"
+            help_ += "; a broker is down only in the failures that you declare or tolerate"
         yield Draft("MOM205", spec.formula_place(), phrase("impossible-premise", title=title(spec)), help_)
 
 
@@ -96,6 +106,13 @@ def _with_matches(atom: Atom, matches: Mapping[str, bool]) -> Atom:
     return TruthValue(matches[atom.filter]) if isinstance(atom, TopicMatches) else atom
 
 
+class _Outage(NamedTuple):
+    """Some brokers that are down, while some others are up."""
+
+    down: frozenset[int]
+    up: frozenset[int]
+
+
 class _PremiseSearch:
     """Looks for a scenario and a message that may meet a premise. With `has_topics`, only those of ``topics`` count."""
 
@@ -116,6 +133,53 @@ class _PremiseSearch:
                     if True in self._values(_given(_given(for_topic, "src", source), "dest", dest), start):
                         return True
         return False
+
+    def is_met_when_tolerated(self) -> bool:
+        """Like `is_met`, for the tolerated failures. They exempt a message whose clients have no working broker."""
+        watched = sorted({atom.broker for atom in atoms(self._premise) if isinstance(atom, BrokerUp)})
+        if len(watched) > _MAX_WATCHED:
+            return True
+        for states in product((False, True), repeat=len(watched)):
+            down = frozenset(compress(watched, states))
+            outage = _Outage(down, up=frozenset(watched) - down)
+            formula = fold(self._premise, partial(_with_failed, failed=down))
+            if formula != FALSE and self._is_tolerated(outage) and self._is_met_during(outage, formula):
+                return True
+        return False
+
+    def _is_met_during(self, outage: _Outage, formula: Formula) -> bool:
+        for for_topic, publishers, subscribers in self._topics(formula):
+            for source in publishers:
+                from_source = _given(for_topic, "src", source)
+                for start, with_source in self._servers(source, "publishers", outage):
+                    if True not in self._values(from_source, start):
+                        continue
+                    for dest in subscribers:
+                        is_possible = True in self._values(_given(from_source, "dest", dest), start)
+                        if is_possible and any(self._servers(dest, "subscribers", with_source)):
+                            return True
+        return False
+
+    def _servers(self, home: int, role: Role, outage: _Outage) -> Iterator[tuple[int, _Outage]]:
+        """Yield each broker that may serve some clients during an outage, with what must then be down and up."""
+        servers = home, *targets_of(self._topology.takeover, home, role)
+        for turn, server in enumerate(servers):
+            extended = _Outage(outage.down.union(servers[:turn]), outage.up | {server})
+            if self._is_tolerated(extended):
+                yield server, extended
+
+    def _is_tolerated(self, outage: _Outage) -> bool:
+        """Return False if no tolerated failure includes an outage."""
+        if not outage.down.isdisjoint(outage.up):
+            return False
+        # `BrokerLosses` lets no external broker fail, and counts each virtual host as a broker.
+        brokers = self._topology.brokers
+        down = [broker for broker in sorted(outage.down) if not (brokers[broker].external or brokers[broker].host)]
+        return all(self._losses.tolerated(self._topology.tolerate, down, up) for up in (None, *outage.up))
+
+    @cached_property
+    def _losses(self) -> BrokerLosses:
+        return BrokerLosses(self._topology)
 
     def _scenarios(self) -> set[tuple[Formula, frozenset[int]]]:
         """Return what remains of the premise in each scenario, with the failed brokers if they can move its start."""
@@ -183,6 +247,8 @@ class _PremiseSearch:
                 pairs = product(self._values(left, location), self._values(right, location))
                 operations = (BooleanOperation(operator, *map(TruthValue, pair)) for pair in pairs)
                 return {fold(operation, lambda atom: atom) == TRUE for operation in operations}
+            case TemporalOperation("G" | "AG" | "EG", operand) if True not in self._values(operand, location):
+                return {False}
             case TemporalOperation(_, operand, None):
                 return set().union(*(self._values(operand, later) for later in self._locations))
         return {False, True}

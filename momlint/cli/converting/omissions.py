@@ -22,8 +22,9 @@ def with_omissions(
     *,
     has_ties: bool = False,
     has_wide_subscriptions: bool = False,
+    further: Collection[str] = (),
 ) -> str:
-    """Add a comment to a model's heading that lists the declared keys which are not `covered`."""
+    """Add a comment to a model's heading that lists the declared keys which are not `covered`, and `further` gaps."""
     topics, tolerate = topology.topics, topology.tolerate
     choices = [choice for link in topology.links for choice in link.address_choices]
     declared = {
@@ -40,6 +41,7 @@ def with_omissions(
         "uplinks": needs_each_uplink(topology),
         "equally short paths": has_ties,
         "specs": bool(topology.specs),
+        **dict.fromkeys(further, True),
         "availability of stores": any(
             cluster.is_designed or topology.may_lose_brokers for cluster in topology.clusters
         ),

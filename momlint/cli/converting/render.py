@@ -130,6 +130,7 @@ def _cub(loaded: LoadedTopology) -> str:
 
 
 def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
+    from momlint.analysers.bridged.loops.undeclared import suspect_links
     from momlint.analysers.bridged.matching.patterns import TooLarge
     from momlint.analysers.bridged.model.form import relay_of
     from momlint.analysers.bridged.specifications.encodings import render_smt2, render_smv
@@ -160,7 +161,8 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
     if arguments.to == "smv":
         covered.add("specs")
     is_wide = bool(export.relay.joined_prefixes)
-    return with_omissions(text, arguments.to, loaded.topology, covered, has_wide_subscriptions=is_wide)
+    further = ["loops of undeclared topics"] if suspect_links(export.relay) else []
+    return with_omissions(text, arguments.to, loaded.topology, covered, has_wide_subscriptions=is_wide, further=further)
 
 
 def _smv(topology: Topology, arguments: RenderArguments) -> str:
@@ -221,7 +223,10 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
         covered |= _covered_specs(topology, "overlay")
     if _has_cut_route(topology, extended, overlay):
         text = with_note(text, "smv", _CUT_NOTE)
-    return with_omissions(text, "smv", extended, covered, has_ties=has_ties)
+    # The colours that a hop budget adds do not bind the specifications.
+    omits_failures = topology.specs and {"specs", "tolerate"} <= covered - _covered_by_paths(topology)
+    further = ["specs in tolerated failures"] if omits_failures else []
+    return with_omissions(text, "smv", extended, covered, has_ties=has_ties, further=further)
 
 
 def _covered_specs(topology: Topology, model: str) -> set[str]:

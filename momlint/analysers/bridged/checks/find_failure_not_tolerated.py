@@ -60,4 +60,5 @@ def _in_level(context: BridgedContext, search: LevelSearch) -> list[Draft]:
         if failures.has_skipped_moves:
             context.not_covered.add(Limit("further-standbys"))
         context.scenarios, context.scenario_description = failures.scenarios, failures.description
+        context.looping |= failures.looping
     return failures.drafts

@@ -1,7 +1,7 @@
 """MOM801 and MOM807: reports the loops that no declared message enters.
 
 A list of topics is rarely complete. This check repeats the search for loops as for a deployment, in which any broker
-may publish and subscribe to any topic. It needs only the links that may lie on a cycle, and most topologies have none.
+may publish and subscribe to any topic. It needs only the links that may lie on a cycle.
 """
 
 from __future__ import annotations
@@ -9,13 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 
 from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.loops.undeclared import suspect_links, with_any_topic
 from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.form import Need, Relay
-from momlint.analysers.bridged.model.picks import with_every_end
-from momlint.analysers.bridged.model.ports import Channel, broker_channels, cyclic_channels, renames, topic_channels
+from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Queries
 from momlint.analysers.ledger import Ledger
@@ -33,8 +31,7 @@ _HELP = (
 
 def find(context: BridgedContext) -> Iterator[Draft]:
     """Yield a warning for each loop that has no finding yet. Beyond its limit, the search only narrows the claim."""
-    outcomes = context.outcomes
-    if not (outcomes.relay.omits_topics and outcomes.finished) or context.topology.publications is not None:
+    if not context.outcomes.finished:
         return
     search = _WiderSearch(context)
     if not context.ask(phrase("propagation-check"), search.run):
@@ -66,13 +63,15 @@ class _WiderSearch:
         return False
 
     def _search(self) -> bool:
-        links = self._suspect_links()
+        # The verdict about a large topology already says that the solver relied on a reduced network.
+        cross_check = CrossCheck(self._declared.cross_check.engines, self._queries)
+        links = suspect_links(self._declared.relay, None if self._declared.reduction else cross_check)
         if not links:
             return True
         from momlint.analysers.bridged.fault_tolerance.failures import Failures
 
         context = self._context
-        outcomes = self._outcomes_of(_with_any_topic(self._declared.relay, links))
+        outcomes = self._outcomes_of(with_any_topic(self._declared.relay, links))
         failures = Failures(
             outcomes,
             verdict=None,
@@ -85,6 +84,8 @@ class _WiderSearch:
         )
         self.drafts = failures.drafts
         failures.find_all_faults(with_single_moves=not context.request.is_replay)
+        if failures.has_skipped_moves:
+            context.not_covered.add(Limit("further-standbys"))
         return not self._queries.undecided
 
     def _outcomes_of(self, relay: Relay) -> Outcomes:
@@ -93,57 +94,9 @@ class _WiderSearch:
         outcomes.cross_check.queries = self._queries
         return outcomes
 
-    def _suspect_links(self) -> set[int]:
-        """Return the links that a loop may need, in any failure and at any of their addresses."""
-        relay = with_every_end(self._declared.relay, with_standbys=True)
-        # One port for each broker is cheap to check, and usually leaves nothing.
-        relay = self._cyclic_part(relay, broker_channels(relay))
-        if relay.arcs:
-            relay = self._cyclic_part(relay, topic_channels(relay))
-        channels = broker_channels(relay)
-        if relay.has_deduplication and not (renames(relay, channels) or any(arc.forgets for arc in relay.arcs)):
-            # A copy that keeps its name crosses a deduplicated link only once.
-            plain = [channel for channel in channels if not relay.arcs[channel.arc].deduplicated]
-            relay = self._cyclic_part(relay, plain)
-        # A broker on a loop could publish the message itself, so the way into the loop does not matter. That is untrue
-        # of an external broker, and of one at which another link may displace the link of the loop.
-        for arc in relay.arcs:
-            if relay.topology.brokers[arc.tail].external or relay.guards[arc.tail].once:
-                return set(range(len(relay.topology.links)))
-        return {arc.link for arc in relay.arcs}
-
-    def _cyclic_part(self, relay: Relay, channels: list[Channel]) -> Relay:
-        """Return a topology with only the arcs that may be on a loop over some channels."""
-        cyclic = cyclic_channels(relay, channels)
-        # The verdict about a large topology already says that the solver relied on a reduced network.
-        if len(cyclic) < len(channels) and self._declared.reduction is None:
-            CrossCheck(self._declared.cross_check.engines, self._queries).cycles(relay, channels, cyclic)
-        return relay.with_arcs([relay.arcs[number] for number in sorted({channel.arc for channel in cyclic})])
-
     def _credit_engines(self) -> None:
         total = self._declared.queries
         total.left_out += self._queries.left_out
         total.trusted.update((name, work) for name, work in self._queries.trusted if name is Property.LOOP_FREEDOM)
         if Property.LOOP_FREEDOM in self._queries.credits:
             add_credit(total.credits, [Property.LOOP_FREEDOM], self._queries.credits[Property.LOOP_FREEDOM])
-
-
-def _with_any_topic(relay: Relay, links: set[int]) -> Relay:
-    """Return a topology without declared clients. It keeps some links, and those whose failure stops one of them."""
-    wires = set()
-    for arc in relay.arcs:
-        if arc.link in links:
-            wires.add(arc.wire)
-            wires.update(wire for wire, _ in arc.needs)
-    kept = relay.with_arcs([arc for arc in relay.arcs if arc.wire in wires])
-    topology = replace(relay.topology, topics=(), subscriptions=None, takeover={})
-    senders = sorted({arc.tail for arc in with_every_end(kept, with_standbys=True).arcs})
-    return replace(
-        kept,
-        topology=topology,
-        published=tuple(Need(broker, None, "", topology.place) for broker in senders),
-        wanted=(),
-        declared=False,
-        entry_subscribers=(),
-        joined_prefixes=(),
-    )

@@ -111,6 +111,11 @@ class Failovers:
         advice = _Advice(self._relay, scenario.changed, self._topology)
         return [named(draft, scenario) for draft in self._new_faults(self._search(scenario.relay), advice)]
 
+    def normal_faults(self) -> list[Draft]:
+        """Search normal operation, and return its findings without a fix. Raises `ReplayError`."""
+        self._outcomes.find_faults()
+        return self._new_faults(self._outcomes, _Advice(self._relay, {}, self._topology))
+
     def picked_faults(self) -> Iterator[Draft]:
         """Yield the MOM801, MOM804 and MOM807 findings under other picks. Raises `TooLarge` or `ReplayError`."""
         is_small = self._outcomes.reduction is None and len(self._pruner.leaves) <= _FEW_LEAVES

@@ -445,6 +445,18 @@ class Failures:
         suspects.settle(is_settled)
         return drafts, violations
 
+    @property
+    def looping(self) -> frozenset[str]:
+        """Return the connections of the loops that have a finding."""
+        return self._failovers.reported[0]
+
+    def find_all_faults(self, *, with_single_moves: bool) -> None:
+        """Search normal operation, and then run every check under one limit. Raises `TooLarge` or `ReplayError`."""
+        self._add(self._failovers.normal_faults)
+        in_failures = self.checks(spread=None, fails_run=lambda _: False)
+        for _, check in (*self.first_checks(), *in_failures, *self.last_checks(with_single_moves=with_single_moves)):
+            check()
+
     def first_checks(self) -> Iterator[tuple[str, Callable[[], bool]]]:
         """Like `checks`, for the loops and duplicates that need no failure but only another pick of an address."""
         if self._relay.topology.has_address_choices and not self._has_staying_links:

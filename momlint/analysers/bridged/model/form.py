@@ -328,6 +328,11 @@ class Relay:
         """Return whether no publications are declared, so that every broker may publish every topic."""
         return bool(self.published) and all(need.pattern is None for need in self.published)
 
+    @property
+    def omits_topics(self) -> bool:
+        """Return whether the declared clients keep the search for loops from following some messages."""
+        return not self.publishes_anything or (self.asks and bool(declared_topics(self.topology)))
+
     def may_publish(self, broker: int) -> bool:
         """Return whether a broker's own messages are checked. An external broker's are, only if they are declared."""
         return not (self.publishes_anything and self.topology.brokers[broker].external)

@@ -192,19 +192,28 @@ def may_loop(relay: Relay, channels: Sequence[Channel]) -> bool:
     return bool(cyclic_channels(relay, channels))
 
 
-def cyclic_channels(relay: Relay, channels: Sequence[Channel]) -> list[Channel]:
-    """Return the channels that may be on a loop. The result includes all that a message can cross forever."""
+def unbounded_channels(relay: Relay, channels: Sequence[Channel]) -> list[Channel]:
+    """Return the channels that transit, hop limits and visited sets let a message cross again and again."""
     arcs = relay.arcs
     forgets = any(arcs[channel.arc].forgets for channel in channels)
     guarded = not any(arcs[channel.arc].unguarded for channel in channels)
-    passages = []
+    unbounded = []
     for channel in channels:
         arc = arcs[channel.arc]
         is_bounded = arc.max_hops is not None or (guarded and relay.identity[arc.head] is not None)
         if relay.guards[arc.head].passes_on and (forgets or not is_bounded):
-            passages.append(
-                _Passage(channel.tail, departure_group(relay, arc), channel.head, arrival_group(relay, arc), channel)
-            )
+            unbounded.append(channel)
+    return unbounded
+
+
+def cyclic_channels(relay: Relay, channels: Sequence[Channel]) -> list[Channel]:
+    """Return the channels that may be on a loop. The result includes all that a message can cross forever."""
+    passages = []
+    for channel in unbounded_channels(relay, channels):
+        arc = relay.arcs[channel.arc]
+        passages.append(
+            _Passage(channel.tail, departure_group(relay, arc), channel.head, arrival_group(relay, arc), channel)
+        )
     # A passage on a loop has both a predecessor and a successor, so trim the graph from both ends.
     backwards = [
         _Passage(passage.head, passage.arrival, passage.tail, passage.departure, passage.channel)

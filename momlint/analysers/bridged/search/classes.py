@@ -76,6 +76,17 @@ class _Limits(NamedTuple):
     looped_names: int
 
 
+def published_topics(publications: Iterable[Need]) -> Iterator[Constrained]:
+    """Yield the topics of each publication, without those of earlier ones."""
+    left = NarrowingSet(())
+    for need in publications:
+        if need.pattern is None:
+            yield left.rest()
+        else:
+            yield left.part(whole(need.pattern))
+            left.exclude(whole(need.pattern))
+
+
 class Classes:
     """Computes the topic classes of a topology, one origin broker at a time.
 
@@ -128,14 +139,8 @@ class Classes:
         return filterfalse(self._is_empty_topic, self.split(origin, self.published(origin)))
 
     def published(self, origin: int) -> Iterator[Constrained]:
-        """Yield the topics of each publication, without those of earlier ones."""
-        left = NarrowingSet(())
-        for need in self.relay.published_at.get(origin, ()):
-            if need.pattern is None:
-                yield left.rest()
-            else:
-                yield left.part(whole(need.pattern))
-                left.exclude(whole(need.pattern))
+        """Yield the `published_topics` of a broker."""
+        return published_topics(self.relay.published_at.get(origin, ()))
 
     def split(
         self, origin: int, sets: Iterable[Constrained], sources: Callable[[Tokens], Iterable[int]] | None = None

@@ -15,11 +15,12 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.bridged.model.delays import Time
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.model.ports import TopicFamily
+from momlint.analysers.bridged.model.ports import Channel, TopicFamily
 from momlint.analysers.bridged.search.classes import Passed, Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import ClassOutcome
 from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.solver import smt
+from momlint.analysers.bridged.solver.smt_cycles import cycles_script
 from momlint.analysers.bridged.solver.smt_filters import Border, FilterQuery, filter_query
 from momlint.analysers.bridged.solver.smt_flow import (
     Claims,
@@ -178,6 +179,14 @@ class CrossCheck:
         """Confirm that no loop or duplicate depends on the pruned trees."""
         self._ask(
             phrase("outside-cycles"), lambda: self._open(trees_script(relay, families)).find() is None, _NO_FAULTS
+        )
+
+    def cycles(self, relay: Relay, channels: Sequence[Channel], cyclic: Sequence[Channel]) -> None:
+        """Confirm that a loop over some channels uses only the `cyclic` ones."""
+        self._ask(
+            phrase("outside-cycles"),
+            lambda: self._open(cycles_script(relay, channels, cyclic)).find() is None,
+            [Property.LOOP_FREEDOM],
         )
 
     def outcome(self, relay: Relay, found: TopicClass, claim: ClassOutcome, topic: Rewritten = _UNCHANGED) -> None:

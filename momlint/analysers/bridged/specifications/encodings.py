@@ -23,8 +23,8 @@ from momlint.analysers.bridged.specifications.export import (
     PublishedMessage,
     Table,
 )
-from momlint.analysers.bridged.specifications.paths import CopyStates, filters_in
-from momlint.analysers.temporal.formula import Atom, BrokerUp, TruthValue, VariableIn, fold
+from momlint.analysers.bridged.specifications.paths import CopyStates, filters_in, from_source
+from momlint.analysers.temporal.formula import Atom, BrokerUp, Formula, TruthValue, VariableIn, fold
 from momlint.analysers.temporal.smv_constants import Constants, comment, constants
 from momlint.analysers.temporal.smv_writer import FormulaWriter
 from momlint.analysers.temporal.vocabulary import NORMAL
@@ -81,7 +81,8 @@ def render_smv(export: Export, specs: Sequence[int] | None = None) -> str:
     written_specs = []
     for number in chosen:
         spec, formula = model.formulas[number]
-        written = writer.write(fold(formula, partial(_by_colour, export)))
+        parts = _by_publisher(export, fold(formula, partial(_by_colour, export)), declared=export.is_declared[number])
+        written = [(messages, writer.write(part)) for messages, part in parts]
         written_specs.append((spec.logic, _shown(spec.name or spec.text), export.is_declared[number], written))
     return template("smv/relay.smv.j2").render(
         **common,
@@ -101,6 +102,21 @@ def render_smv(export: Export, specs: Sequence[int] | None = None) -> str:
         specs=written_specs,
         invalid=len(topology.specs) - len(model.formulas),
     )
+
+
+def _by_publisher(export: Export, formula: Formula, *, declared: bool) -> list[tuple[Table | None, Formula]]:
+    """Return what a formula says about each group of messages. None stands for all messages.
+
+    The model's `src` is the broker at which a message starts, so a publisher that has moved needs its own formula.
+    """
+    by_move = export.by_move[declared]
+    if not any(by_move):
+        return [(None, formula)]
+    parts: list[tuple[Table | None, Formula]] = []
+    for move, messages in by_move.items():
+        part = formula if move is None else fold(formula, partial(from_source, home=move[0], source=move[1]))
+        parts.append((export.table(PublishedMessage._fields, messages), part))
+    return parts
 
 
 def render_smt2(export: Export) -> str:

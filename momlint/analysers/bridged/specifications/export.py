@@ -109,6 +109,9 @@ class Export:
         self._accepted: dict[tuple[str, PublishedMessage], list[frozenset[tuple[int, int]]]] = defaultdict(list)
         #: For each specification, whether it is about the declared publications only.
         self.is_declared = [model.applies_to_publications(formula) for _, formula in model.formulas]
+        #: The messages of the specifications, by their `is_declared`. They are grouped by the home and the server of
+        #: the publishers that have moved, and None stands for all other publishers.
+        self.by_move: dict[bool, dict[tuple[int, int] | None, list[PublishedMessage]]] = {}
         self._add_specifications()
         self._requirements = list_requirements(self.relay).required if built_in else []
         if built_in:
@@ -191,9 +194,12 @@ class Export:
         nontrivial: Formula = Same("src", "loc")
         nontrivial = reduce(lambda left, right: BooleanOperation("xor", left, right), filters, nontrivial)
         for declared in sorted(set(self.is_declared)):
+            by_move = self.by_move[declared] = defaultdict(list)
             for case in self.model.cases(nontrivial, declared=declared):
+                move = None if case.home == case.source else (case.home, case.source)
                 for message in self.model.messages(case):
-                    self._add(case.colour, SPECIFICATIONS, message.relay, case.source, message.found.example)
+                    start = self._add(case.colour, SPECIFICATIONS, message.relay, case.source, message.found.example)
+                    by_move[move].append(start)
 
     def _add_publications(self, colour: int, scenario: Scenario) -> None:
         """Add the published messages of a scenario, which must not loop or arrive twice."""

@@ -2,11 +2,13 @@
 
 Each copy of a message is one path, and a copy that is not forwarded stays at its broker for ever. A message is a topic
 class at one source in one colour (failure scenario). The filters of a formula refine the classes, so all topics of a
-class give the formula the same value. In a formula, `src` is the publishing broker and `loc` is the current one.
+class give the formula the same value. In a formula, `src` is the publisher's *home*, even after a failover. The source
+is the broker that then serves the publisher, and `loc` is the current one.
 """
 
 from __future__ import annotations
 
+import copy as copying
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
@@ -26,7 +28,7 @@ from momlint.analysers.bridged.matching.patterns import (
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.bridged.model.scenarios import Scenario, scenario_in
-from momlint.analysers.bridged.search.classes import Classes, Passed, TopicClass
+from momlint.analysers.bridged.search.classes import Classes, Passed, TopicClass, published_topics
 from momlint.analysers.bridged.search.following import with_demand
 from momlint.analysers.bridged.search.graph import MAX_STATES, Copy, Guards, sends
 from momlint.analysers.bridged.specifications.stand_ins import StandIns
@@ -82,7 +84,7 @@ class SpecMessage(NamedTuple):
 
 
 class SpecCase(NamedTuple):
-    """The topics of one source in one scenario, with a formula that refers only to `loc`.
+    """The topics of one `home` at its `source` in one scenario, with a formula that refers only to `loc`.
 
     `shortcut` follows them only to the `StandIns` of the edges.
     """
@@ -91,6 +93,7 @@ class SpecCase(NamedTuple):
     source: int
     topics: Constrained
     formula: Formula
+    home: int
     shortcut: Classes | None = None
 
 
@@ -104,24 +107,47 @@ class PathModel:
         adds_dollars = topology.syntax == "mqtt" and not relay.language.dollars
         adds_dollars &= any(_names_dollar_topic(formula) for _, formula in valid)
         self.relay = relay_of(topology, dollars=True) if adds_dollars else relay
+        #: The specifications that must not see the $ topics, which only a filter of another one has added.
+        self._without_dollars = {
+            spec.place for spec, formula in valid if adds_dollars and not _names_dollar_topic(formula)
+        }
         self.sets = TopicSets(self.relay.language)
         colours = topology.colours if topology.colours_declared else ()
         self.scenarios = [scenario_in(self.relay, colour) for colour in colours]
         if not colours or len(colours) < len(self.names.colours):
             self.scenarios.append(Scenario(self.relay, ()))
         #: The valid specifications, each with its formula.
-        self.formulas: list[tuple[Spec, Formula]] = []
-        for spec, formula in valid:
-            # A filter for $ topics in one specification must not change the meaning of the others.
-            if adds_dollars and not _names_dollar_topic(formula):
-                self.formulas.append((spec, BooleanOperation("->", TopicMatches("#"), formula)))
-            elif any(relay.prefixes):
-                self.formulas.append((spec, BooleanOperation("->", _HAS_PREFIX, formula)))
-            else:
-                self.formulas.append((spec, formula))
+        self.formulas = [(spec, self.scoped(spec, formula)) for spec, formula in valid]
+        self.is_large = len(relay.outs) > STAND_IN_FROM
         #: Whether some edges have stood in for others.
         self.is_reduced = False
         self._classes: dict[int, Classes] = {}
+        #: The results of `_refined`, which all scenarios share.
+        self._parts: dict[object, list[tuple[Constrained, Formula]]] = {}
+
+    def scoped(self, spec: Spec, formula: Formula) -> Formula:
+        """Limit a formula of a specification to the topics that it is about."""
+        if spec.place in self._without_dollars:
+            return BooleanOperation("->", TopicMatches("#"), formula)
+        return BooleanOperation("->", _HAS_PREFIX, formula) if any(self.relay.prefixes) else formula
+
+    def formula_of(self, spec: Spec) -> Formula:
+        """Return the formula that the file has at the place of a specification."""
+        return next(formula for other, formula in self.formulas if other.place == spec.place)
+
+    def tells_colours_apart(self, spec: Spec) -> bool:
+        """Return whether a specification names a colour in which something fails."""
+        formula = self.formula_of(spec)
+        conditions = (atom for atom in atoms(formula) if isinstance(atom, VariableIn) and atom.variable == "colour")
+        return any(not atom.values <= self.names.intact for atom in conditions)
+
+    def in_scenario(self, scenario: Scenario) -> PathModel:
+        """Return a model with one other scenario, for formulas without a condition on `colour`."""
+        model = copying.copy(self)
+        model.scenarios = [scenario]
+        model.owners = self.owners
+        model._classes = {}
+        return model
 
     @cached_property
     def owners(self) -> NDArray[np.int64]:
@@ -147,15 +173,26 @@ class PathModel:
         is_about_paths = any(_is_location(atom) for atom in atoms(formula))
         return not is_about_paths or next(self.cases(formula, declared=True), None) is not None
 
-    def cases(self, formula: Formula, *, declared: bool, with_stand_ins: bool = False) -> Iterator[SpecCase]:
-        """Yield the cases in which a formula is not trivially true, ordered by colour and then by source.
+    def may_apply_to_publications(self, formula: Formula) -> bool:
+        """Like `applies_to_publications`, for any states of the brokers."""
+        if self.relay.publishes_anything:
+            return False
+        for home, needs in self.relay.published_at.items():
+            from_home = fold(formula, partial(from_source, home=home, source=home))
+            if self._refined(from_home, home, [*published_topics(needs)]):
+                return True
+        return False
+
+    def cases(
+        self, formula: Formula, *, declared: bool, with_stand_ins: bool = False, homes: Sequence[int] | None = None
+    ) -> Iterator[SpecCase]:
+        """Yield the cases in which a formula is not trivially true, ordered by colour and then by home.
 
         In a large topology, `with_stand_ins` omits the twins of earlier sources, and gives each case its `shortcut`.
         """
-        with_stand_ins &= len(self.relay.outs) > STAND_IN_FROM
-        split: dict[object, list[tuple[Constrained, Formula]]] = {}
+        with_stand_ins &= self.is_large
+        homes = range(len(self.relay.outs)) if homes is None else homes
         for colour, scenario in enumerate(self.scenarios):
-            publications = Classes(scenario.relay, sets=self.sets)
             in_colour = fold(formula, partial(_in_colour, colour=colour, down=scenario.down))
             if in_colour == TRUE:
                 continue
@@ -164,18 +201,26 @@ class PathModel:
                 relay = self._classes_in(colour).relay
                 scope = StandIns(relay, in_colour)
                 shortcut = Classes(relay, scope, self.sets)
-            for source in range(len(self.relay.outs)):
-                from_source = fold(in_colour, partial(_from_source, source=source))
-                if from_source == TRUE or source in self.names.internal:
+            # Without a working failover target, a publisher stays at its failed broker.
+            servers = scenario.moved.without_exempt().publishers
+            for home in homes:
+                source = servers.get(home, home)
+                from_home = fold(in_colour, partial(from_source, home=home, source=source))
+                if from_home == TRUE or home in self.names.internal:
                     continue
-                published = tuple(publications.published(source)) if declared else (_EVERY_TOPIC,)
-                if scope is not None and not scope.is_new(source, published):
+                published = self._published(home, source) if declared else (_EVERY_TOPIC,)
+                if scope is not None and source == home and not scope.is_new(source, published):
                     self.is_reduced = True
                     continue
-                key = from_source, self.relay.prefixes[source], published
-                if key not in split:
-                    split[key] = self._refined(from_source, source, published)
-                yield from (SpecCase(colour, source, *part, shortcut) for part in split[key])
+                key = from_home, self.relay.prefixes[source], published
+                if key not in self._parts:
+                    self._parts[key] = self._refined(from_home, source, published)
+                yield from (SpecCase(colour, source, *part, home, shortcut) for part in self._parts[key])
+
+    def _published(self, home: int, source: int) -> tuple[Constrained, ...]:
+        """Return the topics of a broker's publishers, as the broker that serves them stores those topics."""
+        needs = self.relay.published_at.get(home, ())
+        return tuple(published_topics(self.relay.as_called(need, source) for need in needs))
 
     def messages(self, case: SpecCase) -> Iterator[SpecMessage]:
         """Yield the topic classes of a case."""
@@ -318,7 +363,8 @@ def _in_colour(atom: Atom, colour: int, down: frozenset[int]) -> Atom:
     return TruthValue(colour in atom.values) if isinstance(atom, VariableIn) and atom.variable == "colour" else atom
 
 
-def _from_source(atom: Atom, source: int) -> Atom:
+def from_source(atom: Atom, home: int, source: int) -> Atom:
+    """Substitute a publisher into an atom. Compared with `loc`, `src` is the broker that serves it."""
     if isinstance(atom, Same):
         return VariableIn("loc", frozenset({source}))
-    return TruthValue(source in atom.values) if isinstance(atom, VariableIn) and atom.variable == "src" else atom
+    return TruthValue(home in atom.values) if isinstance(atom, VariableIn) and atom.variable == "src" else atom

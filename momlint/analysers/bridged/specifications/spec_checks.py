@@ -4,17 +4,28 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import partial
+from itertools import chain, islice
 from typing import Protocol, TypeVar
 
+from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.leaves import Leaves
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
-from momlint.analysers.bridged.solver.cross_check import CrossCheck, Queries
+from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
 from momlint.analysers.bridged.specifications import specs
 from momlint.analysers.bridged.specifications.paths import PathModel
+from momlint.analysers.bridged.specifications.tolerated import ToleratedSearch, ToleratedViolation
 from momlint.analysers.interface import Request
-from momlint.analysers.temporal.reading import can_check, title, unreadable
-from momlint.analysers.temporal.result import SpecTrue, SpecUndecided
+from momlint.analysers.scopes import WIDER_SEARCH_SHARE
+from momlint.analysers.temporal.formula import TRUE
+from momlint.analysers.temporal.reading import can_check, read_spec, title, unreadable
+from momlint.analysers.temporal.result import SpecError, SpecTrue, SpecUndecided
+from momlint.analysers.temporal.tolerated import formula_when_tolerated
+from momlint.analysers.temporal.unmet_premises import unmet_premise
+from momlint.base.clock import limited
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
+from momlint.findings.verdict import Credit, Limit, Property, add_credit
+from momlint.model.topology.resolved import Spec
 
 T = TypeVar("T")
 
@@ -35,6 +46,7 @@ class SpecificationChecks:
         self._ask = ask
         self._undecided = undecided
         self.decided = self.confirmed = 0
+        self.not_covered: set[Limit] = set()
 
     def drafts(self, outcomes: Outcomes) -> Iterator[Draft]:
         """Yield the findings about invalid and violated specifications."""
@@ -71,3 +83,53 @@ class SpecificationChecks:
                 self.decided += 1
                 if isinstance(result, specs.SpecViolation):
                     yield specs.finding(model, spec, result)
+                else:
+                    yield from self._ask(subject, partial(self._warnings, outcomes, first, spec)) or ()
+
+    def _warnings(self, outcomes: Outcomes, first: PathModel, spec: Spec) -> list[Draft]:
+        """Check a specification that holds in each colour for a violation in a failure, and for an unmet premise."""
+        if formula_when_tolerated(first.relay.topology, first.names, spec) != TRUE:
+            violations = self._first_violation(_tolerated_violations(outcomes, first, spec, drops_goals=True))
+            if violations is None:
+                self.not_covered.add(Limit("specifications-in-failures"))
+                return []
+            # No solver repeats this search.
+            outcomes.queries.asked += 1
+            add_credit(outcomes.queries.credits, [Property.SPECIFICATIONS], Credit(("ctl",)))
+            if self._request.engine != "graph":
+                outcomes.queries.left_out.append(phrase("whether-holds-when-tolerated", title=title(spec)))
+            if violations:
+                return [specs.finding(model, spec, violation) for model, violation in violations]
+        return [*unmet_premise(spec, partial(self._holds, outcomes, first))]
+
+    def _first_violation(self, violations: Iterator[ToleratedViolation]) -> list[ToleratedViolation] | None:
+        """Return at most one violation in a tolerated failure, or None if the search exceeds its limit."""
+        try:
+            return limited(self._seconds * WIDER_SEARCH_SHARE, lambda: [*islice(violations, 1)])
+        except TooLarge:
+            return None
+
+    def _holds(self, outcomes: Outcomes, first: PathModel, spec: Spec) -> bool:
+        """Return whether a variant of a specification is known to hold in every state."""
+        read = read_spec(first.names, spec.text, spec.logic)
+        assert not isinstance(read, SpecError)
+        formula = first.scoped(spec, read.formula)
+        _, result = specs.decide_in_every_way(first, outcomes.ways, spec, formula, CrossCheck(Engines(), Queries()))
+        # The premise `AG loc != hub` is met while the hub is down, so its negation must fail then.
+        violations = _tolerated_violations(outcomes, first, spec, drops_goals=False)
+        return isinstance(result, SpecTrue) and self._first_violation(violations) == []
+
+
+def _tolerated_violations(
+    outcomes: Outcomes, first: PathModel, spec: Spec, *, drops_goals: bool
+) -> Iterator[ToleratedViolation]:
+    """Yield the violations in the tolerated failures, under every combination of picked addresses."""
+    formula = formula_when_tolerated(first.relay.topology, first.names, spec)
+    if formula == TRUE:
+        return
+    formula = first.scoped(spec, formula)
+    declared = first.may_apply_to_publications(formula) or first.applies_to_publications(first.formula_of(spec))
+    for model in chain([first], specs.picked_models(first, outcomes.ways)):
+        leaves = outcomes.pruner.rim if model.relay is outcomes.relay else Leaves(model.relay)
+        search = ToleratedSearch(model, leaves, spec, formula, declared=declared, drops_goals=drops_goals)
+        yield from search.violations()

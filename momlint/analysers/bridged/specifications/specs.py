@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
@@ -22,6 +23,7 @@ from momlint.analysers.temporal.ltl import TooManyStates, refute_ltl
 from momlint.analysers.temporal.reading import title
 from momlint.analysers.temporal.result import SpecTrace, SpecTrue, SpecUndecided
 from momlint.analysers.temporal.system import SystemRun, shortened
+from momlint.analysers.temporal.tolerated import how_to_limit
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Witness
@@ -42,6 +44,7 @@ class SpecViolation(NamedTuple):
     formula: Formula
     copies: CopyStates
     run: SystemRun
+    home: int
 
 
 def decide_in_every_way(
@@ -51,14 +54,19 @@ def decide_in_every_way(
     result = decide(first, spec, formula, cross_check)
     if isinstance(result, SpecViolation) or not ways.choices:
         return first, result
-    for way in ways.every():
-        model = PathModel(relay_of(picked_topology(first.relay, way)))
+    for model in picked_models(first, ways):
         picked = decide(model, spec, formula, cross_check)
         if isinstance(picked, SpecViolation):
             return model, picked
         if isinstance(picked, SpecUndecided):
             result = picked
     return first, result
+
+
+def picked_models(first: PathModel, ways: Ways) -> Iterator[PathModel]:
+    """Yield the model of each other combination of picked addresses. Raises `TooLarge`."""
+    for way in ways.every():
+        yield PathModel(relay_of(picked_topology(first.relay, way)))
 
 
 def decide(
@@ -71,10 +79,10 @@ def decide(
     """
     result: SpecTrue | SpecUndecided = SpecTrue()
     for case in model.cases(formula, declared=model.applies_to_publications(formula), with_stand_ins=True):
-        outcome = _decide_case(model, spec, case, cross_check)
+        outcome = decide_messages(model, spec, case, model.messages(case), cross_check)
         if case.shortcut is not None and isinstance(outcome, SpecViolation):
             # The example topic and the path of the finding must not depend on the stand-ins.
-            complete = _decide_case(model, spec, case._replace(shortcut=None), cross_check)
+            complete = decide_messages(model, spec, case, model.messages(case._replace(shortcut=None)), cross_check)
             if isinstance(complete, SpecTrue):
                 source = model.relay.names[case.source]
                 raise ReplayError(phrase("spec-not-replayed", topic=outcome.message.topic, source=source))
@@ -88,15 +96,15 @@ def decide(
     return result
 
 
-def _decide_case(
-    model: PathModel, spec: Spec, case: SpecCase, cross_check: CrossCheck
+def decide_messages(
+    model: PathModel, spec: Spec, case: SpecCase, messages: Iterable[SpecMessage], cross_check: CrossCheck
 ) -> SpecTrue | SpecUndecided | SpecViolation:
-    """Like `decide`, for the topics of one source in one scenario."""
+    """Like `decide`, for the messages of one case."""
     is_ltl, owners = spec.logic == "ltl", model.owners_in(case.colour)
     refute = refute_ltl if is_ltl else refute_ctl
     result: SpecTrue | SpecUndecided = SpecTrue()
     try:
-        ways = (resolved(plain, case.formula, owners, is_ltl=is_ltl) for plain in model.messages(case))
+        ways = (resolved(plain, case.formula, owners, is_ltl=is_ltl) for plain in messages)
         for message in chain.from_iterable(ways):
             if message is None:
                 cross_check.skip(phrase("whether-holds", title=title(spec)))
@@ -110,7 +118,7 @@ def _decide_case(
             cross_check.specification(message.relay, message.found, case.formula, is_ltl=is_ltl, holds=run is None)
             if run is not None:
                 _replay(message, copies)
-                return SpecViolation(message, case.formula, copies, run)
+                return SpecViolation(message, case.formula, copies, run, case.home)
     except (TooLarge, TooManyStates):
         return SpecUndecided(phrase("search-too-large"))
     return result
@@ -146,9 +154,9 @@ def confirm(
 
 def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
     """Return the finding for a violated specification, with the path of one copy."""
-    message, formula, copies, run = violation
+    message, formula, copies, run, home = violation
     names, topic = model.relay.names, message.topic
-    source, scenario = names[message.source], model.scenarios[message.colour]
+    source, scenario = names[home], model.scenarios[message.colour]
     walk, loop = [int(copies.locations[state]) for state in run.states], run.loop
     if loop is not None:
         walk, loop = shortened(walk, loop)
@@ -157,19 +165,22 @@ def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
         constant_variables["colour"] = scenario.colour.name
     trace = SpecTrace(tuple({**constant_variables, "loc": names[broker]} for broker in walk), loop)
     closing = [walk[loop]] if loop is not None and loop < len(walk) - 1 else []
-    in_colour = phrase("in-spec-colour", colour=scenario.colour.name) if scenario.colour and scenario.failed else ""
+    where = phrase("in-spec-colour", colour=scenario.colour.name) if scenario.colour and scenario.failed else ""
+    is_tolerated = scenario.colour is None and bool(scenario.failed)
+    if is_tolerated:
+        where = phrase("in-tolerated-failure", failed=scenario.words, verb=scenario.verb)
     # `momlint.deployments.incomplete` reads the reason, to decide which unread input could undo the violation.
-    if _is_monotone(formula, rising=False):
-        text = phrase("copy-violates-spec", title=title(spec), topic=topic, source=source, where=in_colour)
-    elif spec.logic == "ctl" and _is_monotone(formula, rising=True):
-        text = phrase("no-copy-satisfies-spec", title=title(spec), topic=topic, source=source, where=in_colour)
+    if is_monotone(formula, rising=False):
+        text = phrase("copy-violates-spec", title=title(spec), topic=topic, source=source, where=where)
+    elif spec.logic == "ctl" and is_monotone(formula, rising=True):
+        text = phrase("no-copy-satisfies-spec", title=title(spec), topic=topic, source=source, where=where)
     else:
-        text = phrase("copies-violate-spec", title=title(spec), topic=topic, source=source, where=in_colour)
+        text = phrase("copies-violate-spec", title=title(spec), topic=topic, source=source, where=where)
     draft = Draft(
         "MOM701",
         spec.formula_place(),
         text,
-        label="false",
+        label="false" if home == message.source else f"false after the failover to `{names[message.source]}`",
         help="correct the links or filters (`momlint trace` shows every copy of the message), or the specification"
         + _about_fallback(message, copies),
         data={"specification": spec.name or ""},
@@ -180,6 +191,9 @@ def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
             topic=topic,
         ),
     )
+    if is_tolerated:
+        help_ = f"{draft.help}; {how_to_limit(model.names, spec)}"
+        return replace(named(draft, scenario), message=text, help=help_, warned=True)
     return replace(named(draft, scenario), message=text) if scenario.colour else draft
 
 
@@ -195,7 +209,7 @@ def _about_fallback(message: SpecMessage, copies: CopyStates) -> str:
     return ""
 
 
-def _is_monotone(formula: Formula, *, rising: bool) -> bool:
+def is_monotone(formula: Formula, *, rising: bool) -> bool:
     """Return whether more forwarding can only make a formula true (`rising`), or can only make it false.
 
     The other operators depend on where a copy stays, which another link changes in either direction. For LTL, the
@@ -203,12 +217,12 @@ def _is_monotone(formula: Formula, *, rising: bool) -> bool:
     """
     match formula:
         case Not(operand):
-            return _is_monotone(operand, rising=not rising)
+            return is_monotone(operand, rising=not rising)
         case BooleanOperation("&" | "|" | "->" as operator, left, right):
             left_rising = not rising if operator == "->" else rising
-            return _is_monotone(left, rising=left_rising) and _is_monotone(right, rising=rising)
+            return is_monotone(left, rising=left_rising) and is_monotone(right, rising=rising)
         case TemporalOperation(operator, operand, left):
             parts = (operand,) if left is None else (left, operand)
             allowed = _EVENTUALLY if rising else _ALWAYS
-            return operator in allowed and all(_is_monotone(part, rising=rising) for part in parts)
+            return operator in allowed and all(is_monotone(part, rising=rising) for part in parts)
     return not operators(formula)

@@ -10,7 +10,7 @@ An *element* is a link, broker or shared-risk group (see `Elements`).
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeAlias
@@ -69,16 +69,22 @@ class FailureSearch:
         failures = list(islice(self._branch(dependencies), most + 1))
         return None if len(failures) > most else sorted(filter(None, map(self._rank, failures)))
 
-    def _branch(self, dependencies: Callable[[Failure], Failure]) -> Iterator[FailedIndices]:
+    def by_size(self, dependencies: Callable[[Failure], Failure]) -> Iterator[Failure]:
+        """Yield the failures of `changing` lazily, smallest first. Each comes before its `dependencies` are needed."""
+        return map(self.failed, self._branch(dependencies, is_by_size=True))
+
+    def _branch(
+        self, dependencies: Callable[[Failure], Failure], *, is_by_size: bool = False
+    ) -> Iterator[FailedIndices]:
         found: set[FailedIndices] = {()}
-        waiting: list[FailedIndices] = [()]
+        waiting: deque[FailedIndices] = deque([()])
         while waiting:
-            failure = waiting.pop()
+            failure = waiting.popleft() if is_by_size else waiting.pop()
             yield failure
             if len(failure) == self._largest:
                 continue
             needed = dependencies(self.failed(failure))
-            for element in self._stopping(needed).difference(failure):
+            for element in sorted(self._stopping(needed).difference(failure)):
                 larger = tuple(sorted((*failure, element)))
                 if larger not in found and self._rank(larger) is not None:
                     found.add(larger)

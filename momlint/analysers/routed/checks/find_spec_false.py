@@ -3,21 +3,35 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import partial
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.entries_used import only_entries
 from momlint.analysers.routed.overlay.following import walk
+from momlint.analysers.routed.overlay.moves import Moves, moves
 from momlint.analysers.routed.overlay.routing import with_routes
+from momlint.analysers.routed.query_runner import QUESTION_SECONDS
 from momlint.analysers.routed.walk_ends import served_ends
-from momlint.analysers.temporal.reading import can_check, title
+from momlint.analysers.scopes import WIDER_SEARCH_SHARE
+from momlint.analysers.solving.limits import GaveUp
+from momlint.analysers.temporal.formula import TRUE
+from momlint.analysers.temporal.reading import can_check, read_spec, title
+from momlint.analysers.temporal.result import SpecError, SpecFalse, SpecTrue
+from momlint.analysers.temporal.tolerated import formula_when_tolerated, how_to_limit
+from momlint.analysers.temporal.unmet_premises import unmet_premise
+from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
+from momlint.findings.verdict import Credit, Limit, Property, add_credit
 from momlint.model.topology.uplinks import has_client_edges
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.specs.tolerated import ToleratedViolation
+    from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.result import SpecTrace
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
     from momlint.model.topology.resolved import Spec
@@ -31,13 +45,11 @@ def find(context: CheckContext) -> Iterator[Draft]:
     topology = context.topology
     if not topology.specs or not can_check(topology):
         return
-    from momlint.analysers.routed.overlay.moves import moves
     from momlint.analysers.routed.uplinks.walks import WalkSearch
-    from momlint.analysers.temporal.result import SpecFalse
 
     names = context.spec_names
     overlay, dests = _with_routes_read(context, names)
-    steps = moves(_between_hubs(overlay) if has_client_edges(topology) and overlay.routed is None else overlay)
+    steps = _moves_of(context, overlay)
     walks = WalkSearch(topology, overlay, context.all_colours[: overlay.colours])
     for spec in topology.specs:
         subject = phrase("whether-holds", title=title(spec))
@@ -45,6 +57,59 @@ def find(context: CheckContext) -> Iterator[Draft]:
         if isinstance(result, SpecFalse):
             trace = result.trace
             yield _message_finding(context, spec, trace) if trace.walk else _failover_finding(spec, trace)
+        elif isinstance(result, SpecTrue):
+            yield from _in_tolerated_failures(context, walks, spec) or _unmet_premise(context, walks, spec)
+
+
+def _in_tolerated_failures(context: CheckContext, walks: WalkSearch, spec: Spec) -> list[Draft]:
+    """Return a warning if a tolerated failure violates a specification. Beyond its limit, this narrows the claim."""
+    if formula_when_tolerated(context.topology, context.spec_names, spec) == TRUE:
+        return []
+    violations = _first_violation(context, walks, spec)
+    if violations is None:
+        context.not_covered.add(Limit("specifications-in-failures"))
+        return []
+    # No solver repeats this search.
+    context.ask.questions += 1
+    add_credit(context.ask.credits, [Property.SPECIFICATIONS], Credit(("ctl",)))
+    if context.ask.engine == "auto":
+        context.ask.unconfirmed.append(phrase("whether-holds-when-tolerated", title=title(spec)))
+    return [_tolerated_finding(context, spec, violation) for violation in violations]
+
+
+def _first_violation(context: CheckContext, walks: WalkSearch, spec: Spec) -> list[ToleratedViolation] | None:
+    """Return at most one violation in a tolerated failure, or None if the search exceeds its limit."""
+    formula = formula_when_tolerated(context.topology, context.spec_names, spec)
+    if formula == TRUE:
+        return []
+    from momlint.analysers.routed.specs.tolerated import ToleratedSearch
+
+    violations = ToleratedSearch(walks, context.spec_names, formula).violations()
+    try:
+        return limited((context.ask.timeout or QUESTION_SECONDS) * WIDER_SEARCH_SHARE, lambda: [*islice(violations, 1)])
+    except GaveUp:
+        return None
+
+
+def _unmet_premise(context: CheckContext, walks: WalkSearch, spec: Spec) -> Iterator[Draft]:
+    read = read_spec(context.spec_names, spec.text, spec.logic)
+    assert not isinstance(read, SpecError)
+    return unmet_premise(spec, partial(_holds, context, walks), is_about_failover=read.model == "takeover")
+
+
+def _holds(context: CheckContext, walks: WalkSearch, spec: Spec) -> bool:
+    """Return whether a formula that the file does not have is known to hold in every state."""
+    from momlint.analysers.routed.diagnosis.destinations import destinations_of, path_formulas
+    from momlint.analysers.routed.specs import decide_spec
+
+    names = context.spec_names
+    overlay = with_routes(context.spec_overlay, destinations_of(names, path_formulas(names, [spec])))
+    result = decide_spec(overlay, names, spec.text, spec.logic, moves=_moves_of(context, overlay), walks=walks)
+    return isinstance(result, SpecTrue) and _first_violation(context, walks, spec) == []
+
+
+def _moves_of(context: CheckContext, overlay: Overlay) -> Moves:
+    return moves(_between_hubs(overlay) if has_client_edges(context.topology) and overlay.routed is None else overlay)
 
 
 def _between_hubs(overlay: Overlay) -> Overlay:
@@ -119,6 +184,29 @@ def _message_finding(context: CheckContext, spec: Spec, trace: SpecTrace) -> Dra
         witness=witness,
         related=[*related, *context.colour_defined(witness)],
         warned=trace.needs_tie,
+    )
+
+
+def _tolerated_finding(context: CheckContext, spec: Spec, violation: ToleratedViolation) -> Draft:
+    failure, trace = violation
+    assert trace.source is not None
+    assert trace.dest is not None
+    topology = context.topology
+    links, brokers = sorted(failure.links), sorted(failure.brokers)
+    failed = (*(topology.links[link].id for link in links), *context.names(brokers))
+    source, dest = context.names((trace.source, trace.dest))
+    topic = phrase("of-topic", topic=topology.topics[trace.topic].name) if trace.topic is not None else ""
+    fields = {"title": title(spec), "topic": topic, "source": source, "destination": dest}
+    fault = phrase("tie-violates-spec", **fields) if trace.needs_tie else phrase("path-spec-false", **fields)
+    return Draft(
+        "MOM701",
+        spec.formula_place(),
+        phrase("spec-false-when-tolerated", fault=fault, when=context.when_failed(links, brokers)),
+        label="false in a tolerated failure" + (f" if {trace.uplinks}" if trace.uplinks else ""),
+        help=f"give the message a suitable path for this failure; {how_to_limit(context.spec_names, spec)}",
+        data={"specification": spec.name or "", "failed": failed},
+        witness=Witness(None, source, dest, context.names(trace.walk), cut=failed, trace=tuple(trace.lines())),
+        warned=True,
     )
 
 

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.query_runner import QueryRunner
     from momlint.analysers.routed.questions.destinations import DestinationReport
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
+    from momlint.findings.verdict import Limit
     from momlint.model.topology.resolved import Topology
 
 
@@ -57,6 +58,8 @@ class CheckContext(EngineResults):
         self.has_failover_cuts = False
         #: The brokers whose clients all belong to other service levels.
         self.other_clients: Set[int] = frozenset()
+        #: What the checks have left out of their claims.
+        self.not_covered: set[Limit] = set()
         #: Returns whether a rule is checked.
         self.selects: Callable[[str], bool] = lambda _: True
 

@@ -114,10 +114,11 @@ class Elements:
 
     def promises(self, promise: Tolerate, links: Iterable[int], brokers: Iterable[int]) -> bool:
         """Return whether the fault-tolerance requirement covers the failure of exactly these links and brokers."""
-        groups = [self._numbered(*group) for group in self.groups] if promise.groups else []
-        return covers_colour(promise, self._numbered(links, brokers), groups, self._covers_singly)
+        groups = [self.numbered(*group) for group in self.groups] if promise.groups else []
+        return covers_colour(promise, self.numbered(links, brokers), groups, self._covers_singly)
 
-    def _numbered(self, links: Iterable[int], brokers: Iterable[int]) -> set[int]:
+    def numbered(self, links: Iterable[int], brokers: Iterable[int]) -> set[int]:
+        """Return the elements of some links and brokers."""
         return {*links, *(self.links + broker for broker in brokers)}
 
     def _covers_singly(self, case: ToleratedCase, elements: Set[int]) -> bool:

@@ -9,6 +9,7 @@ A formula's variables select its model. A formula with only broker states uses t
 declares `takeover`. Both logics work on both models, except that the path model has no past-time operators.
 
 Start with `decide_spec` below. `ctl` checks the path model on the overlay, and `alternatives` on all other paths.
+`tolerated` checks it in the tolerated failures.
 `takeover` defines the failover model, `ltl` checks LTL on it, and `properties` builds its standard properties.
 """
 

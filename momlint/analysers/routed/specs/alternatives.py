@@ -70,7 +70,7 @@ class _Alternatives:
         is_configured = any(map(model.leaves_shortest_paths, range(len(model.hops))))
         if names_a_place or is_configured:
             return True
-        return counts_hops and not _holds_for_any_length(self._formula) and model.may_tie("hops")
+        return counts_hops and not holds_for_any_length(self._formula) and model.may_tie("hops")
 
     def counterexamples(self) -> Iterator[SpecTrace]:
         """Yield a counterexample for each group of routes and colours that has one."""
@@ -78,19 +78,10 @@ class _Alternatives:
         if not (self._may_tie or names.takeover or any(search.is_client)):
             return
         for for_topic, topics in by_topic(names, self._formula):
-            for topic, publishers, subscribers in self._demands(for_topic, topics):
+            for topic, publishers, subscribers in demands_of(names, for_topic, topics):
                 for group in search.route_groups(publishers, subscribers, self._trait, with_failed_ends=True):
                     if self._may_tie or not search.is_in_overlay(group):
                         yield from self._of_group(for_topic, topic, group)
-
-    def _demands(self, formula: Formula, topics: Sequence[int]) -> Iterator[tuple[int, list[int], list[int]]]:
-        """Yield each topic with distinct ends, and the publishers and subscribers for which a formula may be false."""
-        brokers = tuple(range(len(self._names.brokers)))
-        first_topics: dict[tuple[tuple[int, ...], tuple[int, ...]], int] = {}
-        for topic in topics:
-            first_topics.setdefault((brokers, brokers) if topic < 0 else self._names.topics[topic][1:], topic)
-        for (publishers, subscribers), topic in first_topics.items():
-            yield topic, _open(formula, "src", publishers), _open(formula, "dest", subscribers)
 
     def _trait(self, broker: int) -> tuple[bool, ...]:
         return tuple(broker in values for values in self._named_sets)
@@ -106,7 +97,7 @@ class _Alternatives:
             if folded == TRUE:
                 continue
             for part, choices in self._search.walks(group.first, group.last, colours):
-                if _violating_path(folded, choices) is not None and (example := group.example(part)) is not None:
+                if violating_path(folded, choices) is not None and (example := group.example(part)) is not None:
                     yield self._trace(topic, *example)
 
     def _message(self, topic: int, first: RouteEnd, last: RouteEnd) -> TracedMessage:
@@ -116,7 +107,7 @@ class _Alternatives:
         message = self._message(topic, first, last)
         folded = fold(fold(self._formula, message.known), partial(with_colour, down=self._down, colour=colour))
         choices = self._search.walk(first, last, colour)
-        path = _violating_path(folded, choices)
+        path = violating_path(folded, choices)
         if path is None:
             raise ReplayError("a specification holds on one of the routes that share its counterexample")
         return replace(
@@ -127,7 +118,19 @@ class _Alternatives:
         )
 
 
-def _holds_for_any_length(formula: Formula) -> bool:
+def demands_of(
+    names: SpecVocabulary, formula: Formula, topics: Sequence[int]
+) -> Iterator[tuple[int, list[int], list[int]]]:
+    """Yield each topic with distinct ends, and the publishers and subscribers for which a formula may be false."""
+    brokers = tuple(range(len(names.brokers)))
+    first_topics: dict[tuple[tuple[int, ...], tuple[int, ...]], int] = {}
+    for topic in topics:
+        first_topics.setdefault((brokers, brokers) if topic < 0 else names.topics[topic][1:], topic)
+    for (publishers, subscribers), topic in first_topics.items():
+        yield topic, _open(formula, "src", publishers), _open(formula, "dest", subscribers)
+
+
+def holds_for_any_length(formula: Formula) -> bool:
     """Return whether a formula sees only the ends of a path, and holds on each path that arrives.
 
     A formula with *n* next-step operators cannot tell apart two paths with more than *n* brokers between their ends.
@@ -155,7 +158,7 @@ def _open(formula: Formula, variable: str, brokers: Sequence[int]) -> list[int]:
     return [broker for broker in brokers if fold(formula, partial(known, broker=broker)) != TRUE]
 
 
-def _violating_path(formula: Formula, choices: Choices) -> tuple[int, ...] | None:
+def violating_path(formula: Formula, choices: Choices) -> tuple[int, ...] | None:
     """Return the brokers of a path on which a formula about `loc` is false. Prefer the path of the overlay."""
     own = brokers_of(choices.source, choices.own_path())
     if not Lasso.of(own).holds(formula, 0):

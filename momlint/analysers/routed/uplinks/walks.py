@@ -148,14 +148,15 @@ class WalkSearch:
                     groups[trait(home), self._target(end, role)].append(end)
                 continue
             # Two twins stand for all. One of them differs from the other end of any route.
-            likeness = self._twin_classes[home], trait(home)
+            likeness = self.twin_classes[home], trait(home)
             twins[likeness] += 1
             if twins[likeness] <= 2 or home in self._unique:
                 groups.update((end, [end]) for end in self._ends(home, role, with_failed_ends=with_failed_ends))
         return [(ends, _colours_of(ends)) for ends in groups.values()]
 
     @cached_property
-    def _twin_classes(self) -> Sequence[int]:
+    def twin_classes(self) -> Sequence[int]:
+        """Return the first twin of each broker."""
         return range(len(self.is_client)) if self.model.has_recovery else classes_of(self.model)
 
     def _target(self, end: RouteEnd, role: Role) -> Target | None:

@@ -1,0 +1,265 @@
+"""Check a formula in the tolerated failures that have no colour.
+
+Each route selects its own failures, as for a budget (see `momlint.analysers.routed.budgets.failures`). A failure that
+spares its ends, its paths and the brokers whose state the formula reads cannot change the formula's value. A message is
+skipped if an end has no working broker, or if ``unprotected`` lets the failure cut its route.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import replace
+from functools import cached_property, partial
+from itertools import product
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from momlint.analysers.answers import NOTHING_FAILED, Failure
+from momlint.analysers.routed.budgets.failures import FailureSearch
+from momlint.analysers.routed.budgets.longest import Choices
+from momlint.analysers.routed.graph.cutsets import smallest
+from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_pairs, with_failures
+from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
+from momlint.analysers.routed.questions.failures import Smallest, Tolerated
+from momlint.analysers.routed.recovery.implied import MAX_IMPLIED, always_takes_shortest_paths
+from momlint.analysers.routed.specs.alternatives import demands_of, holds_for_any_length, violating_path
+from momlint.analysers.routed.specs.ctl import by_topic
+from momlint.analysers.routed.specs.lasso import Lasso, TracedMessage, trace_of
+from momlint.analysers.routed.uplinks.network import Attachment, UplinkPath
+from momlint.analysers.routed.uplinks.walks import WalkSearch, brokers_of
+from momlint.analysers.solving.limits import GaveUp
+from momlint.analysers.temporal.formula import (
+    TRUE,
+    Atom,
+    BrokerUp,
+    Formula,
+    Same,
+    TruthValue,
+    VariableIn,
+    atoms,
+    fold,
+)
+from momlint.base.phrasing import phrase
+from momlint.model.topology.takeover import ROLES, Role
+
+if TYPE_CHECKING:
+    from momlint.analysers.temporal.result import SpecTrace
+    from momlint.analysers.temporal.vocabulary import SpecVocabulary
+
+#: From this many routes, one search for a cut decides those of which a formula asks only that they deliver.
+CUT_SEARCH_FROM = 100
+
+
+class ToleratedViolation(NamedTuple):
+    """A tolerated failure, and a path on which the formula is then false."""
+
+    failure: Failure
+    trace: SpecTrace
+
+
+class _Route(NamedTuple):
+    """The homes of a message's clients, and its topic or -1."""
+
+    source: int
+    dest: int
+    topic: int
+
+
+class ToleratedSearch:
+    """The search for one formula, which has no condition on `colour`."""
+
+    def __init__(self, walks: WalkSearch, names: SpecVocabulary, formula: Formula) -> None:
+        topology = walks.model.topology
+        assert topology.tolerate is not None
+        self._walks = walks
+        self._model = walks.model
+        self._topology = topology
+        self._tolerate = topology.tolerate
+        self._elements = Elements.of(topology)
+        self._names = replace(names, colours=())
+        self._formula = formula
+        self._watched = frozenset(atom.broker for atom in atoms(formula) if isinstance(atom, BrokerUp))
+        self._named_sets = [frozenset({broker}) for broker in self._watched]
+        for atom in atoms(formula):
+            if isinstance(atom, VariableIn) and atom.variable != "topic":
+                self._named_sets.append(atom.values)
+        #: The states that have a colour, and so have been checked as that colour.
+        self._declared = {Failure.of(colour.failed_links, colour.failed_brokers) for colour in topology.colours}
+        self._declared.add(NOTHING_FAILED)
+
+    def violations(self) -> Iterator[ToleratedViolation]:
+        """Yield a violation for some routes, and for at least one if any has one. Raises `GaveUp`."""
+        for formula, topics in by_topic(self._names, self._formula):
+            for topic, publishers, subscribers in demands_of(self._names, formula, topics):
+                for sources, dests in self._alike_ends(publishers, subscribers):
+                    for source, dest in self._open_routes(formula, sources, dests):
+                        yield from self._of_route(formula, _Route(source, dest, topic))
+
+    def _alike_ends(
+        self, publishers: Sequence[int], subscribers: Sequence[int]
+    ) -> Iterator[tuple[list[int], list[int]]]:
+        """Pair the groups of publishers and subscribers that the formula does not tell apart."""
+        ends = set(publishers), set(subscribers)
+        sources: dict[Hashable, list[int]] = defaultdict(list)
+        dests: dict[Hashable, list[int]] = defaultdict(list)
+        twins = Counter[Hashable]()
+        for broker in sorted(ends[0] | ends[1]):
+            label = broker in self._topology.takeover, *(broker in brokers for brokers in self._named_sets)
+            roles = tuple(broker in brokers for brokers in (*ends, self._topology.unprotected))
+            kind = self._walks.twin_classes[broker], label, roles
+            twins[kind] += 1
+            # Two twins stand for all. One of them differs from the other end of any route.
+            if twins[kind] > 2:
+                continue
+            for groups, brokers in zip((sources, dests), ends, strict=True):
+                if broker in brokers:
+                    groups[label].append(broker)
+        return product(sources.values(), dests.values())
+
+    def _open_routes(self, formula: Formula, sources: list[int], dests: list[int]) -> Iterator[tuple[int, int]]:
+        """Yield the routes between two groups that need a search of their own, by destination."""
+        formula = fold(formula, partial(_with_homes, source=sources[0], dest=dests[0]))
+        if formula == TRUE:
+            return
+        if len(sources) * len(dests) >= CUT_SEARCH_FROM and self._needs_only_a_path(formula, sources, dests):
+            cut_routes = self._cut_routes(self._servers(sources, "publishers"), self._servers(dests, "subscribers"))
+            if cut_routes == []:
+                yield from ((broker, broker) for broker in sorted(set(sources).intersection(dests)))
+                return
+            # These routes are the most likely to violate the formula, so they come first.
+            yield from ((source, dest) for source, dest in cut_routes or () if source in sources and dest in dests)
+        for dest, source in product(dests, sources):
+            yield source, dest
+
+    def _needs_only_a_path(self, formula: Formula, sources: list[int], dests: list[int]) -> bool:
+        """Return whether a formula holds for two different brokers of some groups as long as a path joins them."""
+        takeover = self._topology.takeover
+        if any(self._walks.is_client) or not always_takes_shortest_paths(self._topology):
+            return False
+        if sources[0] in takeover or dests[0] in takeover:
+            # The search for a cut would excuse protected clients at an unprotected target.
+            if self._topology.unprotected or not holds_for_any_length(formula):
+                return False
+            at_one_broker = TracedMessage(source=0, dest=1, topic=-1, start=0, goal=0)
+            return Lasso.of([0]).holds(fold(formula, at_one_broker.known), 0)
+        if len(dests) == 1:
+            at_dest = VariableIn("loc", frozenset(dests))
+            formula = fold(formula, lambda atom: Same("loc", "dest") if atom == at_dest else atom)
+        return holds_for_any_length(formula)
+
+    def _servers(self, homes: list[int], role: Role) -> list[int]:
+        return sorted({server.broker for server in self._model.servers_of(homes, role)})
+
+    def _cut_routes(self, sources: list[int], dests: list[int]) -> list[tuple[int, int]] | None:
+        """Return the routes that the smallest tolerated cut disconnects, or None if the search has no answer."""
+        pair_source = np.tile(np.array(sources, np.int32), len(dests))
+        pair_dest = np.repeat(np.array(dests, np.int32), len(sources))
+        is_remote = pair_source != pair_dest
+        overlay = replace(self._model.overlay, pair_source=pair_source[is_remote], pair_dest=pair_dest[is_remote])
+        is_connected = connected_pairs(overlay)
+        if not is_connected.all():
+            return None
+        match smallest(overlay, self._elements, self._tolerate):
+            case Tolerated():
+                return []
+            case Smallest(failed):
+                is_cut = cut_pairs(overlay, self._elements, failed, is_connected)
+                return [*zip(overlay.pair_source[is_cut].tolist(), overlay.pair_dest[is_cut].tolist(), strict=True)]
+        return None
+
+    @cached_property
+    def _failures(self) -> FailureSearch:
+        return FailureSearch(self._model, self._tolerate)
+
+    def _of_route(self, formula: Formula, route: _Route) -> Iterator[ToleratedViolation]:
+        """Yield the violation of a route in the smallest failure that has one."""
+        needs: dict[Failure, Failure] = {}
+        for failure in self._failures.by_size(needs.__getitem__):
+            if failure in needs:
+                continue
+            if len(needs) > MAX_IMPLIED:
+                raise GaveUp(phrase("search-too-large"))
+            trace, needs[failure] = self._follow(formula, route, failure)
+            if trace is None:
+                continue
+            if self._is_excused(route, failure):
+                # The end stays cut off if more fails, unless a client moves.
+                needs[failure] = Failure(brokers=needs[failure].brokers)
+            elif failure in self._declared:
+                # The formula exempts this colour by its name. It exempts no larger failure, even one far away.
+                needs[failure] = Failure.of(range(self._elements.links), range(self._elements.brokers))
+            else:
+                yield ToleratedViolation(failure, trace)
+                return
+
+    def _follow(self, formula: Formula, route: _Route, failure: Failure) -> tuple[SpecTrace | None, Failure]:
+        """Return a path that violates a formula, if any, and the links and brokers on which that result depends."""
+        servers = self._model.served((route.source, route.dest), failure)
+        if servers is None:
+            return None, NOTHING_FAILED
+        message = TracedMessage(*route, *servers)
+        formula = fold(formula, partial(_with_message, message=message, down=failure.brokers))
+        links: set[int] = set()
+        brokers = {*servers, *self._watched}
+        if formula == TRUE:
+            return None, Failure.of(links, brokers)
+        for choices, uplinks in self._choices(*servers, failure):
+            links |= choices.links
+            brokers |= choices.brokers
+            path = violating_path(formula, choices)
+            if path is not None:
+                trace = replace(
+                    trace_of(self._names, message, 0, Lasso.of(path), formula),
+                    needs_tie=path != brokers_of(choices.source, choices.own_path()),
+                    uplinks="" if uplinks is None else self._walks.network.describe(uplinks),
+                )
+                return trace, Failure.of(links, brokers)
+        return None, Failure.of(links, brokers)
+
+    def _choices(self, start: int, goal: int, failure: Failure) -> Iterator[tuple[Choices, UplinkPath | None]]:
+        """Yield the choices of a message between two working brokers, over each pair of their uplinks."""
+        network = self._walks.network
+        if self._walks.is_client[start]:
+            for arc in network.direct.get((start, goal), ()):
+                if not failure.stops(arc):
+                    yield Choices.of_arcs(start, goal, [arc]), None
+                    return
+        firsts, lasts = (
+            network.working(end, role, failure) if self._walks.is_client[end] else [Attachment(end, end)]
+            for end, role in zip((start, goal), ROLES, strict=True)
+        )
+        if start == goal or not firsts:
+            yield Choices(start, goal, {start: [], goal: []}), None
+            return
+        for first in firsts:
+            if not lasts:
+                # No hub knows an edge that has no working uplink.
+                yield Choices(first.hub, goal, {first.hub: []}).with_uplinks(first.arcs, ()), None
+            for last in lasts:
+                target = network.target(last)
+                # The search of a hub serves all its edges, so it stays in memory.
+                towards = network.towards(target) if last.arcs else self._walks.towards(target)
+                crossing = towards.choices(first.hub, failure, has_failure=True)
+                choices = crossing.with_uplinks(first.arcs, last.arcs)
+                choices.brokers.add(last.hub)
+                yield choices, UplinkPath(first, last, None)
+
+    def _is_excused(self, route: _Route, failure: Failure) -> bool:
+        if self._topology.unprotected.isdisjoint((route.source, route.dest)):
+            return False
+        failed = self._elements.numbered(failure.links, failure.brokers)
+        overlay = with_failures(self._model.overlay, self._elements, [failed])
+        pairs = overlay.keys.pair(np.array([route.source]), np.array([route.dest]))
+        return bool(unprotected_cuts(self._topology, overlay, 0, pairs).exempt[0])
+
+
+def _with_homes(atom: Atom, source: int, dest: int) -> Atom:
+    if isinstance(atom, VariableIn) and atom.variable in ("src", "dest"):
+        return TruthValue((source if atom.variable == "src" else dest) in atom.values)
+    return atom
+
+
+def _with_message(atom: Atom, message: TracedMessage, down: frozenset[int]) -> Atom:
+    return TruthValue(atom.broker not in down) if isinstance(atom, BrokerUp) else message.known(atom)
