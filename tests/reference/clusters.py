@@ -86,8 +86,10 @@ class ClusterReference(Reference):
     def outages_of(self, key):
         """Return normal operation, the colours and the outages that an entry tolerates."""
         colours = [Outage(self._expanded(names)) for names in self.failures.get("colours", {}).values()]
-        tolerate = self.entries[key].get("tolerate", self.failures.get("tolerate", []))
-        return [*dict.fromkeys([Outage(), *colours, *self.outages_within(tolerate)])]
+        return [*dict.fromkeys([Outage(), *colours, *self._tolerated_by(key)])]
+
+    def _tolerated_by(self, key):
+        return self.outages_within(self.entries[key].get("tolerate", self.failures.get("tolerate", [])))
 
     def lost_in(self, down):
         """Return the links and whole brokers that are lost. A cluster is lost only with its last member."""
@@ -111,6 +113,14 @@ class ClusterReference(Reference):
 
     # What is required
 
+    def _shares(self, entry, subscriber):
+        # A route that both entries have counts for each if they differ in what they store.
+        other = self.entry_of(subscriber)
+        stores_differ = any(entry.get(key) != other.get(key) for key in ("replicas", "min_insync_replicas"))
+        if stores_differ or other.get("durable"):
+            return "arrives_as" not in entry
+        return super()._shares(entry, subscriber)
+
     def faults(self):
         for key in self.entries:
             routes = [route for route in self.requirements if route.subscriber.key == key]
@@ -127,6 +137,8 @@ class ClusterReference(Reference):
             ends.append(scenario.server(client, role))
             if ends[-1] is None and self._needs_target(client.home, outage):
                 yield "stranded", client.home
+        if all(ends) and self._is_cut_by_colour(route, outage, scenario, ends):
+            yield "cut", route.subscriber.home
         blocked = self._unwritable(route, outage.down) - scenario.failed
         if blocked.intersection(ends):
             yield "store", min(blocked.intersection(ends))
@@ -134,6 +146,13 @@ class ClusterReference(Reference):
             yield "store", min(blocked)
         if self.entry_of(route.subscriber).get("durable"):
             yield from self._durability_violations(route, scenario, ends)
+
+    def _is_cut_by_colour(self, route, outage, scenario, ends):
+        """Return whether a colour cuts a route. `bridged` sees no members, and may take it for a tolerated failure."""
+        source, destination = ends
+        if not scenario.failed or destination in scenario.network.reachable(source):
+            return False
+        return all(outage.down != tolerated.down for tolerated in self._tolerated_by(route.subscriber.key))
 
     def _needs_target(self, broker, outage):
         """Return whether the clients of a lost broker must have somewhere to go."""
