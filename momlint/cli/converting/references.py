@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from momlint.base.drives import relative_path
 from momlint.model.units import Deployment
 from momlint.readers.inputs.grouping import deployments_named
-from momlint.readers.inputs.lookup import deployments_at
+from momlint.readers.inputs.lookup import deployments_at, with_main_file
 from momlint.readers.products.naming import stem_of
 from momlint.source.quoting import yaml_name
 from momlint.source.workspace import Workspace
@@ -21,6 +21,23 @@ def deployment_key(
     name = _portable_name(deployment, deployments, path) if len(deployments) > 1 else None
     if name is not None and deployment.name == _checkout_name() and _is_alone_in_its_file(deployment, workspace):
         path, name = deployment.packages[0].file, None
+    return _key(path, name, home)
+
+
+def pinned_deployment_key(
+    deployment: Deployment, deployments: Sequence[Deployment], path: str, home: str, workspace: Workspace
+) -> str:
+    """Like `deployment_key`, but name a main file, so that the line still holds if `path` gets another deployment."""
+    _, colon, variant = deployment.name.partition(":")
+    files = deployment.main_files if os.path.isdir(path) else ()
+    for file in files:
+        name = "./" + relative_path(file, path).replace(os.sep, "/") + colon + variant
+        if with_main_file(name, path, deployments) == [deployment]:
+            return _key(path, name, home)
+    return deployment_key(deployment, deployments, path, home, workspace)
+
+
+def _key(path: str, name: str | None, home: str) -> str:
     written = literal(relative_path(os.path.realpath(path), os.path.realpath(home)).replace(os.sep, "/"))
     if name is not None:
         written = f"{{path: {written}, name: {literal(name)}}}"

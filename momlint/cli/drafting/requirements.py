@@ -17,7 +17,7 @@ from momlint.base.read_cache import real_path
 from momlint.base.shell_words import shell_path
 from momlint.cli import topologies
 from momlint.cli.console import complain, refuse_input, write
-from momlint.cli.converting.references import deployment_key, literal
+from momlint.cli.converting.references import literal, pinned_deployment_key
 from momlint.cli.drafting.client_entries import with_clients
 from momlint.cli.drafting.content_entries import content_entries
 from momlint.cli.drafting.domains import with_domains
@@ -236,7 +236,7 @@ def _header(run: Run, path: str, opened: Opened, deployments: Sequence[Deploymen
     deployment = opened.deployment
     if deployment is None or deployment.described_by is not None:
         return f"# Add them to {opened.source.file}.\n"
-    return "momlint: 1\n" + deployment_key(deployment, deployments, path, _home(path), run.options.workspace())
+    return "momlint: 1\n" + pinned_deployment_key(deployment, deployments, path, _home(path), run.options.workspace())
 
 
 def _comment(remarks: Sequence[str]) -> str:

@@ -76,7 +76,16 @@ def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
         raise _NotFound(phrase("no-deployment-at-path", path=written), "`momlint inspect` shows what a folder holds")
     names = listed([deployment.name for deployment in deployments], _MAX_LISTED)
     deployed = [deployment for deployment in deployments if not deployment.is_test_data]
-    selected = (deployed or deployments) if name is None else _called(name, deployments, with_folders=model.design)
+    if name is None:
+        selected = deployed or [*deployments]
+    elif name.startswith("./"):
+        selected = with_main_file(name, join(directory(file), written), deployments)
+        # The name only settles a doubt. A lost link may have divided the deployment into pieces.
+        if selected and selected[0] in _chosen(deployed or deployments, loaded, workspace):
+            selected = deployed or [*deployments]
+            name = None
+    else:
+        selected = _called(name, deployments, with_folders=model.design)
     if not selected:
         raise _NotFound(phrase("no-such-deployment", name=name, path=written, names=names), "correct `name`")
     described = _described(selected, deployments, loaded, workspace) if name else _chosen(selected, loaded, workspace)
@@ -91,6 +100,23 @@ def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
     return deployment._replace(
         files=tuple(dict.fromkeys(files)), described_by=DocumentRef(file, loaded.index), is_test_data=False
     )
+
+
+def with_main_file(name: str, path: str, deployments: Sequence[Deployment]) -> list[Deployment]:
+    """Return the deployments for a name such as ``./deploy/compose.yaml:prod``, which is relative to `path`.
+
+    No other deployment and no name of a clone changes what it selects. If the file is gone, its folder selects.
+    """
+    file, _, variant = name.partition(":")
+    wanted = real_path(os.path.join(path, file))
+    selected = []
+    for deployment in deployments:
+        main_files = {*map(real_path, deployment.main_files)}
+        is_renamed = not os.path.lexists(wanted) and os.path.dirname(wanted) in map(os.path.dirname, main_files)
+        if wanted in main_files or is_renamed:
+            selected.append(deployment)
+    same_variant = [deployment for deployment in selected if deployment.name.partition(":")[2] == variant]
+    return same_variant if variant or same_variant else selected
 
 
 def _called(name: str, deployments: Sequence[Deployment], *, with_folders: bool) -> list[Deployment]:

@@ -21,7 +21,7 @@ COMPOSE = """services:
 def test_the_draft_of_the_bikes_works_in_another_folder(run, tmp_path, monkeypatch):
     shutil.copytree(TESTS / "journeys/bikes", ".", dirs_exist_ok=True)
     assert run("init", "--force").code == 0
-    assert "deployment: compose.yaml\n" in Path("topology.yaml").read_text()
+    assert "deployment: {path: ., name: ./compose.yaml}\n" in Path("topology.yaml").read_text()
     monkeypatch.chdir(shutil.copytree(".", tmp_path / "clone"))
     assert check().verdict.status == "proved"
 

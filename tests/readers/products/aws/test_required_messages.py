@@ -243,7 +243,7 @@ Resources:
 )
 def test_a_failure_and_a_change_point_at_the_field_in_a_long_filter(file, text, line):
     write({f"old/{file}": text, f"new/{file}": text.replace("Sale", "Loan")})
-    write({"topology.yaml": run("init", "--requirements", "old")[1].replace("deployment: old", "deployment: new")})
+    write({"topology.yaml": run("init", "--requirements", "old")[1].replace("path: old", "path: new")})
     assert places(check()) == [("MOM803", f"new/{file}", line)]
     changes = json.loads(run("diff", "old", "new", "--format", "json")[1])["deployments"][0]["filter_values"]
     assert [change["line"] for change in changes] == [line, line]
