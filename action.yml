@@ -13,7 +13,7 @@ inputs:
     description: The folder to run in, relative to the workspace. Its momlint configuration applies.
     default: .
   base:
-    description: A fetched Git revision that stands for the running system. Also checks what the change does to it.
+    description: A fetched Git revision that stands for the running system, or `auto` for the base of the event. Also checks what the change does to it.
     default: ""
   sarif-file:
     description: Write a SARIF report to this file too, relative to the workspace.
@@ -25,7 +25,7 @@ inputs:
     description: The code scanning category. Give each upload for one commit its own category.
     default: momlint
   diff-base:
-    description: A fetched Git revision. Adds the changes in message flow since then to the summary of the job.
+    description: A fetched Git revision, or `auto`. Adds the changes in message flow since then to the summary of the job.
     default: ""
   diff-args:
     description: More options for `momlint diff`, such as `--var-file`, quoted as in a shell.
@@ -158,6 +158,20 @@ runs:
         path: ${{ steps.python.outputs.venv }}
         key: ${{ steps.python.outputs.key }}
 
+    - name: Find the base
+      id: base
+      if: inputs.base == 'auto' || inputs.diff-base == 'auto'
+      shell: bash
+      env:
+        ACTION_PATH: ${{ github.action_path }}
+        PYTHON: ${{ steps.python.outputs.python }}
+        WORKING_DIRECTORY: ${{ inputs.working-directory }}
+      run: |
+        set -euo pipefail
+        cd "${GITHUB_WORKSPACE:?}"
+        cd "$WORKING_DIRECTORY"
+        "$PYTHON" -I "$ACTION_PATH/scripts/find_ci_base.py"
+
     - name: Check
       id: check
       shell: bash
@@ -166,6 +180,7 @@ runs:
         PATHS: ${{ inputs.paths }}
         ARGS: ${{ inputs.args }}
         BASE: ${{ inputs.base }}
+        FOUND_BASE: ${{ steps.base.outputs.revision }}
         WORKING_DIRECTORY: ${{ inputs.working-directory }}
         SARIF_FILE: ${{ inputs.sarif-file }}
         UPLOAD_SARIF: ${{ inputs.upload-sarif }}
@@ -178,6 +193,7 @@ runs:
         split='import shlex, sys
         sys.stdout.buffer.write(b"".join(word.encode() + b"\0" for word in shlex.split(sys.argv[1])))'
         words=(check --format github)
+        if [ "$BASE" = auto ]; then BASE=$FOUND_BASE; fi
         if [ -n "$BASE" ]; then words+=("--base=$BASE"); fi
         if [ "$ALLOW_EMPTY" = true ]; then words+=(--allow-empty); fi
         if [ -z "$SARIF_FILE" ] && [ "$UPLOAD_SARIF" = true ]; then SARIF_FILE=momlint.sarif; fi
@@ -185,7 +201,8 @@ runs:
         if [ -n "$SARIF_FILE" ]; then
           mkdir -p "$(dirname -- "$SARIF_FILE")"
           rm -f -- "$SARIF_FILE"
-          case $SARIF_FILE in /* | [A-Za-z]:*) ;; *) SARIF_FILE=$PWD/$SARIF_FILE ;; esac
+          # On Windows, $PWD has a form such as /d/a, which the upload cannot open.
+          case $SARIF_FILE in /* | [A-Za-z]:*) ;; *) SARIF_FILE=$GITHUB_WORKSPACE/$SARIF_FILE ;; esac
           words+=(--also "sarif=$SARIF_FILE")
         fi
         summary=${RUNNER_TEMP:?}/momlint-summary.md
@@ -248,6 +265,7 @@ runs:
       env:
         BIN: ${{ steps.install.outputs.bin }}
         BASE: ${{ inputs.diff-base }}
+        FOUND_BASE: ${{ steps.base.outputs.revision }}
         PATHS: ${{ inputs.paths }}
         ARGS: ${{ inputs.diff-args }}
         WORKING_DIRECTORY: ${{ inputs.working-directory }}
@@ -256,6 +274,8 @@ runs:
         split='import shlex, sys
         words = [*shlex.split(sys.argv[1]), "--", *filter(None, sys.argv[2].splitlines())]
         sys.stdout.buffer.write(b"".join(word.encode() + b"\0" for word in words))'
+        if [ "$BASE" = auto ]; then BASE=$FOUND_BASE; fi
+        if [ -z "$BASE" ]; then exit 0; fi
         words=(diff "--base=$BASE" --format markdown)
         "$BIN/python" -I -c "$split" "$ARGS" "$PATHS" >"${RUNNER_TEMP:?}/momlint-args"
         while IFS= read -r -d '' word; do words+=("$word"); done <"$RUNNER_TEMP/momlint-args"
