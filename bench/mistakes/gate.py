@@ -1,7 +1,7 @@
 """Makes seeded changes to proved estates, checks each with `--base`, and scores the exit code and the report.
 
     python -m bench.mistakes.gate [--count 300] [--seed 1] [--held-out] [--estate NAME]
-                                  [--group NAME] [--kind NAME] [--promises] [--show]
+                                  [--group NAME] [--kind NAME] [--promises] [--doubt KIND] [--show]
     python -m bench.mistakes.gate --write CHANGE FOLDER [--seed 1]
     python -m bench.mistakes.gate --validate [--held-out] [--estate NAME]
 
@@ -10,6 +10,7 @@
 - `--held-out` uses only the estates that have no part in tuning momlint. Other runs leave them out.
 - `--estate`, `--group` and `--kind` select changes. Each is repeatable.
 - `--promises` scores the mistakes that keep the proof and promise less. All their notes MOM857 should be at the edit.
+- `--doubt` adds an `unread` broker or an old `duplicate` to both versions. Some estates cannot have it.
 - `--show` prints the report of each miss.
 - `--write` makes a new Git repository, in which the named change is staged. Run `momlint check . --base HEAD` there.
 - `--validate` checks that each estate is proved, and that its harmless edits keep the proof.
@@ -29,6 +30,7 @@ from pathlib import Path
 
 from bench.mistakes.changes import DEPLOYED, FORGOTTEN, HARMLESS, STATED, Change, Estate, Plan, read_estates
 from bench.mistakes.checking import Run, check
+from bench.mistakes.doubts import DUPLICATE, UNREAD, can_have, with_doubt
 from bench.mistakes.reports import annotated_lines, block_count, weaker_promise_lines
 from bench.mistakes.repositories import write_repository
 
@@ -49,6 +51,8 @@ class Outcome:
     plan: Plan
     change: Change
     run: Run
+    #: The warnings that the base has too.
+    old_warnings: int = 0
 
     @property
     def miss(self) -> str | None:
@@ -58,8 +62,9 @@ class Outcome:
         if self.run.exit_code == 0:
             return PASSES
         annotations = annotated_lines(self.run.github)
-        is_at_line = any(annotations == [place] for place in self.change.places)
-        return None if is_at_line and block_count(self.run.text) == 1 else ELSEWHERE
+        is_at_line = any(annotations[:1] == [place] for place in self.change.places)
+        is_alone = max(len(annotations), block_count(self.run.text)) <= 1 + self.old_warnings
+        return None if is_at_line and is_alone else ELSEWHERE
 
 
 @dataclass(frozen=True)
@@ -70,26 +75,36 @@ class Passing:
     start_up: float
 
 
-def _checked(estate: Estate, change: Change, *options: str, is_forked: bool = True) -> Run:
+def _write_change(folder: Path, estate: Estate, change: Change, doubt: str | None) -> None:
+    before, after = estate.files, change.files
+    if doubt is not None:
+        before, after = with_doubt(before, doubt), with_doubt(after, doubt)
+    write_repository(folder, before, after)
+
+
+def _checked(estate: Estate, change: Change, *options: str, is_forked: bool = True, doubt: str | None = None) -> Run:
     with tempfile.TemporaryDirectory() as work:
         folder = Path(work) / estate.name
-        write_repository(folder, estate.files, change.files)
+        _write_change(folder, estate, change, doubt)
         return check(folder, *options, is_forked=is_forked)
 
 
-def score(estate: Estate, plan: Plan, seed: int) -> Outcome | None:
+def score(estate: Estate, plan: Plan, seed: int, doubt: str | None = None) -> Outcome | None:
     """Check a change. Return None for a mistake that keeps the proof, and for a harmless change that loses it."""
     change = estate.change(plan, seed)
     if _checked(estate, change).is_proved != (plan.group == HARMLESS):
         return None
-    return Outcome(plan, change, _checked(estate, change, "--base", "HEAD"))
+    return Outcome(plan, change, _checked(estate, change, "--base", "HEAD", doubt=doubt), int(doubt == DUPLICATE))
 
 
-def _passing(estate: Estate) -> Passing:
+def _passing(estate: Estate, doubt: str | None) -> Passing:
     """Time the estate's new settings, after one check that loads the modules for them."""
     change = estate.changed(estate.settings)
-    runs = [_checked(estate, change, "--base", "HEAD", is_forked=is_forked) for is_forked in (True, True, False)]
-    if not all(run.is_proved and run.exit_code == 0 for run in runs):
+    runs = [
+        _checked(estate, change, "--base", "HEAD", is_forked=is_forked, doubt=doubt)
+        for is_forked in (True, True, False)
+    ]
+    if not all(run.is_proved == (doubt is None) and run.exit_code == 0 for run in runs):
         sys.exit(f"The settings of {estate.name} do not pass:\n{runs[-1].text}")
     _, forked, started = (run.cpu_seconds for run in runs)
     return Passing(forked, max(0.0, started - forked))
@@ -149,8 +164,8 @@ def _measure(estates: Mapping[str, Estate], arguments: argparse.Namespace) -> No
             del queues[group]
             continue
         if plan.estate not in passing and group != HARMLESS:
-            passing[plan.estate] = _passing(estates[plan.estate])
-        outcome = score(estates[plan.estate], plan, arguments.seed)
+            passing[plan.estate] = _passing(estates[plan.estate], arguments.doubt)
+        outcome = score(estates[plan.estate], plan, arguments.seed, arguments.doubt)
         if outcome is None:
             uncounted.append(plan)
             print(plan.name, "loses the proof" if group == HARMLESS else "keeps the proof", sep=" | ", flush=True)
@@ -234,7 +249,7 @@ def unsound_edits(estate: Estate) -> Iterator[str]:
             yield f"## {estate.name}, {title}\n{run.text}"
 
 
-def _write(estates: Mapping[str, Estate], name: str, folder: Path, seed: int) -> None:
+def _write(estates: Mapping[str, Estate], name: str, folder: Path, seed: int, doubt: str | None) -> None:
     estate = estates.get(name.partition("/")[0])
     plans = {plan.name: plan for plan in estate.plans()} if estate else {}
     if estate is None or name not in plans:
@@ -242,7 +257,7 @@ def _write(estates: Mapping[str, Estate], name: str, folder: Path, seed: int) ->
     if folder.exists():
         sys.exit(f"{folder} already exists.")
     change = estate.change(plans[name], seed)
-    write_repository(folder, estate.files, change.files)
+    _write_change(folder, estate, change, doubt)
     for file, line in change.places[:1]:
         print(f"{file}:{line}: {change.description}")
 
@@ -256,15 +271,18 @@ def main(argv: Sequence[str] | None = None) -> None:
     parser.add_argument("--estate", action="append", choices=list(estates))
     parser.add_argument("--group", action="append", choices=list(SHARES))
     parser.add_argument("--kind", action="append", type=lambda kind: kind.replace(" ", "-"))
+    parser.add_argument("--doubt", choices=[UNREAD, DUPLICATE])
     parser.add_argument("--write", nargs=2, metavar=("CHANGE", "FOLDER"))
     for flag in ("--held-out", "--promises", "--show", "--validate"):
         parser.add_argument(flag, action="store_true")
     arguments = parser.parse_args(argv)
     if arguments.write:
-        _write(estates, arguments.write[0], Path(arguments.write[1]), arguments.seed)
+        _write(estates, arguments.write[0], Path(arguments.write[1]), arguments.seed, arguments.doubt)
         return
     selected = {}
     for name in arguments.estate or estates:
+        if arguments.doubt and not can_have(estates[name].files, arguments.doubt):
+            continue
         if estates[name].is_held_out == arguments.held_out:
             selected[name] = estates[name]
         elif arguments.estate:
