@@ -62,10 +62,13 @@ _EMPTY_PATHS = {"nothing-found": "path", "no-such-input": "path", "no-input-matc
 class BaseComparison:
     """The comparison of one run. The constructor raises `UsageError` if the paths are not in one work tree.
 
-    `arguments` has the paths from the current folder, so that both revisions have the same file names.
+    `arguments` has the paths from the current folder, so that both revisions have the same file names. `owns` says
+    whether the run reports on a file, or another run with other settings does.
     """
 
-    def __init__(self, arguments: ComparisonArguments, ref: str, note: Callable[[str], None]) -> None:
+    def __init__(
+        self, arguments: ComparisonArguments, ref: str, note: Callable[[str], None], owns: Callable[[str], bool]
+    ) -> None:
         paths = arguments.paths
         if STDIN in paths:
             raise UsageError("--base: standard input has no Git history; name a file or folder")
@@ -73,12 +76,15 @@ class BaseComparison:
             self._repository = GitRepository.containing(paths[0])
         self.arguments = arguments._replace(paths=[*map(self._relative, paths)])
         self._ref, self._note = ref, note
+        self._owns = owns
         self._copy: BaseCopy | None = None
         self._changes: DeploymentChanges
         self._result = FileResult()
         self._units: Sequence[Unit] = ()
         self._kinds: Mapping[str, str] = {}
         self._edited: set[str] = set()
+        #: The files that the units of the work tree read.
+        self._used: set[str] = set()
         #: The paths of the run that have inputs in the base.
         self._former_paths: set[str] = set()
         self._files: EditedFiles | None = None
@@ -108,6 +114,7 @@ class BaseComparison:
         self._copy, self._result = None, FileResult()
         used = {relative_name(file) for unit in units for file in files_of(unit, workspace)}
         used.update(map(relative_name, (*self.arguments.var_file, *self.arguments.values)))
+        self._used = used
         with ExitStack() as stack:
             with paused():
                 edited = self._edited_files(options.max_bytes)
@@ -146,9 +153,11 @@ class BaseComparison:
         own, results = self._result, [*results]
         results += self._check_shrunken(results, options)
         versions = FileVersions(partial(self._text_of, options.workspace()))
+        texts = ChangedTexts(self._edited_files(options.max_bytes), versions.text_of)
         with paused():
             found = self._changes.find_breaks(self._copy, results)
             found.append(guarded(partial(self._find_weaker_promises, options), self.arguments.paths[0], options))
+            found.append(guarded(partial(self._find_dropped_checks, texts, options), self.arguments.paths[0], options))
         for part in found:
             own.findings += part.findings
             results.append(replace(part, findings=[]))
@@ -158,7 +167,7 @@ class BaseComparison:
             own.findings += lost.findings
             own.suppressions |= lost.suppressions
             results.append(replace(lost, findings=[], suppressions={}))
-        own.findings = _unaccepted(own.findings, versions, options)
+        own.findings = [found for found in _unaccepted(own.findings, versions, options) if self._owns(found.file)]
         own.findings = self._changes.without_repeats(own.findings, results)
         counted = {file for result in results if result.summary.files for file in result.sources}
         own.inputs = tuple({finding.file for finding in own.findings} - counted)
@@ -172,7 +181,6 @@ class BaseComparison:
             # Only a finding of its own deployment can stop the proof of a requirement.
             required = {entry.id for entry in result.proof.requirements}
             result.findings += (finding for finding in own.findings if required.intersection(finding.concerns or ()))
-        texts = ChangedTexts(self._edited_files(options.max_bytes), versions.text_of)
         checked = _with_units(results, self._units)
         proofs = self._lost_proofs(texts, options)
         with paused():
@@ -204,13 +212,14 @@ class BaseComparison:
             return []
         named = self._relevant(self._edited_files(options.max_bytes), self._edited)
         olds = (unit for unit in self._changes.old_units if not isinstance(unit, str))
-        files = {topology_file_of(unit) for unit in olds if not named.isdisjoint(unit.files)} - {None}
+        described = (topology_file_of(unit) for unit in olds if not named.isdisjoint(unit.files))
+        files = {file for file in described if file is not None and self._owns(file)}
         checked = [entry.unit for entry in _with_units(results, self._units)]
         skipped = (unit for unit in self._units if topology_file_of(unit) in files and unit not in checked)
         return [lint_unit(unit, options) for unit in skipped]
 
     def _lost_proofs(self, texts: ChangedTexts, options: Options) -> LostProofs:
-        has_other_settings = self._edits_settings(texts.edited, options)
+        has_other_settings = bool(self._edited_settings(texts.edited, options))
         formers = cache(lambda: FormerProofs(self._copied(), options, has_other_settings=has_other_settings))
         return LostProofs(formers, texts, options, has_other_settings=has_other_settings)
 
@@ -227,12 +236,12 @@ class BaseComparison:
             ChangedLines(texts, self._kinds, options).explain(subjects, (entry.result for entry in checked), own)
         return FileResult()
 
-    def _edits_settings(self, edited: EditedFiles, options: Options) -> bool:
-        """Return whether the change edits the settings file of the run, or a file of its variables."""
+    def _edited_settings(self, edited: EditedFiles, options: Options) -> list[str]:
+        """Return the edited files among the settings file of the run and the files of its variables."""
         named = [*self.arguments.var_file, *filter(None, [self.arguments.config])]
         named += (os.path.join(options.base, name) for name in CONFIGURATIONS)
-        deletes_one = any(os.path.basename(file) in CONFIGURATIONS for file in edited.deleted)
-        return deletes_one or not edited.paths.isdisjoint(map(relative_name, named))
+        named += (file for file in edited.deleted if os.path.basename(file) in CONFIGURATIONS)
+        return sorted(edited.paths.intersection(map(relative_name, named)))
 
     def _deployment_changes(
         self, kinds: Mapping[str, str], units: Sequence[Unit], used: set[str], options: Options
@@ -256,6 +265,22 @@ class BaseComparison:
         old_units, new_units = self._changes.old_units, self._changes.new_units
         self._promises = WeakerPromises(self._copy, old_units, new_units, ungrouped, options)
         return self._promises.notes()
+
+    def _find_dropped_checks(self, texts: ChangedTexts, options: Options) -> FileResult:
+        settings_files = self._edited_settings(texts.edited, options) if options.exclude else []
+        if self._copy is None and not settings_files:
+            return FileResult()
+        from momlint.comparison.promises.check import notes_of
+        from momlint.comparison.promises.dropped_checks import DroppedChecks
+
+        promises = self._promises
+        checks = DroppedChecks(self._copied(), texts, self._used.union(self._kinds), options.workspace())
+        edited = self._relevant(texts.edited, self._edited)
+        dropped = [*checks.of_edits(edited, lambda file: promises is not None and promises.accounts_for(file))]
+        if settings_files:
+            paths = [os.curdir] if self.arguments.changed else self.arguments.paths
+            dropped += checks.of_settings(settings_files, paths)
+        return notes_of(dropped, options)
 
     def _move_weaker_promises(
         self, own: FileResult, versions: FileVersions, texts: ChangedTexts, options: Options

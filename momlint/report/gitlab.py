@@ -18,6 +18,8 @@ from typing import TYPE_CHECKING, Any
 from momlint.base.escaping import json_printable, printable
 from momlint.compat.wording import released, without_lines
 from momlint.findings import Severity
+from momlint.findings.verdict import BASE_RUNS
+from momlint.report.causes import by_cause
 from momlint.report.json import data_object
 from momlint.report.wording import details
 
@@ -30,25 +32,28 @@ _SEVERITIES = {Severity.ERROR: "major", Severity.WARNING: "minor", Severity.NOTE
 def render(report: Report) -> str:
     """Render the report as a JSON array with one finding per line. Each unreadable file also gets an entry."""
     seen: Counter[str] = Counter()
-    entries = [_entry(finding, seen) for finding in report.findings]
+    has_base = BASE_RUNS in report.proof.assumed
+    entries = [_entry(finding, seen, has_base=has_base) for finding in report.findings]
     entries += [_failure(sentence, seen) for sentence in report.failures]
     lines = [json.dumps(entry, ensure_ascii=False) for entry in entries]
     return json_printable("[\n  " + ",\n  ".join(lines) + "\n]\n" if lines else "[]\n")
 
 
-def _entry(finding: Finding, seen: Counter[str]) -> dict[str, Any]:
-    start, end = finding.span
+def _entry(finding: Finding, seen: Counter[str], *, has_base: bool) -> dict[str, Any]:
+    # A merge request marks a finding only on a line of its diff.
+    shown = by_cause([finding])[0] if has_base else finding
+    start, end = shown.span
     code, message = released(finding.code, finding.phrase)
     about = data_object(finding.data) if finding.data else without_lines(message)
     name = finding.kind or finding.rule
     return {
         "description": f"{finding.code} {name}: {printable(finding.message.removeprefix(f'{name}: '))}",
-        "content": {"body": "\n".join(details(finding))},
+        "content": {"body": "\n".join(details(shown))},
         "check_name": finding.code,
         "fingerprint": _fingerprint([_path(finding.stable_location[0]), code, about], seen),
         "severity": _SEVERITIES[finding.severity],
         "location": {
-            "path": _path(finding.file),
+            "path": _path(shown.file),
             "positions": {"begin": start._asdict(), "end": end._asdict()},
         },
     }

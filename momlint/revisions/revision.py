@@ -16,6 +16,7 @@ from typing import NamedTuple
 from momlint.base.access import read_regular
 from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
+from momlint.base.signals import raising_on_termination
 from momlint.revisions.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry, not_fetched
 
 
@@ -52,7 +53,7 @@ def copy_of_entries(
     work_tree = repository.work_tree
     import tempfile  # It is slow to import, and most runs of the hook need no copy.
 
-    with tempfile.TemporaryDirectory(prefix="momlint-") as temporary:
+    with raising_on_termination(), tempfile.TemporaryDirectory(prefix="momlint-") as temporary:
         _require_readable(Path(temporary))
         # The copy repeats the work tree's whole path, so that deployments and relative paths keep their names.
         revision = Revision(work_tree, Path(temporary, *work_tree.parts[1:]).resolve(), [])

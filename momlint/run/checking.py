@@ -61,7 +61,7 @@ class Run:
 
     `note` receives remarks for the user. `failures` describes the paths that could not be found or read. With a
     `cache`, ``--changed`` need not read the deployments to find that none of them is affected. `spark` is the
-    session for ``--runner spark``.
+    session for ``--runner spark``. With ``--changed``, the run checks a unit only if it `owns` its main file.
     """
 
     def __init__(
@@ -71,6 +71,7 @@ class Run:
         settings: Config | None = None,
         cache: RunCache | None = None,
         spark: SparkSession | None = None,
+        owns: Callable[[str], bool] = lambda _: True,
     ) -> None:
         from momlint.analysers.catalogue import rule_names
 
@@ -78,7 +79,7 @@ class Run:
         if arguments.base is not None:
             from momlint.comparison import comparing
 
-            self._base = comparing.BaseComparison(comparison_arguments_of(arguments), arguments.base, note)
+            self._base = comparing.BaseComparison(comparison_arguments_of(arguments), arguments.base, note, owns)
             arguments = arguments._replace(paths=self._base.arguments.paths)
         self.arguments = arguments
         self.settings = settings or config_of(arguments)
@@ -87,6 +88,7 @@ class Run:
         if self._runner is not None:
             self._runner = replace(self._runner, session=spark)
         self._note = note
+        self._owns = owns
         self._cache = ReadCache()
         self._results = cache
         #: The cache key and the result of a search of the current folder, if that search found all the run's inputs.
@@ -161,11 +163,12 @@ class Run:
             if self._search and not any(isinstance(unit, str) for unit in units):
                 self._keep_index([files_of(unit, workspace) for unit in units])
             return units
-        if (changed := self._changed_paths()) is None:
-            return units
-        used = [files_of(unit, workspace) for unit in units]
-        self._keep_index(used)
-        return [unit for unit, files in zip(units, used, strict=True) if not changed.isdisjoint(files)]
+        changed = self._changed_paths()
+        if changed is not None:
+            used = [files_of(unit, workspace) for unit in units]
+            self._keep_index(used)
+            units = [unit for unit, files in zip(units, used, strict=True) if not changed.isdisjoint(files)]
+        return [unit for unit in units if self._owns(_main_file(unit))]
 
     def option_files(self) -> list[str]:
         """Return the files that the run reads because an option or a setting names them."""
@@ -358,6 +361,12 @@ class Run:
         )
         self._is_unaffected = index is not None
         return index and index["kinds"]  # type: ignore[no-any-return]
+
+
+def _main_file(unit: Unit) -> str:
+    if isinstance(unit, str):
+        return unit
+    return unit.described_by.file if unit.described_by else next(iter(unit.main_files), os.curdir)
 
 
 def _suffixes_for(data: bytes) -> tuple[str, ...]:

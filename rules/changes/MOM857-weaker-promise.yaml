@@ -8,7 +8,7 @@ verdict:
   unaffected: The proofs cover what the topology requires now.
 why: >-
   A topology that requires less is still proved. A mistyped tag, a deleted row or a renamed include can therefore drop
-  routes unnoticed. The rule also reports a looser budget, a lower `tolerate`, a dropped scenario, a new exception, and
+  routes unnoticed. The rule also reports a looser budget, a lower `tolerate`, a dropped scenario or check, a new exception, and
   an `arrives_as` or a specification that may require less. The note is at the edited line or cell. Only `check --base`
   runs this rule.
 remedy: >-

@@ -9,6 +9,7 @@ verdict:
 why: >-
   A requirement or a property held in the base, is still stated, and no longer holds. The warnings and gaps that withhold
   the proof then become errors, and keep their own codes. This rule has a finding only if there is no such warning or gap.
+  It also names a required route that the change loses or repeats, where a gap or an old finding would hide that.
   Only `check --base` runs this rule.
 remedy: >-
   Restore what the check needs, or remove the requirement. To accept one loss, suppress its finding in the same change.

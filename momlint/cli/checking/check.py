@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import functools
 import os
 from collections.abc import Iterator, Sequence
+from contextlib import nullcontext
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple, NoReturn
 
@@ -32,6 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from momlint.analysers.custom_rules.form import CustomRule
+    from momlint.cli.checking.hook import SettingsScope
     from momlint.findings import Finding, Report
     from momlint.lint.options import Options
     from momlint.report.options import Notes
@@ -41,6 +44,7 @@ if TYPE_CHECKING:
 
 #: The code of an undecided check, which has its own exit code.
 UNDECIDED_CODE = "MOM901"
+_BY_SEVERITY = (exits.OK, exits.UNDECIDED, exits.FINDINGS, exits.FAULT)
 
 
 class CheckOutput(NamedTuple):
@@ -53,6 +57,10 @@ class CheckOutput(NamedTuple):
 
 def check(arguments: Arguments) -> int:
     """Check the inputs, write the report and return the exit code. With ``--watch``, repeat until interrupted."""
+    if arguments.base == "HEAD" and _is_hook(arguments):
+        from momlint.cli.checking.hook import with_compared_range
+
+        arguments = with_compared_range(arguments, note_printer(arguments))
     if arguments.deletions:
         from momlint.cli.checking.hook import with_deletions
 
@@ -70,7 +78,29 @@ def check(arguments: Arguments) -> int:
         from momlint.run.cache.results import RunCache
 
         cache = RunCache.open(arguments.cache_dir, (arguments.max_file_mb or MAX_MEGABYTES) * MEGABYTE)
+    if arguments.deletions and arguments.config is None and arguments.certificate is None:
+        from momlint.cli.checking.hook import settings_scopes
+
+        scopes = settings_scopes(arguments)
+        if len(scopes) > 1:
+            return _check_each(scopes, arguments, cache)
     return _check(arguments)[0] if cache is None else _check_with(cache, arguments)
+
+
+def _check_each(scopes: Sequence[SettingsScope], arguments: Arguments, cache: RunCache | None) -> int:
+    """Write a report for each scope that has something to check, and return the most severe exit code."""
+    note = functools.cache(note_printer(arguments))  # The runs make the same remarks about the base.
+    runs = []
+    for scope in scopes:
+        with nullcontext() if cache is None else cache.recording():
+            runs.append(_output(arguments._replace(config=scope.settings.file), note, cache, scope))
+    outputs = [output for output, report in runs if output.code or report.summary.files or report.findings]
+    # A report file keeps the last one.
+    outputs.sort(key=lambda output: _BY_SEVERITY.index(output.code))
+    code = exits.OK
+    for output in outputs or [runs[0][0]]:
+        code = _write(output)
+    return code
 
 
 def _is_hook(arguments: Arguments) -> bool:
@@ -182,7 +212,7 @@ def _write(output: CheckOutput) -> int:
 
 
 def _output(
-    arguments: Arguments, note: Callable[[str], None], cache: RunCache | None = None
+    arguments: Arguments, note: Callable[[str], None], cache: RunCache | None = None, scope: SettingsScope | None = None
 ) -> tuple[CheckOutput, Report]:
     """Run one check and render its outputs."""
     from momlint.lint.verdict import as_reported, fails_strict_run
@@ -193,7 +223,10 @@ def _output(
     also = extra_outputs(arguments)
     if arguments.certificate is not None:
         require_writable("--certificate", arguments.certificate)
-    run = Run(arguments, note, cache=cache)
+    start = functools.partial(Run, arguments)
+    if scope is not None:
+        start = functools.partial(start, settings=scope.settings, owns=scope.owns)
+    run = start(note, cache=cache)
     settings, options = run.settings, run.options
     form: FormatName = config.choice("--format", arguments.format or settings.format or "text", config.FORMATS)
     supported_sections = {"coverage"} if form == "json" else set()
@@ -220,7 +253,7 @@ def _output(
         from momlint.cli.checking.fix import fix_in_place
 
         fix_in_place(run)
-        run = Run(arguments)
+        run = start()
     with Progress(not arguments.quiet) as progress, run.on_all_cores():
         report = run.check(lambda: read_stdin(options.max_bytes), progress)
         if _is_hook(arguments):

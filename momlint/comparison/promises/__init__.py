@@ -16,5 +16,6 @@ These changes give no note:
 - You rewrite a specification so that it implies the old one by its structure. For example, you reorder ``&`` or ``|``,
   require a further condition, or replace ``AF`` with ``AG``. Other equivalent formulas get the note.
 
-momlint does not compare a section with an error, ``message`` or the settings file.
+momlint does not compare a section with an error, ``message`` or any setting but ``exclude``.
+`dropped_checks` finds the files and keys whose checks no longer run.
 """

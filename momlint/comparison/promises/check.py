@@ -69,12 +69,13 @@ class WeakerPromises:
 
     def notes(self) -> FileResult:
         """Return a note for each weaker promise. It is at the entry that identifies it in baselines and comments."""
-        result = FileResult()
-        for weakening in self._files:
-            message, file, span = _identity(weakening)
-            problem = Problem(_CODE, span, message, _HELP, data={"promise": weakening.kind})
-            add_problem(result, problem, file, self._options)
-        return result
+        return notes_of(self._files, self._options)
+
+    def accounts_for(self, file: str) -> bool:
+        """Return whether a topology file of the base has a note, or its brokers are in a topology of the work tree."""
+        news = [*chain(*self._new_topologies.values())]
+        olds = self._old_topologies.get(file, ())
+        return file in self._files.values() or any(old.topology and successors_of(old, news) for old in olds)
 
     def at_edits(self, findings: Iterable[Finding], texts: ChangedTexts) -> dict[Finding, Finding]:
         """Return the notes among some findings that one edit causes, each with its copy at that edit."""
@@ -148,6 +149,15 @@ class WeakerPromises:
         if not topologies or len(topologies) < len(present) or _gaps(topologies) - _gaps(present):
             return None
         return [*self._weakenings(file, {**self._new_topologies, file: topologies})]
+
+
+def notes_of(weakenings: Iterable[Weakening], options: Options) -> FileResult:
+    """Return MOM857 for some weaker promises."""
+    result = FileResult()
+    for weakening in weakenings:
+        message, file, span = _identity(weakening)
+        add_problem(result, Problem(_CODE, span, message, _HELP, data={"promise": weakening.kind}), file, options)
+    return result
 
 
 def _identity(weakening: Weakening) -> tuple[str, str, Span]:

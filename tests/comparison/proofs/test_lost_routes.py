@@ -71,7 +71,7 @@ def test_a_narrower_requirement_is_still_compared():
 
 
 def test_a_subscription_beside_a_gap():
-    lists = 'publications: {east: ["flow/east/#"]}\nsubscriptions: {works: ["flow/#"]}\n'
+    lists = 'publications: [{at: east, filter: "flow/east/#"}]\nsubscriptions: [{at: works, filter: "flow/#"}]\n'
     start_from(WITH_GAP | {FILE: f"momlint: 1\ndeployment: .\n{lists}"})
     change("east.conf", "out 1", "in 1")
     assert blocks(compared()) == ["east.conf:5"]
@@ -99,7 +99,7 @@ def test_an_old_duplicate_hides_no_new_one(order, comment):
 
 def test_a_duplicate_in_a_baseline_hides_no_new_one(run):
     start_from({FILE: KILNS})
-    run("baseline", "write", "--baseline", "known.json")
+    run("baseline", "write", "--output", "known.json")
     assert blocks(compared(baseline="known.json")) == []
     append(FILE, SECOND_PATH)
     assert blocks(compared(baseline="known.json")) == [f"{FILE}:13"]
