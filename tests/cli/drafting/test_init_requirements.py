@@ -82,7 +82,7 @@ def test_each_deployment_gets_a_document(run: Run) -> None:
         write({"edge.conf": mosquitto("hub:1883"), "hub.conf": mosquitto()}, folder)
     text = run("init", "--requirements", "deploy").out
     assert [document["deployment"] for document in yaml.safe_load_all(text)] == [
-        {"path": "deploy", "name": name} for name in ("dev", "prod")
+        {"path": "deploy", "name": f"./{name}/edge.conf"} for name in ("dev", "prod")
     ]
     write({"topology.yaml": text})
     assert check().proof.required_routes == 2
