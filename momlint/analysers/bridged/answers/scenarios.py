@@ -187,8 +187,9 @@ class Scenarios:
             of_groups.get(_effect(scenario), scenario) if scenario.size > tolerance.brokers else scenario
             for scenario in filter(None, map(self._of_cut, cuts))
         )
+        most_members = max(case.members for case in tolerance.cases)
         chosen: dict[object, scenarios.Scenario] = {}
-        for scenario in chain(named, islice(self._of_members(tolerance.brokers), most), others):
+        for scenario in chain(named, islice(self._of_members(most_members), most), others):
             # A group may have further members in another part of the network.
             chosen.setdefault((_effect(scenario), _groups(scenario)), scenario)
             if len(chosen) > most:

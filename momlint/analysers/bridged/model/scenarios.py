@@ -55,8 +55,8 @@ class FailureUnit(NamedTuple):
             return limit.kind == "group" and limit.allows(self.group)
         if self.kind == "connection":
             return limit.kind == "link" and limit.most > 0
-        if limit.among is not None and not self.brokers:
-            return False  # `among` cannot select a member of a cluster.
+        if limit.among is not None and not (self.brokers or limit.has_members):
+            return False  # `among` selects the members of all clusters, or of none.
         return limit.kind == "broker" and limit.most > 0 and all(map(limit.allows, self.brokers))
 
 
