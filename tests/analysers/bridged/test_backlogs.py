@@ -80,7 +80,8 @@ def test_a_replay_gets_a_note_and_a_limit(case):
 
 def test_an_unfinished_search_for_replays_limits_the_verdict(monkeypatch):
     monkeypatch.setattr(replays, "MAX_STEPS", 0)
-    report = check("mosquitto", [*CORE, BRIDGE], SALES)
+    links, topics, _ = REPLAYS["duplicates are allowed"]
+    report = check("mosquitto", links, topics)
     assert report.verdict.status == "proved"
     assert is_limited(report)
 
@@ -133,6 +134,13 @@ def test_a_durable_gateway_covers_only_its_two_clusters(kind, codes):
 def test_a_jetstream_source_needs_a_path_from_the_standby(topics):
     assert check("nats", [*CORE, BRIDGE], topics).verdict.status == "proved"
     assert errors(check("nats", [CORE[0], BRIDGE], topics)) == {"MOM820"}
+
+
+@pytest.mark.parametrize("is_durable", ["true", "false"])
+def test_a_lossy_link_behind_a_standby_limits_the_verdict(is_durable):
+    verdict = check("mosquitto", [BRIDGE, CORE[0], f"between: [hq, b], durable: {is_durable}"], SALES, HUB_LOSS).verdict
+    assert verdict.status == "proved"
+    assert ("outage-during-failure" in {limit.name for limit in verdict.limits}) == (is_durable == "false")
 
 
 def test_the_help_for_a_cut_uplink_leads_to_a_proof():

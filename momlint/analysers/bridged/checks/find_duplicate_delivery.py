@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.loops.diagnosis import duplicates
-from momlint.findings import Draft
+from momlint.findings import Draft, Span
 from momlint.findings.verdict import Limit
 
 
@@ -30,4 +31,9 @@ def _replays(context: BridgedContext) -> list[Draft]:
     notes = context.questions.hints(search.notes)
     if notes or not search.is_finished:
         context.not_covered.add(Limit("replayed-backlogs"))
-    return notes
+    # A note names one example, so it belongs to the whole written entry and not to one of its matches.
+    by_location: dict[tuple[str, Span], Draft] = {}
+    for note in notes:
+        file, span, _ = context.loaded.locate(note.place)
+        by_location.setdefault((file, span), replace(note, place=context.topology.place.at_setting((file, span))))
+    return [*by_location.values()]

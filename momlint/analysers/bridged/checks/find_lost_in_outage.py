@@ -25,6 +25,7 @@ def find(context: BridgedContext) -> Iterator[Draft]:
 def check_outages(context: BridgedContext) -> list[Draft]:
     """Return the findings about `durable`. The links that may lose messages make the result incomplete."""
     from momlint.analysers.bridged.storage.durability import check_durability
+    from momlint.analysers.bridged.storage.failover_paths import may_need_lossy_link
     from momlint.analysers.bridged.storage.missing_streams import missing_streams
     from momlint.analysers.bridged.storage.moved_backlogs import check_moved_backlogs
 
@@ -40,6 +41,8 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     for draft in missing_streams(relay, durable):
         context.ledger.violate("MOM820", [str(draft.data["topic"])])
         drafts.append(draft)
+    if context.has_scenarios and not (drafts or stranded) and may_need_lossy_link(relay, durable, configured):
+        context.not_covered.add(Limit("outage-during-failure"))
     return [*drafts, *stranded]
 
 

@@ -189,12 +189,12 @@ def _widen(relay: Relay, requirement: Requirement) -> tuple[Requirement, list[_P
     positions: list[_Positions] = []
     for subscriber in requirement.subscribers:
         home = len(subscribers)
-        subscribers += _with_failover_copies(relay, subscriber)
+        subscribers += with_failover_copies(relay, subscriber)
         positions.append(_Positions(home, failover_targets=range(home + 1, len(subscribers))))
     return requirement._replace(subscribers=tuple(subscribers)), positions
 
 
-def _with_failover_copies(relay: Relay, subscriber: Subscriber) -> Iterator[Subscriber]:
+def with_failover_copies(relay: Relay, subscriber: Subscriber) -> Iterator[Subscriber]:
     """Yield a subscriber at its own broker, and then at each broker that may take it over."""
     yield subscriber
     home = subscriber.broker if subscriber.queue is None else subscriber.queue.broker

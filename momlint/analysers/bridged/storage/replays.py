@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, TooLarge, whole
 from momlint.analysers.bridged.model.form import Arc, Relay
+from momlint.analysers.bridged.model.leaves import may_pass_on
 from momlint.analysers.bridged.model.picks import preferred
 from momlint.analysers.bridged.model.scenarios import failover_targets_of
 from momlint.analysers.bridged.search.arrivals import Arrivals
@@ -51,7 +52,7 @@ class ReplaySearch:
             if arc.deduplicated or not any(stated.may_replay for stated in self._filters[number]):
                 continue
             hubs = frozenset((arc.tail, *standbys_of(relay, arc, arc.tail))) - {arc.head}
-            if len(hubs) > 1:
+            if len(hubs) > 1 and _may_reach_subscriber(relay, arc):
                 self._hubs[number] = hubs
         self._unreported = set(self._hubs.values())
         self._steps = 0
@@ -158,13 +159,21 @@ class ReplaySearch:
         hubs = listed(sorted(relay.names[hub] for hub in self._hubs[number]))
         return Draft(
             "MOM804",
-            arc.place.at_setting(failover.location),
+            arc.place.below("alternatives").at_setting(failover.location),
             phrase("backlog-replayed", broker=relay.names[arc.head], hubs=hubs),
             _ADVICE,
             label="leaves a backlog at each address",
             data={"link": relay.topology.links[arc.link].id},
             noted=True,
         )
+
+
+def _may_reach_subscriber(relay: Relay, arc: Arc) -> bool:
+    """Return False if the receiver of an arc neither has a subscriber nor forwards its messages."""
+    head = arc.head
+    if relay.subscriptions_unknown(head) or head in relay.wanted_at or head in relay.entry_subscribers_at:
+        return True
+    return any(may_pass_on(relay, arc, relay.arcs[number]) for number in relay.outs[head])
 
 
 def _is_unqueued(durability: Durability) -> bool:

@@ -1,0 +1,52 @@
+"""Decides whether it matters that `durable` interrupts links only in normal operation.
+
+After another failure, a route may depend on a link that keeps no messages. That link may lead from a publisher's
+failover target or from a standby, or it may have lost its second path.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.picks import with_every_end
+from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
+from momlint.analysers.bridged.model.scenarios import failover_targets_of
+from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
+from momlint.analysers.bridged.storage.backlogs import backlog_of
+from momlint.analysers.bridged.storage.moved_backlogs import with_failover_copies
+from momlint.model.facts.durability import Durability, LinkDurability, of_filter
+
+
+def may_need_lossy_link(relay: Relay, durable: Sequence[Requirement], configured: Mapping[str, LinkDurability]) -> bool:
+    """Return False if every link that a durable route may use after a failure keeps its messages."""
+    relay = with_every_end(relay, with_standbys=True)
+    by_arc = [backlog_of(relay, arc, configured).filters for arc in relay.arcs]
+    if all(stated.state == "kept" for filters in by_arc for stated in filters):
+        return False
+    requirements = [_with_failover_targets(relay, requirement) for requirement in durable]
+    follower = Follower(with_demand(relay, [*requirements_of(relay), *requirements]), requirements)
+    try:
+        for requirement in requirements:
+            if any(_has_lossy_step(followed, by_arc) for followed in follower.follow(requirement)):
+                return True
+    except TooLarge:
+        return True
+    return False
+
+
+def _with_failover_targets(relay: Relay, requirement: Requirement) -> Requirement:
+    publishers = set(requirement.publishers)
+    for publisher in requirement.publishers:
+        publishers.update(failover_targets_of(relay, publisher, "publishers"))
+    subscribers = [copy for subscriber in requirement.subscribers for copy in with_failover_copies(relay, subscriber)]
+    return requirement._replace(publishers=tuple(sorted(publishers)), subscribers=tuple(subscribers))
+
+
+def _has_lossy_step(followed: Followed, by_arc: Sequence[Sequence[Durability]]) -> bool:
+    accepted = {spot for spots in followed.accepted.values() for spot in spots}
+    for moves in followed.arrivals.moves_towards(accepted).values():
+        if any(of_filter(by_arc[move.passed.arc], move.passed.entry).state != "kept" for move in moves):
+            return True
+    return False
