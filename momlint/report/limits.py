@@ -22,6 +22,7 @@ LIMITS: Final = {
     "deployed-standby": "whether a failover target already has the earlier messages",
     "network-partitions": "network partitions between members",
     "empty-standby": "earlier messages at a failover target that gets no copy under the subscribed name ({subjects})",
+    "outage-during-failure": "the outage of a link that is not `durable` during another failure",
     "replayed-backlogs": "duplicates from a backlog that a hub replays after a failover",
     "specifications-in-failures": "specifications in tolerated failures (the search exceeded its limit)",
     "deduplication-in-specifications": "the effect of deduplication on specifications",

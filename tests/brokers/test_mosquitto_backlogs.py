@@ -57,7 +57,7 @@ def configuration(network, broker, listener, data, addresses):
     for number, link in enumerate(network.links):
         if ends_of(link)[0] == broker:
             lines += [f"connection link-{number}", f"addresses {' '.join(addresses[number])}"]
-            lines += [f"remote_clientid link-{number}", "restart_timeout 1", KINDS[link.kind]]
+            lines += [f"remote_clientid link-{number}", "restart_timeout 1 2", KINDS[link.kind]]
     return "\n".join(lines) + "\n"
 
 

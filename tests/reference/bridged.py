@@ -497,12 +497,13 @@ class Reference:
         """Return each way in which repaired failures may have left links at their standbys. The first leaves none."""
         links_of = defaultdict(list)
         for link in self.document["links"]:
-            # A link without `returns` is assumed to return.
-            for end, standbys in link.get("alternatives", {}).items() if link.get("returns") is False else ():
+            # RabbitMQ picks among the addresses at random. Any other link without `returns` is assumed to return.
+            picks = self.document["routing"].get("product") == "rabbitmq" and not link.get("returns")
+            for end, standbys in link.get("alternatives", {}).items() if picks or link.get("returns") is False else ():
                 addresses = [end]
                 for standby in standbys:
                     # A connection that is down keeps trying all its addresses, and any of them may answer first.
-                    if failing.isdisjoint((addresses[-1], connection_of(link))):
+                    if not picks and failing.isdisjoint((addresses[-1], connection_of(link))):
                         break
                     addresses.append(standby)
                 links_of[connection_of(link), frozenset(ends_of(link)), end, frozenset(addresses)].append(link["id"])

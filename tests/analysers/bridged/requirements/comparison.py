@@ -44,7 +44,10 @@ def disagreements(deployment: Deployment, expected: Expected, folder: Path, engi
     stranded = {finding["data"]["broker"] for finding in findings if finding["code"] == "MOM409"}
     has_empty_requirement = any(finding["code"] == "MOM205" for finding in findings)
     findings = [finding for finding in findings if finding["code"] not in ("MOM205", "MOM409", "MOM503", "MOM506")]
+    replays = [finding for finding in findings if (finding["code"], finding["severity"]) == ("MOM804", "note")]
+    findings = [finding for finding in findings if finding not in replays]
     differences = [difference for finding in findings for difference in _objections(deployment, finding)]
+    differences += [f"false replay: {note['message']}" for note in replays if not _may_replay(deployment, note)]
     for code, stage in expected.stages.items():
         if not any(
             _code(finding) == code and _STAGES.index(_stage(finding)) <= _STAGES.index(stage) for finding in findings
@@ -103,6 +106,12 @@ def _objections(deployment: Deployment, finding: Finding) -> Iterator[str]:
         yield f"unexpected {code}: {finding['message']}"
     elif code not in _ADVICE and not _is_real(deployment, finding):
         yield f"false {code}: {finding['message']}"
+
+
+def _may_replay(deployment: Deployment, note: Finding) -> bool:
+    """Return whether a note names the incoming side of a connection with a standby. The walker has no backlogs."""
+    movable = (connection for connection in deployment.connections if len(connection.addresses) > 1)
+    return any(note["data"]["link"].startswith(f"{link.owner}.{link.name}.in") for link in movable)
 
 
 def _code(finding: Finding) -> str:
