@@ -25,6 +25,8 @@ CLUSTER_KINDS = KINDS | {
 ADVICE = {("MOM205", "warning"), ("MOM503", "warning"), ("MOM805", "warning")}
 #: z3 itself decides this query, which is about links and whole brokers. It must confirm all others.
 SOLVED_ALONE = "the tolerated failures, which the solver alone decided"
+#: A kind of fault that gets no finding, and the limit that a proof must state instead.
+NOT_COVERED = "outage-during-failure"
 #: One mistake gets one finding. So a kind of fault needs none beside a finding of these kinds.
 HIDDEN_BY = {
     "core-cut": {"loss", "cut", "stranded"},
@@ -35,6 +37,8 @@ HIDDEN_BY = {
 def disagreements(design, report):
     """Return one line for each way in which a report differs from the reference. Equal causes give equal lines."""
     faults = [*faults_of(design)]
+    if report.verdict.status != "proved" or NOT_COVERED in {limit.name for limit in report.verdict.limits}:
+        faults = [fault for fault in faults if fault.kind != NOT_COVERED]
     expected = {fault.kind for fault in faults}
     if report.verdict.status == "proved":
         if faults:

@@ -9,6 +9,7 @@ adds these kinds of fault:
 | stranded | Clients lose their cluster or their zone, and have no working failover target |
 | empty-standby | The subscribers of a durable entry move to a broker that has no earlier messages for them |
 | not-durable | A durable entry has no stream at a NATS cluster, or needs a NATS link without a backlog |
+| outage-during-failure | It needs such a link after a failure. A proof must name that as not covered |
 """
 
 from collections import defaultdict
@@ -188,7 +189,7 @@ class ClusterReference(Reference):
             if "replicas" not in entry:
                 yield from (("not-durable", end) for end in ends if end in self.clusters)
             if all(ends) and self._depends_on(route, scenario, without_backlog):
-                yield "not-durable", target
+                yield ("outage-during-failure" if scenario.failed else "not-durable"), target
         has_all_clients = {*entry["publishers"], *entry["subscribers"]} == {home}
         needs_copy = self.product == "kafka" or home in self.clusters or has_all_clients
         if needs_copy and target not in (home, None):

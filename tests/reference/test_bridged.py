@@ -76,6 +76,7 @@ FAULTY_SECTIONS = {
 def test_the_reference_imports_nothing_of_momlint():
     modules = ["bridged", "bridged_flow", "bridged_topics", "bridged_rules", "bridged_specs"]
     modules += ["bridged_copies", "bridged_networks", "bridged_generator", "bridged_levels"]
+    modules += ["clusters", "cluster_stores", "cluster_networks", "cluster_generator"]
     for module in modules:
         nodes = [*ast.walk(ast.parse(Path(__file__).with_name(f"{module}.py").read_text(encoding="utf-8")))]
         imported = {node.module for node in nodes if isinstance(node, ast.ImportFrom)}
