@@ -38,6 +38,7 @@ nav:
       - The language: reference/topology-files.md
       - Bridged topologies: reference/bridged-topologies.md
       - Failures: reference/failures.md
+      - Clusters and zones: reference/clusters.md
       - Topology keys: reference/topology-keys.md
       - Products and uplinks: reference/products-in-designs.md
       - NATS and Kafka designs: reference/nats-and-kafka-designs.md

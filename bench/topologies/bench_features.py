@@ -40,7 +40,7 @@ EXEMPT_KEYS = {
     "failures.planned": "`plan` writes it. `irregular planned` times such a file.",
     "failures.domains": _KUBERNETES,
     "tolerate.machines": _KUBERNETES,
-    "tolerate.zones": _KUBERNETES,
+    **dict.fromkeys(("tolerate.zones", "topics.replicas", "topics.min_insync_replicas"), "`clusters` times it."),
     "tolerate.drains": _KUBERNETES,
     "tolerate.restarts": "It reads the storage settings of a deployment.",
 }

@@ -12,11 +12,12 @@ why: >-
   Failover fails if the broker has no target, is its own target, or fails together with all its targets. Failover is
   not transitive. It also fails if messages cannot travel between the target and the topic's other clients. If a
   configured route loses them, the finding points to that route.
-  In a bridged topology, this rule reports only a broker that fails together with all its targets.
+  Clients that lose their zone or their whole declared cluster always need a target. Otherwise, in a bridged topology,
+  this rule reports only a broker that fails together with all its targets.
 remedy: >-
   Give a failover target to each broker that has clients and may fail. The target must fail independently and must
   reach the other clients without the failed broker. If only some brokers may fail, select them with `among` in
-  `tolerate`.
+  `tolerate`. `unprotected` accepts the loss of a zone or a cluster.
 mend: >-
   If a broker has no working failover target, adds the nearest broker that passes verification to `takeover`.
 bad: |

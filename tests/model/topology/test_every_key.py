@@ -54,6 +54,10 @@ KINDS = {
 
 TOPIC = "topics: {t/x: {publishers: [a], subscribers: [c]}}"
 ENTRY = "topics: {t/x: {publishers: [a], subscribers: [c], %s}}"
+MEMBERS = (
+    "routing: {product: %s}, brokers: {x: {cluster: k, %s}, y: {cluster: k, %s}}, "
+    "topics: {u: {publishers: [k], subscribers: [k], %s}}"
+)
 BACK = "links: [{from: c, to: a}]"
 BETWEEN = "links: [{between: [a, c]}]"
 ECHO = "links: [{from: b, to: x, connection: k}, {from: x, to: b, connection: k}], brokers: {x: {external: true}}"
@@ -89,6 +93,13 @@ CASES = {
     "scenarios": TOPIC + ", <<scenarios: {normal: [], down: [b]}>>",
     "colors": TOPIC + ", <<colors: {normal: [], down: [b]}>>",
     "brokers.address": "brokers: {a: {<<address: 192.0.2.1>>}}",
+    "brokers.zone": TOPIC + ", brokers: {b: {<<zone: north>>}}, failures: {tolerate: {zones: 1}}",
+    "brokers.cluster": "routing: {product: kafka}, brokers: {x: {<<cluster: k>>}}",
+    "brokers.rack": MEMBERS % ("nats", "rack: r", "rack: <<s|r>>", "replicas: 2"),
+    "brokers.roles": MEMBERS
+    % ("kafka", "roles: [broker, controller]", "roles: [<<broker|controller>>]", "replicas: 2"),
+    "topics.replicas": MEMBERS % ("kafka", "", "", "<<replicas: 3>>"),
+    "topics.min_insync_replicas": MEMBERS % ("kafka", "", "", "<<min_insync_replicas: 2>>"),
     "brokers.site": "brokers: {a: {<<site: north>>}}",
     "brokers.tags": "brokers: {a: {<<tags: [gold]>>}}",
     "brokers.processing_ms": "brokers: {a: {<<processing_ms: 2>>}}",

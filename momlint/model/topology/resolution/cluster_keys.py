@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.base.phrasing import joined, phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
+from momlint.model.topology.written_members import MEMBER_ROLES, WrittenMember
 
 
 class _Mistake(NamedTuple):
@@ -49,7 +50,9 @@ def _of_other_product(entry: Place, key: str, product: str | None) -> Iterator[t
 def _of_brokers(context: ResolutionContext, *, has_files: bool) -> Iterator[tuple[Place, _Mistake]]:
     product = context.product
     products = [f"`{name}`" for name in CLUSTERING]
-    for members in context.origins.members.values():
+    for cluster, members in context.origins.members.items():
+        if product is not None and product in CLUSTERING and "roles" in CLUSTERING[product].keys:
+            yield from _missing_roles(cluster, members)
         for member in members:
             if product not in CLUSTERING and (product or not has_files):
                 help_ = f"set `routing.product` to {joined(products, 'or')}"
@@ -67,6 +70,14 @@ def _of_brokers(context: ResolutionContext, *, has_files: bool) -> Iterator[tupl
                 if entry is not None and getattr(entry, key) is not None:
                     help_ = f"add `cluster`, or remove `{key}`"
                     yield _inapplicable(Place(number, ("brokers", name)), key, phrase("key-of-members"), help_)
+
+
+def _missing_roles(cluster: str, members: Sequence[WrittenMember]) -> Iterator[tuple[Place, _Mistake]]:
+    for role in MEMBER_ROLES:
+        if not any(role in member.roles for member in members):
+            message = phrase("cluster-lacks-role", cluster=cluster, role=role)
+            help_ = f"add members with `roles: [{role}]`, or remove `roles`, so that each member has both"
+            yield members[0].place.below("roles"), _Mistake(message, help_)
 
 
 def _of_topics(context: ResolutionContext, *, has_files: bool) -> Iterator[tuple[Place, _Mistake]]:

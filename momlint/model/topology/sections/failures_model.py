@@ -50,7 +50,9 @@ class TolerateEntry(Model):
         0, description="With 1, `durable` requirements must survive a restart of any one broker or its container."
     )
     machines: Count = Field(0, description="How many Kubernetes nodes may fail at once, with all their pods.")
-    zones: Count = Field(0, description="How many zones of a Kubernetes cluster may fail at once.")
+    zones: Count = Field(
+        0, description="How many zones may fail at once: values of `zone`, or else the zones of Kubernetes."
+    )
     drains: Annotated[int, Field(ge=0, le=1), BeforeValidator(read_count), Takes("0 or 1")] = Field(
         0, description="With 1, the requirements must hold while Kubernetes nodes are drained one after another."
     )

@@ -45,7 +45,7 @@ def fold_members(documents: Sequence[ValidatedDocument], origins: Origins) -> No
             del origins.members[cluster]
             documents[0].lost.update(("brokers", "links"))
         elif is_whole:
-            mistakes = [*_role_mistakes(cluster, members)] or [*_differences(cluster, members)]
+            mistakes = [*_role_mistakes(members)] or [*_differences(cluster, members)]
         for draft in mistakes:
             checked = documents[draft.place.document]
             checked.incomplete.add("brokers")
@@ -112,7 +112,7 @@ def _name_clashes(cluster: str, members: Sequence[WrittenMember], declared: dict
             yield Draft("MOM102", member.place.below("cluster").key, message, "remove `cluster`")
 
 
-def _role_mistakes(cluster: str, members: Sequence[WrittenMember]) -> Iterator[Draft]:
+def _role_mistakes(members: Sequence[WrittenMember]) -> Iterator[Draft]:
     for member in members:
         unknown = [role for role in member.roles if role not in MEMBER_ROLES]
         if unknown or not member.roles:
@@ -120,11 +120,6 @@ def _role_mistakes(cluster: str, members: Sequence[WrittenMember]) -> Iterator[D
             help_ = "write `[broker]`, `[controller]` or `[broker, controller]`"
             yield Draft("MOM102", member.place.below("roles"), message, help_)
             return
-    for role in MEMBER_ROLES:
-        if not any(role in member.roles for member in members):
-            message = phrase("cluster-lacks-role", cluster=cluster, role=role)
-            help_ = f"add members with `roles: [{role}]`, or remove `roles`, so that each member has both"
-            yield Draft("MOM102", members[0].place.below("roles"), message, help_)
 
 
 def _differences(cluster: str, members: Sequence[WrittenMember]) -> Iterator[Draft]:
