@@ -56,7 +56,7 @@ def main() -> None:
             Path(scratch, f"{name}.yaml").write_text(text, encoding="utf-8")
             faults = ["MOM504"] if name == "faulty" else []
             commands.append(
-                Command([*MOMLINT, "check", f"{name}.yaml", "--format", "json"], Path(scratch), faults=faults)
+                Command([*MOMLINT, "check", f"{name}.yaml", "--format", "json"], Path(scratch), len(faults), faults)
             )
         plain, members, faulty, larger = measure(commands, options.runs)
     show(f"{options.clusters:,} brokers, {options.topics:,} topics", plain)

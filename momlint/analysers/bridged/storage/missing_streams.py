@@ -23,7 +23,7 @@ def missing_streams(relay: Relay, durable: Sequence[Requirement]) -> Iterator[Dr
     """Yield one finding for each such entry."""
     topology = relay.topology
     members = declared_members(topology)
-    if not members:
+    if not members or not topology.incomplete.isdisjoint(("brokers", "topics")):
         return
     stores = RequiredStores(relay)
     losses = BrokerLosses(topology)
@@ -31,7 +31,7 @@ def missing_streams(relay: Relay, durable: Sequence[Requirement]) -> Iterator[Dr
     reported: set[Place] = set()
     for requirement in durable:
         topic = requirement.topic
-        if stores.entries_of(requirement) or topic.incomplete or topic.place in reported:
+        if stores.entries_of(requirement) or topic.place in reported:
             continue
         servers = _servers(topology, losses, requirement, tolerated[requirement.entry])
         clusters = [broker for broker in servers if broker in members]

@@ -220,7 +220,8 @@ class Resolver:
 
     def _complete_clusters(self, topology: Topology, written: Sequence[Topic], locate: Locate | None) -> None:
         """Give the declared clusters the stores of the `written` entries, and all clusters their racks."""
-        if locate is not None and any(cluster.is_designed for cluster in topology.clusters):
+        is_designed = any(cluster.is_designed for cluster in topology.clusters)
+        if locate is not None and is_designed and "brokers" not in self._context.incomplete:
             from momlint.model.topology.resolution.clusters import add_stores
 
             add_stores(self._context, topology, written, locate)
@@ -266,7 +267,7 @@ class Resolver:
             self.design = DesignResolver(context, brokers, links, self._completing, kinds).resolve(membership)
             return
         links.resolve(context.models)
-        if kinds is not None:
+        if kinds is not None and self._completing == len(context.documents):
             kinds.replace_links()
             self._product_guard, self.designed = kinds.guard, kinds.designed
 

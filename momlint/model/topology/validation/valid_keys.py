@@ -78,5 +78,6 @@ def _inapplicable(parent: Path, protocol: str | None) -> set[str]:
     if section is None:
         return set()
     keys = set((ROUTED_KEYS if protocol == "relay" else BRIDGED_KEYS).get(section, ()))
+    keys.discard("zones")  # Routed brokers can have a `zone` too.
     # A broker's `config` decides the protocol of a topology that names none.
     return keys - {"config"} if protocol is None else keys
