@@ -47,15 +47,18 @@ class DesignFindings(StoreFindings):
 
     def drafts(self) -> list[Draft]:
         """Return the findings."""
-        faults: dict[Remedy, StoreFault] = {}
+        faults: dict[Hashable, StoreFault] = {}
         for stops in self._stops.values():
             example = next((stop for stop, _ in stops if not stop.needs_failure), stops[0][0])
             remedy = Remedy(*self._remedy(example.held), strength=(False, 0))
-            fault = faults.setdefault(remedy, StoreFault(example, remedy))
+            first = example.held.store
+            # One entry of `brokers` may declare many clusters of the same size.
+            edit = remedy if first.is_topic else (remedy.location, first.copies, len(example.failure.members))
+            fault = faults.setdefault(edit, StoreFault(example, remedy))
             for stop, topics in stops:
                 store = stop.held.store
-                if store.is_topic:
-                    fault.stores.add((stop.held.cluster, store.node, store.name))
+                cluster = stop.held.cluster if store.is_topic else example.held.cluster
+                fault.stores.add((cluster, store.node, store.name))
                 fault.topics.update((topic.name, topic) for topic in topics)
         return [self._with_placement(self._draft(fault), fault.stop) for fault in faults.values()]
 

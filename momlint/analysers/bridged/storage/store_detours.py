@@ -34,6 +34,8 @@ from momlint.base.errors import ReplayError
 
 #: The search blames at most this many settings. The ledger still gets every requirement that fails.
 MAX_BLAMED = 100
+#: After this many declared clusters, the advice covers the others on the way without a proof that a route needs them.
+_MAX_BLAMED_CLUSTERS = 8
 
 
 @dataclass(frozen=True, eq=False)
@@ -184,6 +186,8 @@ class Detours:
             previews: dict[int, StoreTrialResult] = {}
             for number, trial in enumerate(batch):
                 if self._is_settled(trial):
+                    for stopper in trial.stopped:
+                        self._findings.require(stopper.held, self._stoppers.outages)
                     continue
                 checked += 1
                 if checked > MAX_FAILURES:
@@ -199,6 +203,11 @@ class Detours:
 
     def _is_settled(self, trial: StoreTrial) -> bool:
         """Return whether a trial can add neither a finding nor a failed requirement."""
+        if trial.stopped[0].sender is not None:
+            is_known = len(self._blamed) >= _MAX_BLAMED_CLUSTERS or self._blamed.issuperset(
+                map(_setting, trial.stopped)
+            )
+            return is_known and all(self._ledger.violates(stopper.key or "", "MOM504") for stopper in trial.stopped)
         is_known = len(self._blamed) >= MAX_BLAMED or self._blamed.issuperset(map(_setting, trial.stopped))
         return is_known and all(self._ledger.violates(key, "MOM504") for key in self._topics)
 
@@ -217,15 +226,26 @@ class Detours:
             self._findings.doubt(stopper.held, stopper.unknown, [self._topics[key] for key in self._in_order(doubted)])
         # Blame one setting, assume that it is corrected, and repeat while requirements still fail.
         while failing and len(self._blamed) < MAX_BLAMED:
-            stopper, position = self._deciding(trial, certain, failing)
+            # Each entry has its own stores at declared clusters, so one entry is enough to find such a cluster.
+            examined = failing if certain[0].sender is None else set(self._in_order(failing)[:1])
+            stopper, position = self._deciding(trial, certain, examined)
             setting = _setting(stopper)
             with_setting = [*certain[:position], *(other for other in certain if _setting(other) == setting)]
-            keys = self._in_order(lost(with_setting, failing))
-            self._findings.require(stopper.held, self._stoppers.outages)
-            self._findings.add(self._stop(trial, stopper), [self._topics[key] for key in keys])
+            self._blame(trial, stopper, lost(with_setting, failing))
             self._blamed.add(setting)
             certain = [other for other in certain if _setting(other) != setting]
             failing = lost(certain, failing)
+
+    def _blame(self, trial: StoreTrial, stopper: Stopper, keys: set[str]) -> None:
+        """Report a stopper for some requirements. At a declared cluster, each gets its own store of that kind."""
+        stop = self._stop(trial, stopper)
+        if stopper.sender is None:
+            self._findings.add(stop, [self._topics[key] for key in self._in_order(keys)])
+            return
+        for alike in trial.stopped:
+            if alike.key is not None and alike.key in keys and _setting(alike) == _setting(stopper):
+                self._findings.require(alike.held, self._stoppers.outages)
+                self._findings.add(stop._replace(held=alike.held), [self._topics[alike.key]])
 
     def _deciding(self, trial: StoreTrial, stopped: Sequence[Stopper], keys: set[str]) -> tuple[Stopper, int]:
         """Return the first of some stores with which one of `keys` fails, and its position."""
@@ -268,6 +288,7 @@ class Detours:
 
 def _setting(stopper: Stopper) -> Hashable:
     """Identify the edit that a stopper needs. Each declared cluster may need its own members or racks."""
+    if stopper.sender is not None:
+        return stopper.held.kind
     store = stopper.held.store
-    location = store.location if store.copies_setting is None else store.copies_setting.location
-    return location, stopper.sender
+    return store.location if store.copies_setting is None else store.copies_setting.location

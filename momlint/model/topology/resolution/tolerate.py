@@ -293,6 +293,9 @@ def _with_domains(context: ResolutionContext, requirement: Tolerate | None) -> T
         first, domains = place, model.failures.domains
         if requirement is not None and requirement.domain_counts:
             requirement = replace(requirement, fewest_machines=domains.machines, fewest_zones=domains.zones)
+        elif requirement is not None and "zones" in requirement.key_places:
+            message = phrase("key-cannot-apply", key="domains", why=phrase("brokers-have-zones"))
+            context.drafts.append(Draft("MOM102", place, message, "remove `domains`"))
         elif "failures.tolerate" not in context.incomplete:
             needed = "tolerate.zones" if domains.zones else "tolerate.machines"
             message = phrase("requirement-needs-key", key="domains", needed=needed)

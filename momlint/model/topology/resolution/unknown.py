@@ -125,6 +125,8 @@ class UnknownNames:
             help_ = name_help(hint, "declare it under `brokers:`")
             if places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (link := self._link_with_one_dash(name)):
                 help_ = f"write `{link}` to name the link"
+            elif places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (inside := self._in_zone(name)):
+                help_ = f"list the brokers of that zone ({listed(inside)}), or write `tolerate: {{zones: 1}}`"
             elif has_selector_syntax(name) and self._brokers.selectable.select(name, {}):
                 help_ = "this key takes no selector, so write an entry for each broker"
             elif _accepts_selector(places[0]) or places[0].section == "links":
@@ -151,6 +153,12 @@ class UnknownNames:
             elif self._topics.clients.index.names(name):
                 help_ = f'a plain pattern matches only brokers; write `{{client: "{name}"}}` for clients'
         self._report_name("MOM104", message, places, help_)
+
+    def _in_zone(self, zone: str) -> list[str]:
+        names = [broker.id for broker in self._brokers.declared if broker.zone == zone]
+        for members in self._context.origins.members.values():
+            names += (member.name for member in members if member.entry.zone == zone)
+        return names
 
     def _unknown_end(self, name: str, *, with_hint: bool) -> tuple[str, str]:
         """Return the message and the help for a plain name that may have meant a broker or a client."""

@@ -8,6 +8,7 @@ the rows have declared the members, and before the selectors look for brokers.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
@@ -61,6 +62,8 @@ def _replace_members(checked: ValidatedDocument, origins: Origins) -> None:
     if checked.model is None or not checked.model.brokers:
         return
     brokers: dict[str, BrokerEntry | None] = {}
+    matches = (origins.match_at(members[0].place) for members in origins.members.values())
+    clusters_of_entry = Counter(match.entry for match in matches if match is not None)
     for name, entry in checked.model.brokers.items():
         if entry is None or entry.cluster is None or entry.cluster not in origins.members:
             brokers[name] = entry
@@ -70,7 +73,12 @@ def _replace_members(checked: ValidatedDocument, origins: Origins) -> None:
             continue
         brokers[entry.cluster] = _as_one_broker(members)
         place = members[0].place
-        origins.add(Place(place.document, ("brokers", entry.cluster)), origins.written(place))
+        own_place = Place(place.document, ("brokers", entry.cluster))
+        match = origins.match_at(place)
+        if match is None:
+            origins.add(own_place, place)
+        else:
+            origins.add_match(own_place, match._replace(name=entry.cluster, total=clusters_of_entry[match.entry]))
         for key in SECTION_OF_BROKER_KEY:
             if (*place.path, key) in checked.kept:
                 checked.kept["brokers", entry.cluster, key] = checked.kept[(*place.path, key)]
