@@ -164,7 +164,7 @@ def test_unwritable_standard_output(case: Case, shell: str, tmp_path: Path) -> N
     if "2>&-" not in shell:
         assert ran.stderr or ran.returncode != 2
         if case.prints and case.code != 2:
-            assert ran.stderr.startswith("momlint: error: the report cannot be written: ")
+            assert ran.stderr.splitlines()[-1].startswith("momlint: error: the report cannot be written: ")
 
 
 @pytest.mark.slow

@@ -63,9 +63,11 @@ def states(report):
 
 
 def states_with(report, code):
-    """A reported input error leaves a requirement unchecked, whereas a hidden one puts it in doubt."""
+    """A reported input error leaves a requirement unchecked, whereas a hidden one is a doubt or a gap."""
     properties, requirements = states(report)
-    alike = {State.DOUBTED: State.UNCHECKED} if RULES[code].family == "input" else {}
+    alike = (
+        dict.fromkeys([State.DOUBTED, State.DEPENDS_ON_GAP], State.UNCHECKED) if RULES[code].family == "input" else {}
+    )
     return properties, [(topic, alike.get(state, state)) for topic, state in requirements]
 
 

@@ -129,7 +129,7 @@ CASES = {
     "links: [{from: a, to: c, topics: [{filter: u}], durable: <<false|true>>}]",
     "links.availability": "links: [{between: [a, c], <<availability: 0.5>>}]",
     "links.connection": ECHO.replace("k}]", "<<k|m>>}]") + ", routing: {guard: {split_horizon: connection}}",
-    "links.kind": "links: [{from: a, to: c, <<kind: identity>>}], routing: {product: kafka}",
+    "links.kind": "links: [{from: a, to: c, <<kind: identity>>}]",
     "links.echo": ECHO.replace("k},", "k, <<echo: true>>},") + ", routing: {guard: {split_horizon: connection}}",
     "links.topics": "links: [{from: c, to: a, <<topics: [{filter: u}]>>}]",
     "links.topics.filter": "links: [{from: c, to: a, topics: [{filter: <<t/x|u>>}]}]",
@@ -144,7 +144,7 @@ CASES = {
     "links.forgets": "links: [{from: c, to: a, <<forgets: true>>}], routing: {guard: {visited: broker}}",
     "links.demand_hops": DEMAND + ", links: [{from: a, to: c, <<demand_hops: 1>>}]",
     "links.per_subscription": DEMAND + ", links: [{from: a, to: c, demand_hops: 1, <<per_subscription: true>>}]",
-    "links.deduplicated": "links: [{from: a, to: c, <<deduplicated: true>>}]",
+    "links.deduplicated": "links: [{from: c, to: a, <<deduplicated: true>>}]",
     "links.alternatives": "links: [{from: c, to: x, <<alternatives: {x: [a]}>>}], brokers: {x: {external: true}}",
     "links.returns": "links: [{from: c, to: x, alternatives: {x: [a]}, <<returns: false>>}], "
     "brokers: {x: {external: true}}, colours: {red: [x]}",

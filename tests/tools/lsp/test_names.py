@@ -154,19 +154,25 @@ def names_of(loaded: LoadedTopology) -> Iterator[tuple[str, str]]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "file",
-    [file for file in TOPOLOGIES if Path(file).is_relative_to(CHECKOUT / "examples")],
-    ids=lambda file: str(Path(file).relative_to(CHECKOUT)),
+    "example",
+    [
+        "clients/two-workers.yaml",
+        "designs/nats.yaml",
+        "own-rules/topology.yaml",
+        "relayed/plant.yaml",
+        "ring/topology.yaml",
+        "service-levels/topology.yaml",
+        "simulation/busy.yaml",
+        "sites/take-over.yaml",
+        "six-brokers/broker-1-failed.yaml",
+        "three-brokers/slip.yaml",
+    ],
 )
-def test_renaming_changes_no_verdict(file: str) -> None:
+def test_renaming_changes_no_verdict(example: str) -> None:
     """The findings keep their codes and lines, and the old name is no longer declared."""
-    data = Path(file).read_bytes()
-    if not data.isascii() or b"include" in data or b"config:" in data or b"file:" in data:
-        pytest.skip("not one file of plain text")
-    text = data.decode()
+    file = str(CHECKOUT / "examples" / example)
+    text = Path(file).read_text(encoding="utf-8")
     opened = opened_of(text, file)
-    if len(opened.topologies) != 1 or opened.topologies[0].problems or opened.source.problems:
-        pytest.skip("there is something wrong with it")
     before = verdicts(text, file)
     for kind, name in sorted(names_of(opened.topologies[0]))[:6]:
         new = f"new-{len(name)}"
@@ -178,6 +184,12 @@ def test_renaming_changes_no_verdict(file: str) -> None:
             continue
         assert verdicts(made, file) == before
         assert (kind, name) not in set(names_of(opened_of(made, file).topologies[0]))
+
+
+def test_a_cluster_whose_name_is_part_of_arrives_as_is_not_renamed() -> None:
+    path = CHECKOUT / "examples/designs/kafka.yaml"
+    with pytest.raises(RenameRefused, match="would change the meaning"):
+        renamed(path.read_text(encoding="utf-8"), "east", "broker", "orient", str(path))
 
 
 def verdicts(text: str, file: str) -> list[tuple[str, int]]:

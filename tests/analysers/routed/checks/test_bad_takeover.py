@@ -66,7 +66,7 @@ def reported(drafts: list[Draft]) -> tuple[set[tuple[str, str]], dict[str, tuple
         assert path[:2] == ("failures", "takeover")
         if "no broker takes over" in draft.message:
             assert len(path) == 2
-            kinds |= {("nobody", related.message.split("`")[1]) for related in draft.related}
+            kinds |= {("nobody", broker) for broker in draft.data["brokers"]}
         elif "takes over from itself" in draft.message:
             kinds.add(("itself", str(path[2])))
         elif "fail together" in draft.message:
