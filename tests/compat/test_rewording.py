@@ -106,10 +106,19 @@ def test_decisions_do_not_depend_on_wording(tmp_path: Path) -> None:
     assert seen["unreadable"]["gitlab"]
 
 
+#: One recorded case for each rule.
+CASE_OF_RULE = {finding["code"]: case for case in RECORDING for finding in case["findings"]}
+
+
 @pytest.mark.slow
-def test_recorded_findings_do_not_depend_on_wording(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "recorded",
+    [[*CASE_OF_RULE.values()], pytest.param(RECORDING, marks=pytest.mark.release)],
+    ids=["each rule", "each case"],
+)
+def test_recorded_findings_do_not_depend_on_wording(recorded: list[dict], tmp_path: Path) -> None:
     cases = {
         str(number): {"files": case["files"], "check": case["check"], "fix": False}
-        for number, case in enumerate(RECORDING)
+        for number, case in enumerate(recorded)
     }
     assert any(seen["findings"] for seen in compare(tmp_path, cases).values())

@@ -38,6 +38,7 @@ def follow_the_readme(momlint, folder):
     assert (misspelt.returncode, "--base" in misspelt.stderr) == (2, True)
 
 
+@pytest.mark.release
 @pytest.mark.skipif(sys.version_info >= (3, 13), reason="the lowest dependencies have no wheels for this Python")
 def test_the_lowest_dependencies(wheel, tmp_path):
     project = tomllib.loads((CHECKOUT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
@@ -46,6 +47,7 @@ def test_the_lowest_dependencies(wheel, tmp_path):
     follow_the_readme(install(sys.executable, tmp_path / "venv", wheel, *lowest), tmp_path / "work")
 
 
+@pytest.mark.release
 def test_the_newest_python(wheel, tmp_path):
     python = os.environ.get("MOMLINT_TEST_NEWEST_PYTHON")
     if not python:

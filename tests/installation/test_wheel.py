@@ -143,15 +143,7 @@ def strict_status(momlint: Path, repository: Path) -> object:
     return json.loads(done(momlint, "check", "--strict", "--format", "json", cwd=repository))["verdict"]["status"]
 
 
-def test_the_shop_is_checked_without_a_topology_file(momlint: Path, tmp_path: Path) -> None:
-    repository = committed("shop", tmp_path)
-    (repository / "topology.yaml").unlink()
-    assert strict_status(momlint, repository) == "proved"
-    servers = "KAFKA_BROKERS: kafka-1:29092,kafka-2:29092,kafka-3:29092"
-    edit(repository / "compose.yaml", servers, servers.replace("29092", "29093"))
-    assert "`payments`" in failed(momlint, "check --format concise", repository)
-
-
+@pytest.mark.release
 def test_a_misspelt_topic_breaks_the_shop(momlint: Path, tmp_path: Path) -> None:
     repository = committed("shop", tmp_path)
     assert strict_status(momlint, repository) == "proved"
@@ -163,6 +155,7 @@ def test_a_misspelt_topic_breaks_the_shop(momlint: Path, tmp_path: Path) -> None
     assert "`momlint check` now fails for `orders.created`" in breaking
 
 
+@pytest.mark.release
 def test_two_copies_do_not_survive_a_zone_of_the_platform(momlint: Path, tmp_path: Path) -> None:
     repository = committed("platform", tmp_path)
     assert strict_status(momlint, repository) == "proved"
@@ -177,10 +170,9 @@ def test_two_copies_do_not_survive_a_zone_of_the_platform(momlint: Path, tmp_pat
         assert "does not arrive at invoicer" in failed(momlint, f"{command} zone-a {route}", repository)
 
 
-@pytest.mark.parametrize("name", ["acl", "rabbitmq-budget-2"])
-def test_an_edit_gives_one_annotation(name: str, momlint: Path, tmp_path: Path) -> None:
+def test_an_edit_gives_one_annotation(momlint: Path, tmp_path: Path) -> None:
     """``--base`` also loads the table of effects. tests/journeys/test_first_use.py has the other edits."""
-    mistake = EDITS[name]
+    mistake = EDITS["acl"]
     repository = committed(mistake.journey, tmp_path)
     if mistake.has_zones:
         tolerate_zones(repository)

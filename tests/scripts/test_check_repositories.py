@@ -11,7 +11,7 @@ from tests.support.repositories import mosquitto
 SCRIPT = CHECKOUT / "scripts" / "check_repositories.py"
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_each_checkout_gets_one_row(tmp_path):
     for name in ("loop", "empty"):
         (tmp_path / name).mkdir()

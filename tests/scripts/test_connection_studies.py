@@ -129,7 +129,7 @@ def test_a_replay_omits_plain_findings_and_resumes(clone, tmp_path):
     assert added == [("error", "MOM841", "topics.tf"), ("done", "", "")]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_replay_counts_timeouts(clone, tmp_path):
     head = commit("compose.yaml", COMPOSE.replace("5672", "5673"))
     (tmp_path / "commits.tsv").write_text(f"repository\tcommit\nacme+shop\t{head}\n")

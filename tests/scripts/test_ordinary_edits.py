@@ -116,7 +116,7 @@ def test_a_label_without_an_edit_is_refused(checkout, tmp_path, capsys):
     assert "has no edit `port/client gone.yaml:1`" in capsys.readouterr().err
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_a_run_counts_the_kept_edits_and_leaves_the_checkout(checkout, tmp_path):
     labels = tmp_path / "labels.tsv"
     labels.write_text(

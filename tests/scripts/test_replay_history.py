@@ -34,7 +34,7 @@ def replay(*arguments):
     return subprocess.run([sys.executable, SCRIPT, *arguments], capture_output=True, text=True, check=False)
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_each_episode_of_a_finding_gets_one_row(tmp_path):
     git(tmp_path, "init", "--quiet")
     outside = {"other/a.conf": mosquitto("b"), "other/b.conf": mosquitto("a")}
@@ -62,7 +62,7 @@ def test_a_range_without_commits_is_refused(tmp_path, arguments, message):
     assert message in result.stderr.splitlines()[-1]
 
 
-@pytest.mark.slow
+@pytest.mark.release
 def test_base_compares_each_commit_with_the_one_before(tmp_path):
     git(tmp_path, "init", "--quiet")
     _, shrunk, grown = (commit(tmp_path, {"main.tf": topic(partitions=count)}) for count in (6, 3, 4))

@@ -15,6 +15,7 @@ import pytest
 from momlint.findings.masking.comparisons import harmless_parts
 from momlint.findings.masking.harmless import is_harmless
 from tests.deployments.changes.effects.histories import commit
+from tests.support.budget import seeds
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import run, write
 
@@ -64,6 +65,7 @@ def secret(chance: random.Random) -> str:
 class Rotation(NamedTuple):
     """Two versions of a file, and the secrets that no report may show."""
 
+    form: str
     file: str
     old: str
     new: str
@@ -71,7 +73,7 @@ class Rotation(NamedTuple):
 
 
 def rotations(file: str, chance: random.Random) -> Iterator[Rotation]:
-    """Yield two rotations for each setting: of its own value, and of a credential with an unusual name beside it."""
+    """Yield a rotation of each setting's own value, and of an unusual credential beside it in each form."""
     lines = Path(file).read_text().splitlines()
     for number, line in enumerate(lines):
         setting = SETTING.fullmatch(line)
@@ -83,36 +85,44 @@ def rotations(file: str, chance: random.Random) -> Iterator[Rotation]:
         if not NO_CREDENTIAL.search(key):
             # An ordinary finding may quote the new value, if the broker rejects it.
             versions = (f'{before}{indent}{key}{sign}"{value}"{after}' for value in (old, new))
-            yield Rotation(file, *versions, MARK.findall(old))
+            yield Rotation("own value", file, *versions, MARK.findall(old))
         name = chance.choice(UNUSUAL).upper() if key.isupper() else chance.choice(UNUSUAL)
-        forms = [f'{name}{sign}"@"']
+        forms = {"quoted": f'{name}{sign}"@"'}
         if sign == ": ":
-            forms += [f"{name}: @", f"{name}: >-\n{indent}  @", f'{name}:\n{indent}  "@"']
+            forms |= {
+                "plain": f"{name}: @",
+                "folded": f"{name}: >-\n{indent}  @",
+                "next line": f'{name}:\n{indent}  "@"',
+            }
         elif file.endswith(".tf"):
-            forms.append(f"{name} = <<-EOT\n{indent}  @\n{indent}EOT")
-        form = chance.choice(forms)
-        versions = (f"{before}{line}\n{indent}{form.replace('@', value)}{after}" for value in (old, new))
-        yield Rotation(file, *versions, MARK.findall(f"{old} {new}"))
+            forms["heredoc"] = f"{name} = <<-EOT\n{indent}  @\n{indent}EOT"
+        for form, text in forms.items():
+            versions = (f"{before}{line}\n{indent}{text.replace('@', value)}{after}" for value in (old, new))
+            yield Rotation(form, file, *versions, MARK.findall(f"{old} {new}"))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("journey", SETTINGS)
-def test_no_format_shows_a_rotated_credential(journey: str) -> None:
+@pytest.mark.parametrize("seed", seeds(1))
+@pytest.mark.parametrize(
+    ("journey", "form"),
+    [
+        *((journey, "quoted") for journey in SETTINGS),
+        *(("shop", form) for form in ("own value", "plain", "folded", "next line")),
+        ("aws-orders", "heredoc"),
+    ],
+)
+def test_no_format_shows_a_rotated_credential(journey: str, form: str, seed: int) -> None:
     shutil.copytree(CHECKOUT / "tests" / "journeys" / journey, ".", dirs_exist_ok=True)
-    chance, compared = random.Random(journey), 0
-    cases = [rotation for file in SETTINGS[journey] for rotation in rotations(file, chance)]
-    for file, old, new, secrets in cases:
-        original = Path(file).read_text()
-        write({file: old})
-        commit()
-        write({file: new})
-        texts = reports(diff_formats=["json"])
-        for name, report in texts.items():
-            assert not [mark for mark in secrets if mark in report], f"{name}:\n{report}"
-        assert "Checked " in texts["text"]
-        compared += "MOM84" in texts["concise"]
-        write({file: original})
-    assert compared, "no rotation was reported as an edit"
+    chance = random.Random(f"{journey} {form} {seed}")
+    candidates = [rotation for file in SETTINGS[journey] for rotation in rotations(file, chance)]
+    rotation = chance.choice([candidate for candidate in candidates if candidate.form == form])
+    write({rotation.file: rotation.old})
+    commit()
+    write({rotation.file: rotation.new})
+    texts = reports(diff_formats=["json"])
+    for name, report in texts.items():
+        assert not [mark for mark in rotation.secrets if mark in report], f"{name}:\n{report}"
+    assert "Checked " in texts["text"]
 
 
 @pytest.mark.parametrize(

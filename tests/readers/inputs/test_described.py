@@ -231,7 +231,9 @@ def test_a_process_pool_gives_the_same_report():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1))
-@pytest.mark.parametrize("product", PRODUCTS)
+@pytest.mark.parametrize(
+    "product", [pytest.param(name, marks=() if name == "mosquitto" else pytest.mark.release) for name in PRODUCTS]
+)
 def test_adding_the_file_removes_no_finding_in_any_packaging(product, seed):
     """The file has today's flows, so it adds no finding either. A manifest over the same files removes none."""
     network = random_network(random.Random(f"{product} {seed}"))

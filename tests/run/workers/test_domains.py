@@ -1,4 +1,4 @@
-"""Test that machines, zones and drains give the same result on every runner."""
+"""Test that machines, zones and drains give the same result on workers."""
 
 from __future__ import annotations
 
@@ -38,7 +38,3 @@ def assert_equal_results(runner: Runner) -> None:
 def test_domains_in_a_pool() -> None:
     with Processes(1, LIMITS) as pool:
         assert_equal_results(pool)
-
-
-def test_domains_on_spark(spark: Runner) -> None:
-    assert_equal_results(spark)

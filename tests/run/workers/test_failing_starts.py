@@ -45,6 +45,7 @@ def test_the_log_of_java_is_shown(needs_spark: None, tmp_path: Path) -> None:
     assert "Traceback" not in ran.stderr
 
 
+@pytest.mark.release
 def test_a_setting_that_spark_refuses(needs_spark: None, tmp_path: Path) -> None:
     ran = check(tmp_path, "--spark-conf", "spark.executor.memory=much")
     assert ran.returncode == 2
@@ -72,16 +73,10 @@ def test_settings_that_spark_refuses_once_it_has_started(
     assert said.endswith(words) or words in said
 
 
+@pytest.mark.release
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
-@pytest.mark.parametrize(
-    ("how", "code", "at_work"),
-    [
-        ("SIGTERM", 143, False),
-        pytest.param("SIGTERM", 143, True, marks=pytest.mark.release),
-        pytest.param("SIGHUP", 129, True, marks=pytest.mark.release),
-        pytest.param("SIGINT", 130, False, marks=pytest.mark.release),
-    ],
-)
+@pytest.mark.parametrize(("how", "code"), [("SIGTERM", 143), ("SIGHUP", 129), ("SIGINT", 130)])
+@pytest.mark.parametrize("at_work", [False, True])
 def test_a_signal_leaves_no_processes_or_files(
     how: str, code: int, at_work: bool, needs_spark: None, tmp_path: Path
 ) -> None:
@@ -188,6 +183,7 @@ def test_the_property_chooses_the_python_of_the_workers(needs_spark: None, tmp_p
     assert "momlint: error: --spark: the workers failed: No module named " in ran.stderr
 
 
+@pytest.mark.release
 def test_an_internal_error_of_a_worker_is_shown(needs_spark: None) -> None:
     from momlint.run.workers.spark import OnSpark
 

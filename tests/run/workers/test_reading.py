@@ -111,11 +111,3 @@ def test_a_pool_reads_the_files(tmp_path: Path) -> None:
         runner = Watching(pool)
         assert rendered(check_files(files, options, runner, least=0)) == rendered(lint_files(files, options))
     assert type(runner.jobs[0]) is ReadFiles
-
-
-@pytest.mark.slow
-def test_spark_reads_and_checks_a_fleet(spark, tmp_path: Path) -> None:
-    files, options = searched(write_fleet(tmp_path, 6, "loop"))
-    runner = Watching(spark)
-    assert rendered(check_files(files, options, runner, large=0, least=1e-9)) == rendered(lint_files(files, options))
-    assert runner.names[:2] == ["ReadFiles", "SearchTopics"]

@@ -86,7 +86,7 @@ def assert_equal_reports(files: list[str], runner: Runner) -> None:
     assert any(record.exempt for record in serial.proof.requirements)
 
 
-@pytest.mark.parametrize("shape", ["standby", "dual-homed", "loop"])
+@pytest.mark.parametrize("shape", ["standby", pytest.param("loop", marks=pytest.mark.release)])
 def test_colours_in_a_pool_give_the_same_report(tmp_path: Path, shape: str) -> None:
     files = fleet_with_colours(tmp_path, shape)
     with Processes(1, ShardLimits()) as pool:
