@@ -7,7 +7,7 @@ import json
 import pytest
 
 import momlint
-from tests.brokers.rabbitmq_definitions import broker, shovel
+from tests.brokers.rabbitmq_definitions import broker, shovel, upstream
 
 LISTENER = "listener 1883\nallow_anonymous true\n"
 
@@ -63,9 +63,10 @@ def check_shovel(folder, at_standby, rest=""):
     """Check a shovel that picks one of two hubs. `at_standby` replaces parts of the second hub's definitions."""
     targets = {"shop": ["a", "b"], "a": ["hq"], "b": ["hq"]}
     definitions = {"hq": broker("/", {"in": "#"})}
+    source = {"src-exchange": "x", "src-exchange-key": "#"}
     for name, hosts in targets.items():
-        link = shovel("up", "amqp://", [f"amqp://app:made-up@{host}" for host in hosts], {"src-queue": "out"})
-        definitions[name] = broker("/", {"out": "#"}, link)
+        link = shovel("up", "amqp://", [f"amqp://app:made-up@{host}" for host in hosts], source)
+        definitions[name] = broker("/", {}, link)
     definitions["b"].update(at_standby)
     files = {f"{name}.json": json.dumps(content) for name, content in definitions.items()}
     return check(folder, files, f"deployment: .\ntopics: {{x.k: {{publishers: [shop], subscribers: [hq]}}}}\n{rest}")
@@ -76,9 +77,9 @@ def test_a_design_may_state_the_picks_of_a_shovel(tmp_path):
 design: true
 brokers: [shop, a, b, hq]
 links:
-  - {from: shop, to: a, kind: shovel, alternatives: {a: [b]}}
-  - {from: a, to: hq, kind: shovel}
-  - {from: b, to: hq, kind: shovel}
+  - {from: shop, to: a, kind: shovel, topics: ["x.#"], alternatives: {a: [b]}}
+  - {from: a, to: hq, kind: shovel, topics: ["x.#"]}
+  - {from: b, to: hq, kind: shovel, topics: ["x.#"]}
 """
     report = check_shovel(tmp_path, {}, design)
     assert report.verdict.status == "proved", report.findings
@@ -97,3 +98,23 @@ links:
 def test_a_standby_that_may_refuse_the_shovel_is_a_gap(at_standby, tmp_path):
     report = check_shovel(tmp_path, at_standby)
     assert "first-uri-only" in {finding.reason for finding in report.findings}
+
+
+@pytest.mark.parametrize(
+    ("settings", "override", "is_deleted"),
+    [
+        ({}, {}, True),
+        ({"resource-cleanup-mode": "default"}, {}, True),
+        ({"resource-cleanup-mode": "never"}, {}, False),
+        ({}, {"resource-cleanup-mode": "never"}, False),
+    ],
+)
+def test_an_orderly_stop_deletes_the_queue_of_federation(settings, override, is_deleted, tmp_path):
+    members = {"component": "federation-upstream-set", "name": "shops", "value": [{"upstream": "up", **override}]}
+    downstream = broker("/", {"in": "#"}, upstream("amqp://app:made-up@shop", settings), members)
+    downstream["policies"][0]["definition"] = {"federation-upstream-set": "shops"}
+    files = {"shop.json": json.dumps(broker("/", {})), "hq.json": json.dumps(downstream)}
+    topics = "topics: {x.k: {publishers: [shop], subscribers: [hq], durable: true}}\n"
+    report = check(tmp_path, files, f"deployment: .\n{topics}failures: {{tolerate: {{restarts: 1}}}}\n")
+    advice = [finding.help for finding in report.findings if finding.code == "MOM836"]
+    assert ["resource-cleanup-mode" in text for text in advice] == ([True] if is_deleted else [])

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.base.phrasing import phrase
 from momlint.model.facts.durability import KEPT, BacklogFailover, Durability, LinkDurability, worst
-from momlint.model.facts.forwarding import FORWARDING, Forwarding
+from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS, Forwarding
 from momlint.model.topology.resolved import Link
 
 
@@ -18,10 +18,10 @@ def backlog_of(relay: Relay, arc: Arc, configured: Mapping[str, LinkDurability])
     """Return the durability of each filter of an arc, while its link stays at one address."""
     link = relay.topology.links[arc.link]
     known = configured.get(link.id)
-    forwarding = FORWARDING.get(relay.topology.product or "")
     if known is not None and link.durable is None and link.kind is None:
         return known
-    written = _written(link, arc, forwarding)
+    product = relay.topology.product if link.kind is None else LINK_KINDS[link.kind].product
+    written = _written(link, arc, FORWARDING.get(product or ""))
     return LinkDurability(arc.connection if known is None else known.connection, (written,) * len(arc.entries))
 
 
