@@ -31,8 +31,9 @@ def test_the_typo_is_reported() -> None:
     """The formula is vacuously true without brackets. With them, it fails one step after broker 1 does."""
     code, report = check(SLIP)
     assert code == 1
-    (finding,) = report["findings"]
-    assert finding["code"] == "MOM701"
+    empty, finding = sorted(report["findings"], key=lambda finding: finding["code"])
+    assert (empty["code"], finding["code"]) == ("MOM205", "MOM701")
+    assert "`as-printed`" in empty["message"]
     assert "`with-brackets`" in finding["message"]
     assert "ltl: >-" in source_line(SLIP, finding["span"]["start"]["line"])
     assert "with-brackets" in source_line(SLIP, finding["span"]["start"]["line"] - 1)

@@ -119,8 +119,8 @@ def test_a_plan_replaces_kept_routes(run):
 def test_plan_changes_nothing_if_the_file_would_lose_its_proof(run, options):
     if "--jobs" in options:
         pytest.importorskip("pyarrow")
-    # The specification holds in normal operation, but not in all the scenarios that the plan declares.
-    text = NO_TIE + 'failures: {tolerate: single-link}\nspecs: [{ctl: "topic = cash -> AG loc != public"}]\n'
+    # A tolerated failure exempts the routes of a failed broker, but the scenario that the plan declares does not.
+    text = NO_TIE + 'failures: {tolerate: single-broker}\nspecs: [{ctl: "topic = cash -> AF loc = dest"}]\n'
     Path("topology.yaml").write_text(text)
     files = sorted(Path().iterdir())
     result = run("plan", "--in-place", "topology.yaml", *options)
