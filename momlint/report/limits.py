@@ -25,6 +25,7 @@ LIMITS: Final = {
     "outage-during-failure": "the outage of a link that is not `durable` during another failure",
     "replayed-backlogs": "duplicates from a backlog that a hub replays after a failover",
     "specifications-in-failures": "specifications in tolerated failures (the search exceeded its limit)",
+    "specifications-in-domains": "specifications under {subjects}",
     "deduplication-in-specifications": "the effect of deduplication on specifications",
     "undeclared-loops": "loops of undeclared topics (the search exceeded its limit)",
     "picks-in-specifications": "specifications if a broker picks another link for each copy of a message",

@@ -14,6 +14,11 @@ verdict:
     copies-violate-spec:
       withdrawn_by: [more-routes, wider-filters, blocked-routes]
       monotone: false
+    spec-false-when-tolerated:
+      refutes: []
+      doubts: [specifications]
+      withdrawn_by: [more-routes, wider-filters, blocked-routes]
+      monotone: false
     tie-violates-spec:
       fault: specification that depends on a tie
       faults: specifications that depend on a tie

@@ -119,6 +119,13 @@ def test_a_formula_holds_if_only_exempt_routes_break_it(kind, formula):
     assert specifications.solver in ("partial", "none")
 
 
+@pytest.mark.parametrize(("kind", "formula"), [("routed", STAYS), ("bridged", "AG loc != cloud")])
+def test_such_a_violation_fails_a_strict_run(kind, formula, run, tmp_path):
+    file = tmp_path / "topology.yaml"
+    file.write_text(f"{TEXTS[kind]}specs: [{{ctl: '{formula}'}}]\n")
+    assert [run("check", str(file), *flags).code for flags in ([], ["--strict"])] == [0, 3]
+
+
 def test_a_formula_need_not_reach_an_unprotected_broker_that_is_cut_off():
     text = PLANT.replace("[office]", "[office, lab]") + "  unprotected: [lab]\n"
     assert check(text, "EF loc = lab").verdict.status == "proved"

@@ -18,12 +18,21 @@ def declared_limits(topology: Topology, checked: Collection[Property]) -> Iterat
         yield Limit("messages-during-failover")
     if any(topic.durable for topic in topology.topics) and _may_lose_whole_broker(topology):
         yield Limit("lost-broker")
-    if Property.SPECIFICATIONS in checked and topology.has_choices:
-        yield Limit("picks-in-specifications")
+    if Property.SPECIFICATIONS in checked:
+        yield from _limits_of_specifications(topology)
     if Property.FAULT_TOLERANCE in checked and _has_subscriptions_beside_stores(topology):
         yield Limit("stores-of-subscriptions")
     if any(cluster.is_designed for cluster in topology.clusters):
         yield Limit("network-partitions")
+
+
+def _limits_of_specifications(topology: Topology) -> Iterator[Limit]:
+    if topology.has_choices:
+        yield Limit("picks-in-specifications")
+    if any(link.deduplicated for link in topology.links):
+        yield Limit("deduplication-in-specifications")
+    if topology.tolerate is not None and topology.tolerate.domain_counts:
+        yield Limit("specifications-in-domains", tuple(topology.tolerate.domain_counts))
 
 
 def _may_lose_whole_broker(topology: Topology) -> bool:

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.findings import Draft
-from momlint.findings.verdict import Limit
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
@@ -19,6 +18,4 @@ def find(context: BridgedContext) -> Iterator[Draft]:
     drafts = [*checks.drafts(context.outcomes)]
     context.specifications, context.confirmed_specifications = checks.decided, checks.confirmed
     context.not_covered |= checks.not_covered
-    if checks.decided and context.outcomes.relay.has_deduplication:
-        context.not_covered.add(Limit("deduplication-in-specifications"))
     yield from context.selected(drafts)

@@ -201,10 +201,10 @@ class PathModel:
                 relay = self._classes_in(colour).relay
                 scope = StandIns(relay, in_colour)
                 shortcut = Classes(relay, scope, self.sets)
-            # Without a working failover target, a publisher stays at its failed broker.
-            servers = scenario.moved.without_exempt().publishers
             for home in homes:
-                source = servers.get(home, home)
+                # Without a working failover target, a publisher stays at its failed broker.
+                target = scenario.moved.publishers.get(home)
+                source = home if target is None else target
                 from_home = fold(in_colour, partial(from_source, home=home, source=source))
                 if from_home == TRUE or home in self.names.internal:
                     continue

@@ -166,9 +166,6 @@ def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
     trace = SpecTrace(tuple({**constant_variables, "loc": names[broker]} for broker in walk), loop)
     closing = [walk[loop]] if loop is not None and loop < len(walk) - 1 else []
     where = phrase("in-spec-colour", colour=scenario.colour.name) if scenario.colour and scenario.failed else ""
-    is_tolerated = scenario.colour is None and bool(scenario.failed)
-    if is_tolerated:
-        where = phrase("in-tolerated-failure", failed=scenario.words, verb=scenario.verb)
     # `momlint.deployments.incomplete` reads the reason, to decide which unread input could undo the violation.
     if is_monotone(formula, rising=False):
         text = phrase("copy-violates-spec", title=title(spec), topic=topic, source=source, where=where)
@@ -191,7 +188,9 @@ def finding(model: PathModel, spec: Spec, violation: SpecViolation) -> Draft:
             topic=topic,
         ),
     )
-    if is_tolerated:
+    if scenario.colour is None and scenario.failed:
+        when = phrase("when-failed", failed=scenario.words, verb=scenario.verb)
+        text = phrase("spec-false-when-tolerated", fault=text, when=when)
         help_ = f"{draft.help}; {how_to_limit(model.names, spec)}"
         return replace(named(draft, scenario), message=text, help=help_, warned=True)
     return replace(named(draft, scenario), message=text) if scenario.colour else draft

@@ -186,7 +186,7 @@ class ToleratedSearch:
     @cached_property
     def _bringing_links(self) -> dict[int, set[int]]:
         """Map each broker to those whose failure may give it a further link, or change one of its links."""
-        bringing = defaultdict(set)
+        bringing: dict[int, set[int]] = defaultdict(set)
         for arc in self._relay.arcs:
             standbys = dict(self._relay.topology.links[arc.link].alternatives)
             addresses = set(standbys).union(*standbys.values())

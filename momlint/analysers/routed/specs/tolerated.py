@@ -19,10 +19,9 @@ import numpy as np
 from momlint.analysers.answers import NOTHING_FAILED, Failure
 from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.budgets.longest import Choices
-from momlint.analysers.routed.graph.cutsets import smallest
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_pairs, with_failures
 from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
-from momlint.analysers.routed.questions.failures import Smallest, Tolerated
+from momlint.analysers.routed.questions.failures import FailureEngine, Smallest, Tolerated
 from momlint.analysers.routed.recovery.implied import MAX_IMPLIED, always_takes_shortest_paths
 from momlint.analysers.routed.specs.alternatives import demands_of, holds_for_any_length, violating_path
 from momlint.analysers.routed.specs.ctl import by_topic
@@ -68,11 +67,12 @@ class _Route(NamedTuple):
 
 
 class ToleratedSearch:
-    """The search for one formula, which has no condition on `colour`."""
+    """The search for one formula, which has no condition on `colour`. `engine` searches for cuts."""
 
-    def __init__(self, walks: WalkSearch, names: SpecVocabulary, formula: Formula) -> None:
+    def __init__(self, walks: WalkSearch, names: SpecVocabulary, formula: Formula, engine: FailureEngine) -> None:
         topology = walks.model.topology
         assert topology.tolerate is not None
+        self._engine = engine
         self._walks = walks
         self._model = walks.model
         self._topology = topology
@@ -161,7 +161,7 @@ class ToleratedSearch:
         is_connected = connected_pairs(overlay)
         if not is_connected.all():
             return None
-        match smallest(overlay, self._elements, self._tolerate):
+        match self._engine.smallest(overlay, self._elements, self._tolerate):
             case Tolerated():
                 return []
             case Smallest(failed):
