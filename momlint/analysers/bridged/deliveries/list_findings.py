@@ -25,7 +25,9 @@ def list_findings(
     """
     if normal is None and not outcomes.relay.publishes_anything:
         return []
-    idle = missing_in_some_way(outcomes)
+    # An entry whose publishers are all unknown has that finding, and only looks like a subscription.
+    unread = {topic.name for topic in outcomes.relay.topology.topics if topic.incomplete and not topic.publishers}
+    idle = [message for message in missing_in_some_way(outcomes) if message.need.entry not in unread]
     drafts, lost = [*reach.report(outcomes, idle)], [] if normal is None else [*normal.lost]
     if expected := outcomes.listed.expected:
         # A loop that keeps renaming a topic has its own error, and may leave the expected topics undecided.

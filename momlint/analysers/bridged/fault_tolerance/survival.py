@@ -221,7 +221,7 @@ class Survival:
         """Return the declared clusters with both ends of a route. It needs their stores, although no count has it."""
         clusters = declared_members(self._relay.topology).keys()
         local: set[int] = set()
-        for requirement in self.requirements if clusters else ():
+        for requirement in self.requirements:
             local |= clusters & requirement.publishers & {end.broker for end in requirement.subscribers}
         return local
 

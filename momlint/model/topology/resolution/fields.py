@@ -12,7 +12,7 @@ from momlint.model.topology.requirements.client_entries import is_client
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.resolution.idle import QUEUES_AS_TOPICS
 from momlint.model.topology.sections.failures_model import tolerated_cases
-from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
+from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, COPY_KEYS, MEMBER_KEYS, ROUTED_KEYS
 from momlint.model.topology.validation.validate import Path
 
 if TYPE_CHECKING:
@@ -88,7 +88,7 @@ def _bridged_fields(context: ResolutionContext, *, has_routers: bool) -> dict[st
             if broker is None:
                 continue
             for key in of_brokers:
-                if getattr(broker, key):
+                if key not in MEMBER_KEYS and getattr(broker, key):
                     place = Place(number, ("brokers", name, key), "key")
                     uses.setdefault(f"{key} of brokers", []).append(place)
         for position, link in enumerate(model.links or ()):
@@ -156,7 +156,7 @@ def _bridged_fields_of_topics(
         if topic is None:
             continue
         for key in BRIDGED_KEYS["topics"]:
-            if getattr(topic, key) is not None:
+            if key not in COPY_KEYS and getattr(topic, key) is not None:
                 yield f"{key} of topics", Place(number, ("topics", name, key), "key")
         for role in ("publishers", "subscribers"):
             path = ("topics", name, role)

@@ -21,6 +21,9 @@ ROUTED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "failures": ("recovery", "planned"),
     "topics": (),
 }
+#: The keys of a broker and of a topic that need a cluster. `resolution.cluster_keys` reports a wrong use.
+MEMBER_KEYS: Final = ("cluster", "rack", "roles")
+COPY_KEYS: Final = ("replicas", "min_insync_replicas")
 #: Section → the keys of its entries that apply only to bridged topologies. The empty section is the top level.
 BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "links": (
@@ -44,6 +47,6 @@ BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "": ("subscriptions", "publications", "queues"),
     "routing": ("guard",),
     "tolerate": ("restarts", "machines", "zones", "drains"),
-    "brokers": ("guard", "config", "prefix"),
-    "topics": ("arrives_as", "never", "never_others", "durable", "duplicates"),
+    "brokers": ("guard", "config", "prefix", *MEMBER_KEYS),
+    "topics": ("arrives_as", "never", "never_others", "durable", "duplicates", *COPY_KEYS),
 }
