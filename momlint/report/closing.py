@@ -123,10 +123,12 @@ def _in_brief(report: Report, requirements_named: int) -> tuple[str, list[str]]:
 
 
 def _packed(sentences: Sequence[str]) -> list[str]:
-    """Fill lines with sentences. A sentence is divided only if it is longer than a line."""
+    """Fill lines with sentences. Only one that exceeds a line is divided. The limits keep one line of their own."""
     lines: list[str] = []
     for sentence in sentences:
-        if lines and len(lines[-1]) + len(sentence) < _LINE_LENGTH and not sentence.startswith(NOT_COVERED):
+        if sentence.startswith(NOT_COVERED):
+            lines.append(sentence)
+        elif lines and len(lines[-1]) + len(sentence) < _LINE_LENGTH and not lines[-1].startswith(NOT_COVERED):
             lines[-1] += f" {sentence}"
         else:
             lines += folded(sentence, _LINE_LENGTH, len(INDENT)).split("\n")

@@ -83,10 +83,10 @@ def _confirmed(solver: str, proof: Proof, verdict: Verdict) -> str:
         by_check[SolverCheck.SEARCH if "nusmv" in entry.engines else entry.solver].append(entry)
     if not by_check[SolverCheck.PARTIAL] and (by_check[SolverCheck.WITNESS] or by_check[SolverCheck.SEARCH]):
         if by_check[SolverCheck.NONE]:
-            return f"momlint alone proved {_names(by_check[SolverCheck.NONE])}, and {solver} confirmed the rest"
+            return f"momlint alone proved {_names(by_check[SolverCheck.NONE])}; {solver} confirmed the rest"
         if proof.decided_twice == proof.questions:
             return f"{solver} confirmed the result"
-    return f"momlint proved the result, and {solver} confirmed part of it"
+    return f"momlint proved the result; {solver} confirmed part of it"
 
 
 def _names(properties: Iterable[PropertyState]) -> str:

@@ -114,6 +114,7 @@ def _property_object(checked: PropertyState) -> dict[str, Any]:
         "findings": [_evidence_object(evidence) for evidence in checked.findings],
         "engines": list(checked.engines),
         **({} if checked.solver is SolverCheck.NONE else {"solver": checked.solver.value}),
+        **({"decided_by_solver": True} if checked.is_decided_by_solver else {}),
         **({"trusted": [work.value for work in checked.trusted]} if checked.trusted else {}),
     }
 

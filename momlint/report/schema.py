@@ -121,6 +121,7 @@ def _verdict() -> dict[str, Any]:
     by_outcome = object_of({}, {outcome.value: POSITIVE for outcome in WorkloadOutcome})
     solver_checks = [check.value for check in SolverCheck if check is not SolverCheck.NONE]
     credit = {"solver": {"enum": solver_checks}, "trusted": list_of({"enum": [work.value for work in Trusted]})}
+    credit["decided_by_solver"] = {**BOOLEAN, "description": "Whether the solver answered a query alone."}
     checked = {"name": name, "state": state, "findings": findings, "engines": TEXTS}
     wording = {**TEXT, "description": "The wording can change."}
     limit = object_of({"name": TEXT, "subjects": TEXTS, "description": wording})

@@ -166,7 +166,7 @@ def test_z3_gets_no_credit_for_a_specification_that_it_did_not_see():
         ("delivery", ("graph", "smt")),
         ("specifications", ("ctl",)),
     ]
-    assert "momlint alone proved specifications, and z3 confirmed the rest." in render(report)
+    assert "momlint alone proved specifications; z3 confirmed the rest." in render(report)
 
 
 def test_a_property_that_z3_checked_in_only_one_input_is_partial():

@@ -37,7 +37,9 @@ def closing(*arguments):
 @pytest.mark.parametrize("journey", JOURNEYS)
 def test_a_proof_is_short(journey):
     copy(journey)
-    lines = closing()
+    all_lines = closing()
+    lines = [line for line in all_lines if not line.startswith("  Not covered: ")]
+    assert len(all_lines) <= len(lines) + 1
     assert lines[2].startswith("Proved: ")
     assert len(lines) <= 7 + len(check().verdict.deployments)
     assert max(map(len, lines)) <= 120

@@ -181,7 +181,7 @@ def test_the_verdict_names_the_property_and_the_engines() -> None:
         proof=Proof(engines=("graph", "smt"), questions=3, decided_twice=1, unconfirmed=("a", "b"), estates=1)
     )
     assert render(some, verbose=True).endswith(
-        "\n  momlint proved the result, and z3 confirmed part of it.\n  Not cross-checked: a; b.\n"
+        "\n  momlint proved the result; z3 confirmed part of it.\n  Not cross-checked: a; b.\n"
     )
     unasked = report(proof=Proof(engines=("graph",), questions=1))
     assert render(unasked).endswith("\nNot proved: no selected rule checks delivery.\n")

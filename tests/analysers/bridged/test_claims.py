@@ -8,6 +8,7 @@ import pytest
 
 import momlint
 from momlint.report.closing import proof_lines
+from momlint.report.json import verdict_object
 from tests.support.reductions import forced_reductions
 
 STANDBY = """\
@@ -138,6 +139,8 @@ def test_the_short_verdict_says_what_z3_did(monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr("momlint.analysers.bridged.failure_search.suspects.FEW_FAILURES", 0)
         assert "z3 decided fault tolerance and confirmed the rest." in verdict()
+        properties = verdict_object(momlint.check_text(FAILOVER).verdict)["properties"]
+        assert [entry["name"] for entry in properties if entry.get("decided_by_solver")] == ["fault-tolerance"]
     with forced_reductions():
         assert "for a reduced network" in verdict()
 

@@ -101,7 +101,7 @@ def test_the_verdict_names_a_query_above_the_limit(
     monkeypatch.setattr(cross_check, limit, 0)
     (tmp_path / "topology.yaml").write_text(topology([(0, 1, True)], 1))
     assert main(["check", "--verbose", str(tmp_path / "topology.yaml")]) == 0
-    confirmed = "momlint alone proved durability, and z3 confirmed the rest."
+    confirmed = "momlint alone proved durability; z3 confirmed the rest."
     assert re.search(rf"{confirmed}\n  Not cross-checked: where [^;]+$", capsys.readouterr().out)
     assert main(["check", "--engine", "smt", str(tmp_path / "topology.yaml")]) == 0
     assert "z3 confirmed the result" in capsys.readouterr().out
