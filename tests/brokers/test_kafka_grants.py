@@ -70,7 +70,7 @@ def predictions(acls: Acls, allows_unlisted: bool) -> Iterator[tuple[str, str, b
                 yield f"{name}@kafka:9094 write {use.name} ok", "topic", use.may_write
 
 
-@pytest.mark.parametrize("allows_unlisted", [False, True])
+@pytest.mark.parametrize("allows_unlisted", [False, pytest.param(True, marks=pytest.mark.release)])
 def test_kafka_allows_what_momlint_expects(allows_unlisted: bool) -> None:
     chance = random.Random(f"grants {allows_unlisted}")
     acls = {f"u{number}": [random_acl(chance) for _ in range(chance.randint(1, 7))] for number in range(12 * SCALE)}
