@@ -15,8 +15,6 @@ verdict:
       withdrawn_by: [more-routes, wider-filters, blocked-routes]
       monotone: false
     spec-false-when-tolerated:
-      refutes: []
-      doubts: [specifications]
       withdrawn_by: [more-routes, wider-filters, blocked-routes]
       monotone: false
     tie-violates-spec:

@@ -1,6 +1,8 @@
 """A specification covers the tolerated failures, follows a publisher that moves, and needs a premise that is met."""
 
 import re
+import shutil
+from pathlib import Path
 
 import pytest
 
@@ -120,10 +122,41 @@ def test_a_formula_holds_if_only_exempt_routes_break_it(kind, formula):
 
 
 @pytest.mark.parametrize(("kind", "formula"), [("routed", STAYS), ("bridged", "AG loc != cloud")])
-def test_such_a_violation_fails_a_strict_run(kind, formula, run, tmp_path):
+def test_such_a_violation_fails_a_run_only_on_request(kind, formula, run, tmp_path):
     file = tmp_path / "topology.yaml"
     file.write_text(f"{TEXTS[kind]}specs: [{{ctl: '{formula}'}}]\n")
-    assert [run("check", str(file), *flags).code for flags in ([], ["--strict"])] == [0, 3]
+    assert [run("check", str(file), *flags).code for flags in ([], ["--fail-on", "warning"])] == [0, 1]
+
+
+@pytest.mark.parametrize(("zone", "is_violated"), [("z{n}", False), ("z1", True)])
+def test_a_cluster_fails_when_all_its_members_do(zone, is_violated):
+    text = f"""\
+momlint: 1
+routing: {{product: rabbitmq}}
+brokers:
+  plant:
+  office:
+  "hub-{{n}}": {{for_each: {{n: 1..3}}, cluster: hub, zone: "{zone}"}}
+links:
+  - {{from: plant, to: hub, kind: shovel}}
+  - {{from: hub, to: office, kind: shovel}}
+topics:
+  recipes: {{publishers: [plant], subscribers: [office]}}
+failures: {{tolerate: {{zones: 1}}}}
+"""
+    report = check(text, "EF loc = office")
+    assert any(finding.code == "MOM701" for finding in report.findings) == is_violated
+    assert not [limit for limit in report.verdict.limits if "specifications" in limit.name]
+
+
+@pytest.mark.slow
+def test_the_verdict_says_that_specifications_omit_the_machines_of_a_deployment(tmp_path):
+    folder = shutil.copytree(
+        Path(__file__).parent / "stores/domain_cases/members-share-a-machine-fine", tmp_path / "case"
+    )
+    file = folder / "topology.yaml"
+    file.write_text(file.read_text() + "specs: [{ctl: AG loc = pottery}]\n")
+    assert momlint.Limit("specifications-in-domains", ("machines",)) in momlint.check(file).verdict.limits
 
 
 def test_a_formula_need_not_reach_an_unprotected_broker_that_is_cut_off():

@@ -191,3 +191,8 @@ def test_the_reference_agrees_with_the_examples_of_a_rule(code, fault):
     wrong, corrected = (RoutedNetwork(long_form(rule[key])) for key in ("bad", "good"))
     assert set().union(*(wrong.route_faults(*case) for case in product(wrong.scenarios(), wrong.routes()))) == {fault}
     assert corrected.is_sound()
+
+
+@pytest.mark.slow
+def test_a_route_that_never_has_a_path_gets_no_warning_about_its_failover():
+    assert compare(50725).wrong == []

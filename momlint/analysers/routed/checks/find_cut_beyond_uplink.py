@@ -113,9 +113,13 @@ def _cuts_after_failover(context: CheckContext) -> Iterator[_Cut]:
         return
     overlay, cuts = context.overlay, []
     colours, home_sources, home_dests, _, _ = context.causes.after_failover.beyond_uplinks
-    for colour in distinct(colours).tolist():
+    routes = overlay.keys.pair(home_sources, home_dests)
+    # A route without a path in normal operation has its own finding.
+    always_cut = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)[~context.cutting.connected]
+    is_new = ~np.isin(routes, always_cut)
+    for colour in distinct(colours[is_new]).tolist():
         failed = np.flatnonzero(np.concatenate((overlay.failed_link[colour], overlay.failed_broker[colour])))
-        cuts.append(_Cut(tuple(failed.tolist()), overlay.keys.pair(home_sources, home_dests)[colours == colour]))
+        cuts.append(_Cut(tuple(failed.tolist()), routes[is_new & (colours == colour)]))
     yield from sorted(cuts, key=lambda cut: (len(cut.failed), cut.failed))
 
 
