@@ -88,6 +88,6 @@ def test_a_shovel_picks_one_of_its_uris(tmp_path, is_cluster):
     brokers = [rabbit_choices.broker("edge", {"out": ("x", {})}, shovel), *map(rabbit_choices.receiver, "ab")]
     path = rabbit_choices.write(tmp_path, brokers, rabbit_choices.audited("edge", "a"))
     path.write_text(path.read_text().replace("[a.example]", "[a.example, a2.example]"))
-    assert verdict(check()).startswith("Proved" if is_cluster else "Incomplete")
+    assert verdict(check()).startswith("Proved" if is_cluster else "Failed")
     answer = run("why", "topology.yaml", "--from", "edge", "--to", "a", "--topic", "x.k.1")[1]
     assert ("may arrive" in answer) != is_cluster
