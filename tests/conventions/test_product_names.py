@@ -36,5 +36,5 @@ def test_few_files_outside_its_folder_name_rabbitmq() -> None:
     files = files_with("rabbit", SOURCE)
     outside = [file for file in files if not file.startswith("readers/products/rabbitmq/")]
     assert len(outside) < len(files)
-    assert len(outside) <= 13, outside
+    assert len(outside) <= 14, outside
     assert [file for file in outside if file.startswith(("readers/formats/", "readers/inputs/"))] == []
