@@ -5,7 +5,7 @@ nothing from momlint. `bridged_topics` defines filters, and `bridged_flow` defin
 """
 
 from collections import defaultdict
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import combinations, product
 from typing import NamedTuple
 
@@ -281,6 +281,10 @@ class Reference:
         at_publisher = self.normal.filter_of(subscriber._replace(home=publisher.home))
         return at_publisher.matches(self.normal.stored(publisher, "publishers", topic))
 
+    def _selects(self, pattern, publisher, topic):
+        """Return whether the filter of an entry matches a message, as the publisher's broker stores both."""
+        return self._has_in_common(publisher, Client(publisher.home, pattern), topic)
+
     def _would_match(self, publisher, subscriber, topic, renamings):
         """Return whether a subscription would match a topic that had its prefix replaced like another topic."""
         name = self.normal.stored(publisher, "publishers", topic)
@@ -297,7 +301,8 @@ class Reference:
         for key, publisher in product(self.entries, self.publishers * self.declares_publishers):
             # The publisher's own broker is exempt, but its failover target is not.
             brokers = sorted(self.forbidden_by(key) - {publisher.home})
-            for broker, topic in product(brokers, filter(self.filter_of(key).matches, self.messages[publisher])):
+            topics = filter(partial(self._selects, self.filter_of(key), publisher), self.messages[publisher])
+            for broker, topic in product(brokers, topics):
                 if publisher.key == key or not self._is_asked_for(key, publisher, topic, broker):
                     prohibitions[publisher, topic, broker].append(key)
         return dict(prohibitions)
@@ -337,7 +342,7 @@ class Reference:
         for publisher in self.checked_publishers:
             is_bound = "topics" not in rule and publisher.home not in outside
             for topic in self.messages[publisher]:
-                if is_bound or any(pattern.matches(topic) for pattern in filters):
+                if is_bound or any(self._selects(pattern, publisher, topic) for pattern in filters):
                     confined.append((publisher, topic, outside))
         return confined
 
@@ -354,7 +359,8 @@ class Reference:
         subscribers = [client for client in self.subscribers if "topics" not in rule or client.key in keys]
         filters, routes = [*map(self.filter_of, keys)], []
         for route in (route for route in self.requirements if route.loss == "loss"):
-            if route.subscriber in subscribers or any(pattern.matches(route.topic) for pattern in filters):
+            has_topic = any(self._selects(pattern, route.publisher, route.topic) for pattern in filters)
+            if route.subscriber in subscribers or has_topic:
                 routes.append(route)
         if not self.declares_publishers:
             for publisher, subscriber in product(self.checked_publishers, subscribers):
@@ -366,6 +372,11 @@ class Reference:
         """Return the routes that ``hops-within`` limits."""
         rule, brokers = self.rules.get("hops-within"), self.document["brokers"]
         routes = [] if rule is None else self._routes_of(rule)
+        if rule is not None and "topics" not in rule and not (self.declares_publishers or self.subscribers):
+            # Without any client, the rule limits each message that reaches a broker.
+            anything = Filter("*", "kafka", self.syntax)
+            for publisher, broker, topic in product(self.checked_publishers, brokers, self.topics):
+                routes.append(Requirement(publisher, Client(broker, anything, has_prefix=False), topic))
         return [route for route in routes if is_measured(rule, brokers, route.publisher.home, route.subscriber.home)]
 
     def _interruptions(self, failing):

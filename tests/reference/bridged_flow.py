@@ -5,7 +5,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import lru_cache
-from itertools import product
+from itertools import product, takewhile
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -306,10 +306,14 @@ class Network:
         return sending
 
     def _exceeds_hop_limit(self, header, arc):
+        limit = self._hop_limit(arc.link, arc.sender)
+        return limit is not None and header.counted.count(arc.link.get("counter", "")) >= limit
+
+    def _hop_limit(self, link, sender):
         # An unguarded link has no limit. A link with a `counter` has only its own, and others do not count that link.
-        counter = arc.link.get("counter", "")
-        limit = arc.link.get("max_hops", None if counter else self.guards[arc.sender].get("hops"))
-        return limit is not None and not _is_unguarded(arc.link) and header.counted.count(counter) >= limit
+        if _is_unguarded(link):
+            return None
+        return link.get("max_hops", None if link.get("counter") else self.guards[sender].get("hops"))
 
     def _goes_back(self, header, arc):
         # The `split_horizon` of the sender counts. It also keeps a message from leaving over an unguarded link.
@@ -374,8 +378,16 @@ class Network:
             time=copy.time + arc.latency + self._processing(arc.receiver),
             message=path if arc.link.get("forgets") else copy.message,
             is_deduplicated=bool(arc.link.get("deduplicated")),
-            loops=grows or shrinks or self._closes_cycle(path),
+            loops=((grows or shrinks) and not self._ends_at_hop_limit(path)) or self._closes_cycle(path),
         )
+
+    def _ends_at_hop_limit(self, path):
+        """Return whether the latest round of a path has a hop limit, and no link that resets its count."""
+        *earlier, last = path
+        latest_round = [last, *takewhile(lambda step: step.header.broker != last.header.broker, reversed(earlier))]
+        if any(self.links[step.number].get("forgets") for step in latest_round):
+            return False
+        return any(self._hop_limit(self.links[step.number], step.sender) is not None for step in latest_round)
 
     def _closes_cycle(self, path):
         """Return whether the last step repeats an earlier one, and can do so for ever."""

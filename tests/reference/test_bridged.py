@@ -164,6 +164,18 @@ def test_the_reference_tries_topics_with_empty_levels(seed):
     assert disagreements(document, check(document, reduced=is_reduced(seed))) == []
 
 
+@pytest.mark.parametrize("reduced", [False, True])
+def test_a_hop_limit_ends_a_cycle_that_strips_many_prefixes(reduced):
+    stripping = {"topics": [{"filter": "a/#", "strip": "a/"}]}
+    links = [
+        {"id": "up", "from": "plant", "to": "hub", "unguarded": True},
+        {"id": "down", "from": "hub", "to": "plant", "max_hops": 3},
+    ]
+    document = TREE | {"topics": {}, "links": [link | stripping for link in links]}
+    assert "loop" not in {fault.kind for fault in faults_of(document)}
+    assert disagreements(document, check(document, reduced=reduced)) == []
+
+
 @pytest.mark.slow
 def test_the_reductions_keep_the_note_about_a_parent_topic():
     document = generate(12798)
