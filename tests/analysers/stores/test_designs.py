@@ -145,6 +145,17 @@ ADVICE = {
         "set `replicas: 5`",
         design(cluster("main", "abcdefg"), product="nats", keys="replicas: 5"),
     ),
+    "fewer copies would stop the hub": (
+        design(cluster("src", "q"), cluster("hub1"), "dst:", **HUBS, failures="colours: {down: [hub1-1]}"),
+        "add 1 member to `src`, and set `replicas: 2`",
+        design(
+            cluster("src", "qq"),
+            cluster("hub1"),
+            "dst:",
+            **HUBS | {"keys": "replicas: 2"},
+            failures="colours: {down: [hub1-1]}",
+        ),
+    ),
     "two zones": (
         design(cluster("main", "aab")),
         "add 2 members in a third zone to `main`",

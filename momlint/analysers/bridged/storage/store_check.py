@@ -114,6 +114,8 @@ class StoreCheck:
         stoppers.collect(self._requirements, self._required)
         self.assumed.update(stoppers.assumed)
         self.designed |= stoppers.passed
+        for held in stoppers.surviving.values():
+            self._findings.require(held, stoppers.outages)
         if stoppers.may_stop:
             search = Detours(self._outcomes, self._ledger, self._findings, stoppers)
             search.run(trials_of(self._outcomes, stoppers), spread)
