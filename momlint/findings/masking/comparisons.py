@@ -8,13 +8,22 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from typing import Final, overload
+from typing import Final, TypeAlias, overload
 
-from momlint.base.old_files import is_old
+from momlint.base.old_files import is_old, plain_name
 from momlint.findings import Finding
 from momlint.findings.masking.harmless import SWITCH, is_harmless
 from momlint.findings.masking.text import MASK
+from momlint.findings.meaning import FindingRole
 
+#: Returns whether a key may be shown with its value.
+_Judge: TypeAlias = Callable[[str, str], bool]
+
+#: An env file, an inventory, or the variables of a host, a group or a role.
+_VARIABLE_FILE: Final = re.compile(
+    r"\.env\b|(?:^|/)(?:(?:host_|group_)?vars/|defaults/|(?:hosts|inventory)(?:\.\w+)?$)"
+)
+_SETTING_PREFIX: Final = "KAFKA_"
 _UNKNOWN_KEY_RULES: Final = ("MOM813", "MOM814", "MOM816", "MOM840")
 #: Indentation, list markers, brackets and separators, and the words that introduce a variable.
 _STRUCTURE: Final = re.compile(r"(?:[\s{}\[\],]|- |(?:export|ENV|ARG) )*+")
@@ -49,9 +58,27 @@ def quotable_sources(finding: Finding, sources: Mapping[str, Sequence[str]]) -> 
     compares_values |= _is_about_unknown_key(finding, sources.get(finding.file, ()))
     quotable: dict[str, Sequence[str]] = {}
     for file in {finding.file, *(place.file for place in (*finding.related, *finding.steps))} & sources.keys():
-        is_compared = not has_known_names and (compares_values or is_old(file))
-        quotable[file] = _ComparedLines(sources[file], _stated_names(finding)) if is_compared else sources[file]
+        has_variables = _VARIABLE_FILE.search(plain_name(file)) is not None
+        is_unread = has_variables and finding.meaning.role is FindingRole.UNREAD
+        quotable[file] = sources[file]
+        if not has_known_names and (compares_values or is_unread or is_old(file)):
+            accepts = _is_harmless_variable if has_variables or _is_about_variable(finding) else _is_harmless_setting
+            quotable[file] = _ComparedLines(sources[file], _stated_names(finding), accepts)
     return quotable
+
+
+def _is_about_variable(finding: Finding) -> bool:
+    fields = finding.data.get("fields")
+    return isinstance(fields, tuple) and any(field.startswith("env.") for field in fields)
+
+
+def _is_harmless_variable(name: str, value: str) -> bool:
+    """Judge a variable. Its author chooses its name, unless that is the name of a broker's setting."""
+    return (name.startswith(_SETTING_PREFIX) or SWITCH.fullmatch(value) is not None) and is_harmless(name, value)
+
+
+def _is_harmless_setting(name: str, value: str) -> bool:
+    return _is_harmless_variable(name, value) if name.isupper() else is_harmless(name, value)
 
 
 def _is_about_unknown_key(finding: Finding, lines: Sequence[str]) -> bool:
@@ -71,7 +98,8 @@ def _stated_names(finding: Finding) -> set[str]:
 class _ComparedLines(Sequence[str]):
     """The lines of a file. Each is masked when it is read."""
 
-    def __init__(self, lines: Sequence[str], names: Collection[str]) -> None:
+    def __init__(self, lines: Sequence[str], names: Collection[str], accepts: _Judge) -> None:
+        self._accepts = accepts
         self._lines, self._names = lines, names
 
     def __len__(self) -> int:
@@ -83,17 +111,17 @@ class _ComparedLines(Sequence[str]):
     def __getitem__(self, index: slice) -> Sequence[str]: ...
     def __getitem__(self, index: int | slice) -> str | Sequence[str]:
         if isinstance(index, slice):
-            return [harmless_parts(line, self._names) for line in self._lines[index]]
-        return harmless_parts(self._lines[index], self._names)
+            return [harmless_parts(line, self._names, self._accepts) for line in self._lines[index]]
+        return harmless_parts(self._lines[index], self._names, self._accepts)
 
 
-def harmless_parts(line: str, names: Collection[str] = ()) -> str:
+def harmless_parts(line: str, names: Collection[str] = (), accepts: _Judge = _is_harmless_setting) -> str:
     """Return a line with asterisks for each word that may be a secret. The words in `names` are harmless."""
 
     def shown(word: re.Match[str]) -> str:
         return word[0] if word[0].removesuffix(":") in names else "*" * len(word[0])
 
-    return "".join(text if is_shown else _WORD.sub(shown, text) for text, is_shown in _parts(line, is_harmless))
+    return "".join(text if is_shown else _WORD.sub(shown, text) for text, is_shown in _parts(line, accepts))
 
 
 def unread_words(line: str, read: Collection[str]) -> Iterator[tuple[int, int]]:
@@ -118,8 +146,8 @@ def _is_read(word: str, read: Collection[str]) -> bool:
     return all(part in read for part in re.split("[:/]", re.sub(r"^\w+://", "", word)) if part)
 
 
-def _parts(line: str, accepts: Callable[[str, str], bool]) -> Iterator[tuple[str, bool]]:
-    """Divide a line into parts, each with whether it is harmless. `accepts` judges a key with its value."""
+def _parts(line: str, accepts: _Judge) -> Iterator[tuple[str, bool]]:
+    """Divide a line into parts, each with whether it is harmless."""
     header = _BLOCK.match(line)
     offset = header.end() if header else 0
     yield line[:offset], True

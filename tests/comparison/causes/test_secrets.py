@@ -127,6 +127,26 @@ def test_no_report_has_a_password(place, action):
     assert report.verdict.status == "failed" or action == "empty" or place == "default"
 
 
+@pytest.mark.parametrize("place", ["env file", "dot env", "environment", "config", "inventory", "host variables"])
+def test_the_note_about_a_broker_with_data_has_no_password(place):
+    files = {}
+    for file, text in PLACES[place].items():
+        with_store = text.replace("leafnodes {\n", "jetstream {store_dir: /data}\nleafnodes {\n")
+        files[file] = with_store.replace("[./hub.conf", "[./data:/data, ./hub.conf").replace(OLD, "VALUE")
+    start_from(filled(files, OLD))
+    edit(filled(files, NEW))
+    report = compared()
+    assert [finding.code for finding in report.findings] == ["MOM848"]
+    assert leaks(report) == []
+
+
+def test_a_password_that_breaks_its_file():
+    start_from(filled(PLACES["host variables"], OLD))
+    change("host_vars/hub.yml", OLD, f'{NEW}"@')
+    report = compared()
+    assert (blocks(report), leaks(report)) == (["host_vars/hub.yml:1"], [])
+
+
 def test_a_rotated_password_has_its_location():
     start_from(filled(PLACES["env file"], OLD) | {"topology.yaml": TOPOLOGY})
     change("hub.env", OLD, NEW)
