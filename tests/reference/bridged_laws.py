@@ -24,6 +24,7 @@ from tests.reference.bridged_comparison import (
     is_undecided,
     reported_kinds,
 )
+from tests.reference.bridged_flow import ends_of
 from tests.reference.bridged_generator import is_reduced
 from tests.reference.bridged_levels import has_levels
 from tests.reference.bridged_networks import CLIENT_FILTERS, spelt
@@ -196,16 +197,17 @@ def _has_loop(report):
 
 
 def another_topic(document, seed, report):
-    """Declaring another topic hides no loop. The file first loses its clients, so that topic is its only one."""
-    bare = {key: document[key] for key in ("momlint", "brokers", "routing", "links")}
+    """Declaring another topic hides no loop. A further link closes a cycle, which the file may not have."""
+    rng = random.Random(seed)
+    tail, head = ends_of(rng.choice(document["links"]))
+    back = {"id": "back", "from": head, "to": tail, "forgets": True, "topics": [{"filter": spelt(document, "a/#")}]}
+    bare = {key: document[key] for key in ("momlint", "brokers", "routing")} | {"links": [*document["links"], back]}
     if not _has_loop(check(bare, reduced=is_reduced(seed))):
         return None
-    publisher, subscriber = random.Random(seed).sample([*bare["brokers"]], 2)
+    publisher, subscriber = rng.sample([*bare["brokers"]], 2)
     entry = {"publishers": [publisher], "subscribers": [subscriber]}
-    reports = {"one topic hides": check(bare | {"topics": {"unrelated": entry}}, reduced=is_reduced(seed))}
-    if not document.keys() & {"publications", "subscriptions"}:
-        reports["the topics of the file hide"] = report
-    return [f"{subject} a loop" for subject, after in reports.items() if not (_has_loop(after) or is_undecided(after))]
+    after = check(bare | {"topics": {"unrelated": entry}}, reduced=is_reduced(seed))
+    return [] if _has_loop(after) or is_undecided(after) else ["a topic hides a loop"]
 
 
 def idle_leaves(document, seed, report):

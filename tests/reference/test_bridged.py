@@ -223,3 +223,15 @@ def test_a_takeover_with_a_prefix_separates_the_clients_of_one_broker():
     }
     assert {fault.kind for fault in faults_of(document)} == {"loss"}
     assert disagreements(document, check(document)) == []
+
+
+@pytest.mark.parametrize(("fallback", "kinds"), [(True, set()), (False, {"budget"})])
+def test_a_hop_budget_assumes_that_a_fallback_takes_nothing_from_a_working_link(fallback, kinds):
+    links = [
+        {"id": "direct", "from": "plant", "to": "cloud", "deduplicated": True, "choice": {"group": "up"}},
+        {"id": "spare", "from": "plant", "to": "hub", "choice": {"group": "up", "fallback": fallback}},
+        {"id": "on", "from": "hub", "to": "cloud", "deduplicated": True},
+    ]
+    document = TREE | {"links": links, "topics": {"line/#": ENTRY | {"max_hops": 1}}}
+    assert {fault.kind for fault in faults_of(document)} == kinds
+    assert disagreements(document, check(document)) == []

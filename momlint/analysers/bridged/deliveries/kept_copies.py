@@ -45,7 +45,9 @@ def long_copies(
     targets = {number: spots for number, spots in _far_targets(relay, followed, max_hops).items() if routes.get(number)}
     if not targets:
         return
-    all_picks = unpicked_arcs(relay, followed.found)
+    # Like delivery, a budget assumes that no fallback takes the message from a working link.
+    fallbacks = {arc for group in relay.forks.groups.values() for arcs in group.depriving for arc in arcs}
+    all_picks = dict.fromkeys(unpicked | fallbacks for unpicked in unpicked_arcs(relay, followed.found))
     time_limits = [None] if time_limit is None else [time_limit, None]
     for source in arrivals.senders:
         waiting = {number: spots for number, spots in targets.items() if routes[number] >> source & 1}
