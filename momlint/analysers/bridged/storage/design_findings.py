@@ -148,6 +148,6 @@ def _exposed(cluster: Cluster, outages: Iterable[Outage]) -> ExposedCluster:
 def _refusal(cluster: Cluster, store: Store) -> str:
     copies = counted(store.copies or store.requested_copies or 0, "copy", "copies")
     if not store.copies:
-        return phrase("too-many-copies", copies=copies, most=store.max_copies)
+        return phrase("too-many-copies-for-product", copies=copies, most=store.max_copies)
     place = "rack" if store.zones and not store.racks else "member"
     return phrase("store-refused", copies=copies, members=counted(placement_of(cluster, store).room, place))
