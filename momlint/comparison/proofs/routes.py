@@ -68,22 +68,34 @@ class RouteComparison:
                 yield new, losses
 
     def violations(self) -> Iterator[tuple[LoadedTopology, list[RouteLoss]]]:
-        """Yield the unchanged requirements that only the new check finds violated. Their losses name no route.
+        """Yield the entries that keep their ends, and that only the old check finds served. No loss names a route.
 
-        That check also covers what `losses` omits: further failures, members of clusters and routing by content.
+        A check also covers what `losses` omits: further failures, members of clusters and routing by content. An entry
+        that replaces one with the same ends has only renamed its topic.
         """
-        held = {entry.topic for entry in self._old.result.proof.requirements if not (entry.violated or entry.undecided)}
-        violated = {entry.topic for entry in self._new.result.proof.requirements if entry.violated & LOST_CODES}
+        old_entries = self._old.result.proof.requirements
+        held = {entry.topic: entry for entry in old_entries if not (entry.violated or entry.undecided)}
+        violated, unresolved = set(), set()
+        for entry in self._new.result.proof.requirements:
+            former = held.get(entry.topic)
+            if entry.violated & LOST_CODES:
+                violated.add(entry.topic)
+            elif entry.unchecked and former and not former.unchecked and entry.routes < former.routes:
+                unresolved.add(entry.topic)  # The read files no longer show one of its ends.
         for old, new, renames in self._pairs():
             assert old.topology is not None
             assert new.topology is not None
             before = renames.applied(old).topology or old.topology
+            keys = {topic.name for topic in new.topology.topics}
+            former_keys = {topic.name for topic in before.topics}
+            # None stands for a key that only one version has.
             promised = set()
             for topic, renamed in zip(old.topology.topics, before.topics, strict=True):
                 if topic.name in held and not topic.incomplete:
-                    promised.add(_promise(renamed, before))
+                    promised.add((renamed.name if renamed.name in keys else None, _promise(renamed, before)))
             for topic in new.topology.topics:
-                if topic.name in violated and _promise(topic, new.topology) in promised:
+                promise = topic.name if topic.name in former_keys else None, _promise(topic, new.topology)
+                if topic.name in unresolved or (topic.name in violated and promise in promised):
                     yield new, [RouteLoss("lost", topic.name, topic.name)]
 
     def _pairs(self) -> Iterator[tuple[LoadedTopology, LoadedTopology, Renames]]:
@@ -129,10 +141,10 @@ class RouteComparison:
 
 
 def _promise(topic: Topic, topology: Topology) -> Hashable:
-    """Return a value that is equal for entries with the same messages, ends and failures."""
+    """Return a value that is equal for entries with the same ``message``, ends and failures."""
     brokers = topology.brokers
     return (
-        (topic.filter, topic.arrives_as, repr(topic.message and topic.message.value)),
+        repr(topic.message and topic.message.value),
         frozenset(brokers[number].id for number in topic.publishers),
         frozenset(brokers[number].id for number in topic.subscribers),
         frozenset(queue.name for queue in topic.queues),

@@ -70,6 +70,15 @@ def test_a_narrower_requirement_is_still_compared():
     assert errors(compared()) == ["MOM858"]
 
 
+def test_a_renamed_topic_keeps_its_routes():
+    start_from(WITH_GAP)
+    change(FILE, "flow/", "rate/")
+    change("west.conf", "flow/", "rate/")
+    assert blocks(compared()) == ["east.conf:5"]
+    change("east.conf", "flow/", "rate/")
+    assert errors(compared()) == []
+
+
 def test_a_subscription_beside_a_gap():
     lists = 'publications: [{at: east, filter: "flow/east/#"}]\nsubscriptions: [{at: works, filter: "flow/#"}]\n'
     start_from(WITH_GAP | {FILE: f"momlint: 1\ndeployment: .\n{lists}"})
