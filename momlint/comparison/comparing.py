@@ -37,7 +37,7 @@ from momlint.lint.results import add_problem
 from momlint.lint.units import lint_unit
 from momlint.model.units import Unit
 from momlint.readers.inputs.discovery.discover import STDIN
-from momlint.readers.inputs.kinds import IGNORED
+from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY
 from momlint.revisions.affected import is_grouped, is_within, may_supply_values, names_in
 from momlint.revisions.arguments import ComparisonArguments
 from momlint.revisions.base_copy import BaseCopy, text_of
@@ -268,7 +268,8 @@ class BaseComparison:
 
     def _find_dropped_checks(self, texts: ChangedTexts, options: Options) -> FileResult:
         settings_files = self._edited_settings(texts.edited, options) if options.exclude else []
-        if self._copy is None and not settings_files:
+        edits_topology = self._copy is not None and TOPOLOGY in map(self._copy.kinds.get, self._edited)
+        if not (edits_topology or settings_files):
             return FileResult()
         from momlint.comparison.promises.check import notes_of
         from momlint.comparison.promises.dropped_checks import DroppedChecks

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs
 from momlint.comparison.proofs.former import topology_file_of
-from momlint.comparison.proofs.route_findings import RouteFindings
 from momlint.findings import Severity
 from momlint.lint.results import FileResult
 from momlint.model.units import Deployment, Unit
 from momlint.revisions.affected import names_in
 from momlint.revisions.changed_texts import ChangedTexts
 from momlint.source.workspace import Workspace
+
+if TYPE_CHECKING:
+    from momlint.comparison.proofs.route_findings import RouteFindings
 
 
 class Subject(NamedTuple):

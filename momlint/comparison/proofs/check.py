@@ -5,15 +5,13 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
 from momlint.comparison.proofs.former import FormerProof, FormerProofs, predecessor, topology_file_of
 from momlint.comparison.proofs.gaps import GapsInProof
 from momlint.comparison.proofs.losses import PROOF_LOST, Losses, losses_between, may_have_lost
-from momlint.comparison.proofs.route_findings import RouteFindings
-from momlint.comparison.proofs.routes import Version, may_lose_routes, may_repeat_messages
 from momlint.findings import Finding, Position, Problem, Severity, Span
 from momlint.findings.root_causes import LostProof
 from momlint.findings.verdict import Evidence, State, Verdict
@@ -23,11 +21,13 @@ from momlint.lint.options import Options
 from momlint.lint.pipeline import ALONE
 from momlint.lint.results import FileResult, add_problem
 from momlint.lint.selection import configured_severity, selectors_of
-from momlint.lint.trials.comparison import Comparison
 from momlint.model.units import Unit
 from momlint.revisions.affected import names_in
 from momlint.revisions.changed_texts import ChangedTexts
 from momlint.revisions.edited_files import relative_name
+
+if TYPE_CHECKING:
+    from momlint.comparison.proofs.route_findings import RouteFindings
 
 _FIRST_LINE: Final = Span(Position(1, 1), Position(1, 1))
 
@@ -91,15 +91,23 @@ class LostProofs:
         gaps = GapsInProof(unit, result, former, used_files, self._texts, self._options).found()
         if losses.claims:
             self._report(CheckedUnit(unit, result), losses, gaps)
-        if (may_lose_routes(result) or may_repeat_messages(result)) and not self._has_new_error(result, former):
+        if not self._has_new_error(result, former):
             self._report_routes(CheckedUnit(unit, result), former, gaps)
 
     def _has_new_error(self, result: FileResult, former: FormerProof) -> bool:
+        from momlint.lint.trials.comparison import Comparison
+
         errors = [finding for finding in reported_alone(result, self._options) if finding.severity is Severity.ERROR]
         return result.is_stopped or bool(Comparison(former.result.findings, errors).added)
 
     def _report_routes(self, checked: CheckedUnit, former: FormerProof, gaps: Sequence[Problem]) -> None:
+        # These are slow to import, and the hook seldom needs them.
+        from momlint.comparison.proofs.route_findings import RouteFindings
+        from momlint.comparison.proofs.routes import Version, may_lose_routes, may_repeat_messages
+
         unit, result = checked
+        if not (may_lose_routes(result) or may_repeat_messages(result)):
+            return
         assert former.opened is not None
         old, new = Version(former.opened, former.result), Version(open_input(unit, self._options, ALONE), result)
         routes = RouteFindings(old, new, {(gap.file, gap.span) for gap in gaps}, self._options)

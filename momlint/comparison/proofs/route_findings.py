@@ -67,7 +67,8 @@ class RouteFindings:
         comparison = RouteComparison(self._old, Version(trial.opened, trial.result))
         remaining: set[Hashable] = set()
         for failure in {loss.failure for loss in self.own}:
-            for _, losses in comparison.violations() if failure is None else comparison.losses(failure):
+            found = comparison.violations() if failure is None else comparison.losses(failure)
+            for _, losses in found:
                 remaining.update((loss.kind, loss.label) for loss in losses)
         kept = [finding for loss, finding in self.own.items() if (loss.kind, loss.label) in remaining]
         is_decided = trial.is_decided and comparison.is_complete

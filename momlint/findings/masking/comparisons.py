@@ -130,7 +130,8 @@ def unread_words(line: str, read: Collection[str]) -> Iterator[tuple[int, int]]:
         return
     offset = 0
     for text, is_shown in _parts(line, lambda _, value: value in read):
-        for word in () if is_shown else _WORD.finditer(text):
+        words = () if is_shown else _WORD.finditer(text)
+        for word in words:
             # A host of an inventory has several variables on its line.
             key = _KEY.match(word[0]) if offset == 0 and word.start() else None
             start = key.end() if key else 0
