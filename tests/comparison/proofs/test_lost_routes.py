@@ -121,6 +121,23 @@ def test_a_duplicate_in_another_document():
     assert errors(compared()) == ["MOM804"]
 
 
+def test_a_copy_that_returns_to_its_publisher():
+    ring = """\
+momlint: 1
+routing: {protocol: relay}
+brokers: [oslo, bern, riga]
+links:
+  - {from: oslo, to: bern, max_hops: 2}
+  - {from: bern, to: riga, max_hops: 2}
+  - {from: riga, to: oslo, max_hops: 2}
+topics:
+  news: {publishers: ["*"], subscribers: ["*"]}
+"""
+    start_from({FILE: f"{ring}---\n{KILNS}"})
+    change(FILE, "bern, max_hops: 2", "bern")
+    assert errors(compared()) == ["MOM804"]
+
+
 def test_a_new_duplicate_beside_a_rename():
     start_from({FILE: KILNS})
     append(FILE, SECOND_PATH)

@@ -93,20 +93,35 @@ class RouteLosses:
                 kind: LossKind = "lost" if status == "lost" else "leaked"
                 yield RouteLoss(kind, requirement.entry, requirement.label, route.source, route.destination, failure)
         for change in repeats:
+            yield from self._echoes(change, failure)
             for route, requirement in self._repeated(change, scenario, after):
                 if not _DELIVERED.isdisjoint(self._former_statuses(before, route, requirement)):
                     ends = route.source, route.destination
                     yield RouteLoss("repeated", requirement.entry, requirement.label, *ends, failure)
+
+    def _echoes(self, change: FlowChange, failure: FailureScenario) -> Iterator[RouteLoss]:
+        """Yield the copies that return to a broker which both publishes and subscribes. That is no listed route."""
+        for old_name, name in self._names.items():
+            if name not in change.sources or name not in change.destinations:
+                continue
+            formers = _local_requirements(self._old, old_name)
+            for requirement in _local_requirements(self._new, name):
+                was_required = any(self._has_messages_of(former, requirement) for former in formers)
+                if was_required and self._forbids(requirement, self._new.relay.numbers[name], change):
+                    yield RouteLoss("repeated", requirement.entry, requirement.label, name, name, failure)
 
     def _former_statuses(self, before: RouteStatuses, route: NamedRoute, requirement: Requirement) -> set[Status]:
         """Return the statuses of a route in the old requirements that include the messages of a new one."""
         statuses = set()
         for former, status in before.of(route):
             add_steps(1)
-            filters = zip(_filters_of(former), _filters_of(requirement), strict=True)
-            if all(self._includes(old, new) for old, new in filters):
+            if self._has_messages_of(former, requirement):
                 statuses.add(status)
         return statuses
+
+    def _has_messages_of(self, former: Requirement, requirement: Requirement) -> bool:
+        filters = zip(_filters_of(former), _filters_of(requirement), strict=True)
+        return all(self._includes(old, new) for old, new in filters)
 
     def _includes(self, old: str, new: str) -> bool:
         syntax = self._new.topology.syntax
@@ -123,12 +138,13 @@ class RouteLosses:
             sources = homes_of(numbers[origin], moved.publishers)
             for source, dest in product(sources, homes_of(numbers[destination], moved.subscribers)):
                 for route, requirement in after.between(source, dest):
-                    is_allowed = requirement.topic.allows_duplicates and change.kind == "duplicated"
-                    if not is_allowed and self._publishes(requirement, numbers[origin], change):
+                    if self._forbids(requirement, numbers[origin], change):
                         yield route, requirement
 
-    def _publishes(self, requirement: Requirement, broker: int, change: FlowChange) -> bool:
-        """Return whether a requirement has some of the topics of a change, at the broker that they come from."""
+    def _forbids(self, requirement: Requirement, broker: int, change: FlowChange) -> bool:
+        """Return whether a requirement forbids some of the copies that a change adds for a publishing broker."""
+        if requirement.topic.allows_duplicates and change.kind == "duplicated":
+            return False
         if requirement.publication is not None and requirement.publication.pattern is None:
             return True
         language = self._new.relay.language
@@ -141,6 +157,13 @@ class RouteLosses:
     @cached_property
     def _sets(self) -> TopicSets:
         return TopicSets(self._new.relay.language)
+
+
+def _local_requirements(version: BridgedAnswers, name: str) -> list[Requirement]:
+    """Return the requirements that have a broker among both their publishers and their subscribers."""
+    broker = version.relay.numbers[name]
+    published = (entry for entry in version.required.checker.requirements if broker in entry.publishers)
+    return [entry for entry in published if any(subscriber.broker == broker for subscriber in entry.subscribers)]
 
 
 def _filters_of(requirement: Requirement) -> tuple[str, str]:
