@@ -127,7 +127,10 @@ class ClusterReference(Reference):
             routes = [route for route in self.requirements if route.subscriber.key == key]
             for outage, route in product(self.outages_of(key), routes):
                 for kind, broker in self._violations(route, outage):
-                    yield Fault(kind, key, tuple(sorted(outage.down)), route.publisher.home, route.topic, broker)
+                    # As in `bridged`, a plain broker that fails with its targets is a fault of the whole file.
+                    is_of_file = kind == "stranded" and broker not in {*self.clusters, *outage.in_lost_zones}
+                    entry = None if is_of_file else key
+                    yield Fault(kind, entry, tuple(sorted(outage.down)), route.publisher.home, route.topic, broker)
         yield from (fault for fault in super().faults() if fault.kind != "stranded")
 
     def _violations(self, route, outage):

@@ -45,6 +45,18 @@ TWO_PATHS = STANDBY | {
     "topics": {"orders": ENTRY | {"subscribers": ["west"], "arrives_as": "*orders", "duplicates": "allow"}},
     "failures": {"tolerate": {"zones": 1}},
 }
+#: The durable entry has a client outside `office`, so `spare` needs no copy of what `shop.*` publishes there.
+OVERLAP = {
+    "momlint": 1,
+    "routing": {"product": "rabbitmq"},
+    "brokers": {"shop": {}, "office": {}, "spare": {}},
+    "links": [item | {"kind": "federation"} for item in (flow("shop", "office"), flow("shop", "spare"))],
+    "topics": {
+        "shop.orders": {"publishers": ["shop"], "subscribers": ["office"], "durable": True},
+        "shop.*": {"publishers": ["office"], "subscribers": ["office"]},
+    },
+    "failures": {"colours": {"red": ["office"]}, "takeover": {"office": ["spare"]}},
+}
 EXAMPLES = {
     "standby": (STANDBY, set()),
     "copies-share-a-zone": (STANDBY | {"brokers": members("east", "aabbcc") | members("west")}, {"store"}),
@@ -54,15 +66,18 @@ EXAMPLES = {
     "other-name": (STANDBY | {"topics": {"orders": ENTRY | {"durable": True}}}, {"empty-standby"}),
     "meta-group": (SUPERCLUSTER, {"store"}),
     "two-paths": (TWO_PATHS, set()),
+    "overlap": (OVERLAP, set()),
+    "lost-anyway": (TWO_PATHS | {"topics": {"orders": ENTRY | {"subscribers": ["west"]}}}, {"loss"}),
     "one-path": (TWO_PATHS | {"links": TWO_PATHS["links"][:-1]}, {"store"}),
 }
 
 
+@pytest.mark.parametrize("reduced", [False, True])
 @pytest.mark.parametrize("name", EXAMPLES)
-def test_both_find_the_known_faults(name):
+def test_both_find_the_known_faults(name, reduced):
     design, kinds = EXAMPLES[name]
     assert {fault.kind for fault in faults_of(design)} == kinds
-    assert disagreements(design, check(design)) == []
+    assert disagreements(design, check(design, reduced=reduced)) == []
 
 
 def test_the_series_notices_a_false_proof_and_a_false_alarm():

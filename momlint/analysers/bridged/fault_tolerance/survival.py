@@ -403,13 +403,18 @@ class Survival:
         return {"missed_normally", "_recomputed"} & {*vars(self._open_subscriptions), *vars(self._outcomes)}
 
     def _violations(
-        self, scenario: Scenario, requirements: Sequence[Requirement], connected: RequiredPublishers | None
+        self,
+        scenario: Scenario,
+        requirements: Sequence[Requirement],
+        connected: RequiredPublishers | None,
+        unsampled: Collection[str] = (),
     ) -> DeliveryVerdict:
         """Record and return the verdict of a scenario, without the routes that fail alike in normal operation.
 
-        `connected` is as in `check_requirements`.
+        `connected` is as in `check_requirements`. The keys in `unsampled` are checked in full.
         """
-        verdict = self._in_every_way(scenario, self._check(scenario, requirements, connected), requirements, connected)
+        first = self._check(scenario, requirements, connected, unsampled)
+        verdict = self._in_every_way(scenario, first, requirements, connected)
         self._record(verdict, "MOM502" if scenario.colour is None else "MOM803")
         self.ledger.violate("MOM819", (requirement.topic.name for requirement, _, _ in self._forbidden_moves(scenario)))
         return verdict

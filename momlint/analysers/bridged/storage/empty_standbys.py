@@ -24,7 +24,7 @@ from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.broker_losses import BrokerLosses
 from momlint.base.phrasing import phrase
 from momlint.model.facts.forwarding import FORWARDING
-from momlint.model.topology.resolved import Tolerate, Topic, Topology
+from momlint.model.topology.resolved import UNLISTED, Tolerate, Topic, Topology
 from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.takeover import targets_of
 
@@ -61,6 +61,7 @@ class StandbySearch:
         self._losses = BrokerLosses(relay.topology)
         self._default_tolerate = default_tolerate(relay.topology)
         self._entries = {topic.name: topic for topic in relay.topology.topics}
+        self._written = {topic.place: topic for topic in relay.topology.topics if not _is_overlap(topic)}
         self._clusters = declared_clusters
         self._failovers = cache(self._find_failovers)
         self.copying = _with_copying_links(relay)
@@ -124,7 +125,8 @@ class StandbySearch:
     def _needs_copy(self, entry: Topic, home: int) -> bool:
         if self._topology.syntax == "kafka" or self._topology.brokers[home].id in self._clusters:
             return True
-        return entry.publishers == entry.subscribers == (home,)
+        written = self._written.get(entry.place, entry) if _is_overlap(entry) else entry
+        return written.publishers == written.subscribers == (home,)
 
     def _find_failovers(self, home: int, tolerate: Tolerate | None) -> list[Failover]:
         """Return a failover for each target that is the first working one in some declared failure."""
@@ -139,6 +141,11 @@ class StandbySearch:
             elif colour is not None:
                 failovers.append(Failover(home, target, phrase("in-colour", colour=colour.name)))
         return failovers
+
+
+def _is_overlap(topic: Topic) -> bool:
+    """Return whether an entry holds the routes that a written one gets from the publishers of another."""
+    return UNLISTED in topic.publisher_index
 
 
 def _with_subscriptions(relay: Relay, probes: Probes) -> Relay:

@@ -114,7 +114,8 @@ class StalledRouteSearch(Survival):
         keys = {key for key, _ in (*after.undelivered, *after.too_far, *after.too_slow)}
         keys |= {key for key, _, _ in after.stopped}
         suspects = [requirement for requirement in requirements if requirement.topic.name in keys]
-        before = self._violations(scenario, suspects, connected) if suspects else after
+        # A sample omits the routes that the scenario does not affect, even if they fail in normal operation.
+        before = self._violations(scenario, suspects, connected, unsampled=keys) if suspects else after
         if self.undecided:
             self.undecided.clear()
             raise TooLarge
