@@ -139,7 +139,8 @@ def compare(path: Path, seen: Counter[str]) -> None:
     errors = {finding.code for finding in report.findings if finding.severity is Severity.ERROR}
     assert is_loop_free == ("MOM801" not in errors)
     # The encodings count the copies of each name, and not those that one subscriber reads under several.
-    duplicates = [finding for finding in report.findings if finding.code == "MOM804"]
+    # A note is about a replayed backlog.
+    duplicates = [finding for finding in report.findings if finding.code == "MOM804" and finding.severity != "note"]
     assert not is_loop_free or is_single == all("matches both" in finding.message for finding in duplicates)
     failed = {claim.arrives for claim, holds in zip(export.claims, claims, strict=True) if not holds}
     assert (False in failed) == ("MOM819" in errors)

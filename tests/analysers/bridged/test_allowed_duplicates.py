@@ -119,7 +119,7 @@ def test_a_loop_stays_an_error():
 
 def test_the_verdict_names_the_written_entry():
     entry = '"t/{n}": {for_each: {n: 1..3}, publishers: [a], subscribers: [c], duplicates: allow}'
-    assert "no duplicates except for the subscribers of `t/{n}`." in verdict(checked(topology(TWO_PATHS, entry)))
+    assert "declared topics except for the subscribers of `t/{n}`." in verdict(checked(topology(TWO_PATHS, entry)))
 
 
 def test_the_help_offers_the_key_last():

@@ -11,9 +11,12 @@ def codes(text: str) -> list[str]:
     return [finding.code for finding in momlint.check_text(text, "t.yaml", ignore=["MOM501"]).findings]
 
 
-@pytest.mark.parametrize(("demand_hops", "expected"), [(2, ["MOM807"]), (1, [])])
+@pytest.mark.parametrize(("demand_hops", "expected"), [(2, "error"), (1, "warning")])
 def test_a_topic_grows_over_an_on_demand_link(demand_hops, expected):
-    """The link from `hub` always forwards, so it creates demand for each longer topic, two links from `spoke`."""
+    """The link from `hub` always forwards, so it creates demand for each longer topic, two links from `spoke`.
+
+    If that is too far, the loop needs a subscriber that the file does not declare.
+    """
     text = f"""\
 momlint: 1
 brokers: [hub, spoke, edge]
@@ -25,7 +28,9 @@ links:
 topics:
   a/x: {{publishers: [hub], subscribers: [spoke]}}
 """
-    assert [code for code in codes(text) if code in ("MOM801", "MOM807")] == expected
+    findings = momlint.check_text(text, "t.yaml").findings
+    loops = [(finding.code, finding.severity) for finding in findings if finding.code in ("MOM801", "MOM807")]
+    assert loops == [("MOM807", expected)]
 
 
 def test_only_a_declared_subscriber_of_an_external_broker_gets_duplicates():

@@ -135,15 +135,15 @@ def test_only_a_subscription_within_its_filter_is_an_exception_to_never(subscrib
     assert result(*TO_THE_LAB, link("york", "cloud"), topics=SECRET, **lists) == expected
 
 
-@pytest.mark.parametrize(("direct_ms", "expected"), [(1, PROVED), (100, ("failed", ["MOM602 error"]))])
-def test_the_kept_copy_must_meet_both_budgets(direct_ms, expected):
+@pytest.mark.parametrize("direct_ms", [1, 100])
+def test_the_kept_copy_must_meet_the_hop_budget_whatever_the_latencies_are(direct_ms):
     links = (
         link("plant", "cloud", deduplicated=True, latency_ms=direct_ms),
         link("plant", "relay", latency_ms=1),
         link("relay", "cloud", deduplicated=True, latency_ms=1),
     )
     topics = {"alarm": {"publishers": ["plant"], "subscribers": ["cloud"], "max_hops": 1, "max_latency_ms": 5}}
-    assert result(*links, topics=topics) == expected
+    assert result(*links, topics=topics) == ("failed", ["MOM602 error"])
 
 
 @pytest.mark.parametrize(
