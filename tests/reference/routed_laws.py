@@ -265,7 +265,7 @@ def idle_leaves(rng, topology, report):
         return
     hub = rng.choice(list(topology["brokers"]))
     edges = {f"aside{number}": {"transit": False} for number in range(3)}
-    links = [{"between": [name, hub]} for name in edges]
+    links = [{"between": [name, hub], "latency_ms": 1} for name in edges]
     more = topology | {"brokers": edges | topology["brokers"], "links": links + topology["links"]}
     after = _all_results(more, checked(more, is_reduced=True))
     for name, result in before.items():

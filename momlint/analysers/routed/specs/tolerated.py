@@ -161,7 +161,7 @@ class ToleratedSearch:
         is_connected = connected_pairs(overlay)
         if not is_connected.all():
             return None
-        match self._engine.smallest(overlay, self._elements, self._tolerate):
+        match self._engine.smallest(overlay, self._elements, self._tolerate, at_least=1):
             case Tolerated():
                 return []
             case Smallest(failed):
