@@ -18,8 +18,9 @@ A rule is a function from a `CheckContext` to *drafts*: findings that the linter
 context holds the topology and its next hops. It runs each query when a rule first needs the answer, through the
 `QueryRunner` in ``context.ask``. All contexts share that runner.
 
-A step that reaches a limit is undecided (MOM901), and the later steps still run. `limited` sets the time limit, and
-returns None if it expires. Many imports are inside functions, so that a check loads only the code that it needs.
+A rule that reaches a limit is undecided (MOM901), and the later ones still run. If building the next hops reaches one,
+no rule runs. `limited` sets the time limit, and returns None if it expires. Many imports are inside functions, so that
+a check loads only the code that it needs.
 """
 
 from __future__ import annotations
@@ -118,10 +119,11 @@ class RoutedAnalysis:
             topology = with_checked_blocks(topology, request)
         self.loaded = loaded
         self.request = request
+        #: The totals and assumptions. Its ledger holds the state of each requirement.
         self._tally = Tally()
-        #: Whether a finding already fails the run. z3 then confirms only what is quick.
+        #: Whether a finding about input, structure or routing fails the run. z3 then confirms only what is quick.
         self._has_failed = request.has_input_error
-        #: The rules that ran and found nothing, not even a finding that another supersedes.
+        #: The rules that ran and found nothing, not even a finding that the linter hides behind its cause.
         self._silent: set[str] = set()
         ask = QueryRunner(request.engine, request.timeout, request.nusmv, request.solver, spread=request.spread)
         is_large = len(topology.brokers) >= MANY_BROKERS and request.engine in ("auto", "graph")
@@ -228,7 +230,8 @@ class RoutedAnalysis:
         """Return the loops that no level has found by itself.
 
         A message need not arrive in a failure that only another level tolerates, but it must not loop there. If there
-        are several levels, the whole context searches only for such loops. They need a row that the user wrote.
+        are several levels, these rules report only such loops for the whole context. They need a row that the user
+        wrote, and violate no requirement.
         """
         from momlint.analysers.routed.levels import LOOP_RULES, further_loops
 

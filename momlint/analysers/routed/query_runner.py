@@ -10,7 +10,7 @@ There are three exceptions:
 
 - Specifications always go to momlint's own CTL checker. With ``auto``, the solver repeats them in a small network.
 - The rules measure the budgets themselves, and queue their results with `confirm`, also with ``smt``.
-- With ``auto``, the solver alone answers a search for failures on which the graph engine gives up.
+- With ``auto``, the solver alone answers a search for failures on which the graph engine gives up, and each later one.
 
 Suppose that a rule asks whether ``a`` reaches ``c`` in every colour. With ``auto``, `decide` returns the graph engine's
 answer, "not in colour 2", and queues it. The rule reports its finding. After the last rule, `settle` asks the solver:
@@ -127,7 +127,7 @@ class QueryRunner:
     """Runs the queries of one topology, and records how each ended. The rules reach it as ``context.ask``."""
 
     engine: EngineChoice = "auto"
-    #: The seconds for each query. All engines together take at most twice as long. None means `QUESTION_SECONDS`.
+    #: The seconds for each attempt of an engine at a query. None means `QUESTION_SECONDS`.
     timeout: float | None = None
     #: The NuSMV executable, or None to search for it.
     nusmv: str | None = None
@@ -279,7 +279,8 @@ class QueryRunner:
         """Choose an engine, run the request locally or on workers, and record the outcome.
 
         With ``auto``, a complete answer from the graph engine is queued for `settle`.
-        `passed` is the number of seconds already used. Without `is_final`, the caller records an undecided request.
+        `passed` is the number of seconds already used. Without `is_final`, the caller records a request that is
+        undecided as a whole.
         """
         began = cpu_seconds()
         seconds = max(self._seconds - passed, 0)
@@ -363,7 +364,7 @@ class QueryRunner:
     # The second answer
 
     def settle(self, *, has_failed: bool = False) -> None:
-        """Run the queued cross-checks. They share one time limit, and the original answer stands if it expires.
+        """Run the queued cross-checks. They share one time limit, after which the rest stay unconfirmed.
 
         If a finding `has_failed` the run, ``auto`` also gives them only `QUICK_STEPS`, and no workers.
         Delivery queries about disjoint pairs are merged, because solver start-up dominates small queries.
@@ -381,7 +382,7 @@ class QueryRunner:
             seconds = min(pending_of[id(part)].seconds for part in parts)
             second = self._cross_check(merged, answer, seconds)
             if second.difference is not None and len(parts) > 1:
-                # Rerun the merged queries separately to find the one at fault.
+                # Rerun the merged queries separately to find the one that differs or is too large.
                 rest = [*parts, *rest]
                 continue
             for part in parts:
@@ -436,6 +437,7 @@ class QueryRunner:
         self.engines_used.add(engine.name)
         if self._budget is not None and self._budget.left < 0:
             return _SecondAnswer(QueryUndecided(phrase("search-too-large")), Credit())
+        # A witness concerns the paths that the graph engine has computed, so the solver takes those as given.
         by_witness = Credit((engine.name,), SolverCheck.WITNESS).trusting(Trusted.PATHS)
         try:
             second = in_time(engine.name, seconds, lambda: request.decided_by(engine, answer))

@@ -19,7 +19,8 @@ Steps 2 and 3 add their violations to a `DeliveryVerdict`, and let the solver co
 that verdict into findings.
 
 A loop that adds a prefix on each pass creates endless names, so the search stops there. *Saturation* then decides the
-rest. It treats the levels of a topic as a stack, and computes reachability in that pushdown system.
+rest, as it does if there are too many classes. It treats the levels of a topic as a stack, and computes reachability
+and hop counts in that pushdown system.
 
 A `Relay` is a bridged topology as a graph of numbered brokers and arcs. The caller has removed whatever has failed.
 `TooLarge` means that a limit left a requirement undecided. `ReplayError` means that two computations of one result
@@ -85,12 +86,12 @@ def check_requirements(
     if requirements is not None and relay.has_demand_links:
         # Such a link forwards only what some subscriber asks for, and that may be one of another requirement.
         demanding = _after_takeover(requirements_of(relay), moved)
-    # A client that may connect to any of several brokers counts at each of them.
+    # A client that may connect to any of several brokers must be served at each of them.
     chosen = [requirement.with_picks() for requirement in chosen]
 
     verdict = into or DeliveryVerdict(relay)
     verdict.relay = with_demand(relay, demanding)
-    # In a fleet, the solver gets only a share of the publishers: two of each group of twins.
+    # Of many twins, the solver gets only two as publishers. One of them differs from any given subscriber.
     share = SolverShare(relay, cross_check, with_filters=with_filters)
     limits = limits or RequirementLimits()
 
@@ -188,7 +189,8 @@ class _Check:
 
     def _follow_to_subscribers(self, follower: Follower, *, judges_never: bool) -> None:
         """Judge the routes for each topic class. If the classes are too many, leave the rest to saturation."""
-        # Saturation does not model demand, so the search has the last word if links depend on it.
+        # Saturation raises `TooLarge` for links that forward on demand. With those, a name that keeps growing counts
+        # as lost, and too many classes leave the requirement undecided.
         is_final = follower.relay.asks
         try:
             for followed in follower.follow(self._requirement):

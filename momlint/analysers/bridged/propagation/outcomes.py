@@ -19,7 +19,8 @@ loops and duplicates itself. It thus confirms the search, but trusts the matchin
 - z3 disagrees. That is a bug in momlint, and raises `ReplayError`.
 
 A search from every origin takes quadratic time. A large topology is therefore *reduced* first: a tree of links can
-create neither a loop nor a duplicate, so only the other regions are searched.
+create neither a loop nor a duplicate, if its guards keep each message from turning back. Only the other regions are
+searched.
 """
 
 from __future__ import annotations
@@ -90,7 +91,7 @@ class Outcomes:
     stopped_at_loops: bool = False
     #: If set, `analysed` holds only classes with a loop or duplicate, without their deliveries far from the fault.
     reduction: Reduction | None = None
-    #: How often each reduction was applied.
+    #: How often each reduction was applied. No result depends on these counts.
     applied: Counter[str] = field(default_factory=Counter)
 
     #: The time limits that all checks of requirements and failures share.
@@ -99,7 +100,7 @@ class Outcomes:
     skipped_keys: frozenset[str] = frozenset()
     #: If the searches concern one service level, the keys of its requirements. The key None means ``subscriptions``.
     entries: frozenset[str | None] | None = None
-    #: z3's limit for each confirmation, in its own steps. Unlike a timeout, it is the same on every machine.
+    #: z3's limit for each confirmation, in its own steps, which are the same on every machine. With 0, it is not asked.
     rlimit: int = DEFAULT_RLIMIT
     #: Whether `limit_confirmations` has lowered that limit, because a finding already fails the run.
     has_failed: bool = False
@@ -226,7 +227,10 @@ class Outcomes:
 
     @property
     def whole(self) -> bool:
-        """Return whether every delivery is known. Findings about missing ones and unused filters require this."""
+        """Return whether no limit or loop has cut the search short, so that a rule may call a delivery missing.
+
+        After a reduction, `coverage` or `unreduced` has the deliveries that `analysed` omits.
+        """
         return self.finished and not self.stopped_at_loops
 
     @property

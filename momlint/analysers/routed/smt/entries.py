@@ -19,9 +19,10 @@ A true Boolean means "a message that reaches this entry never arrives". The clau
 destination to be false. Only those that lead into a loop or a dead end can be true.
 
 In each colour, one entry *decides* the fate of a message: the first override on its normal path, or else the normal
-entry of its publisher. The script asserts that some deciding entry is true, here ``e0 or e3 or e4``. If that is
-unsatisfiable, every message arrives in every colour. Here the solver sets e4, and `entry_deliveries` translates that
-into "from ``a`` to ``c`` in ``red``". momlint then asks again about the other entries, until none can be true.
+entry of its publisher. The script asserts that some entry which may decide is true, here ``e0 or e3 or e4``. If that is
+unsatisfiable, every message arrives in every colour. Here the solver sets e4. The module `entry_deliveries` lists the
+messages that e4 decides: "from ``a`` to ``c`` in ``red``". That list can be empty. momlint then asks again about the
+other entries, until none can be true.
 
 No variable selects a colour, because that choice would take most of the solver's time. One script thus covers all
 colours of several destinations. ``templates/smt/entries.smt2.j2`` prints it.
@@ -99,10 +100,10 @@ class EntryGraph:
     def _list_overrides(self) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
         """Return the key of each override, and its *target*: the cell of its next hop, or `NO_ENTRY`."""
         moves = self.script.moves
-        # The four `delta_` arrays list the new hops of the colours, by row, broker, colour and next hop.
+        # The four `delta_` arrays list the new, working hops of the colours, by row, broker, colour and next hop.
         rerouted_cells = self.cells.pack(moves.delta_dest, moves.delta_loc)
         rerouted_keys = self.keys.pack(rerouted_cells, moves.delta_colour)
-        # A colour can also disable a normal hop without giving a new one.
+        # A colour can also disable a normal hop without giving a new one. `disabled` has those keys.
         keys = distinct(np.concatenate((moves.disabled, rerouted_keys)))
         targets = np.full(len(keys), NO_ENTRY)
         targets[np.searchsorted(keys, rerouted_keys)] = self.cells.pack(moves.delta_dest, moves.delta_hop)
@@ -149,6 +150,7 @@ class EntryGraph:
         group_count = len(self.script.dests) * len(self.script.colours)
 
         # For each group, `upstream` lists the cells whose normal path meets one of its overrides.
+        # `Subtrees` needs `NO_HOP` as its only negative value.
         normal_paths = Subtrees(np.maximum(self.script.moves.base, NO_HOP))
         upstream = Upstream(normal_paths, group_count, groups, cells)
         first_override, distance = upstream.next_marks(length=np.ones(upstream.cell.size, np.int64))
@@ -165,7 +167,7 @@ class EntryGraph:
     def deciding(self) -> NDArray[np.int64]:
         """Return the entries of the sources, and all overrides on their normal paths, ascending.
 
-        That includes an override which an earlier one bypasses. If the solver sets it, no delivery fails for that.
+        That includes an override which an earlier one bypasses. It decides no message, so it may be true in a proof.
         """
         sources = np.flatnonzero(self.is_source)
         is_on_normal_path = _reachable(sources, self.normal_successors)
