@@ -165,13 +165,28 @@ def test_stays_within_covers_every_failure_and_publisher(more: str, severity: st
     assert message in finding.message
 
 
+#: The mill's messages take two hops only after its clients have moved to `spare`.
+MOVING_MILL = """momlint: 1
+routing: {protocol: relay}
+brokers: [mill, spare, silo, office]
+links: [{from: [mill, silo], to: office}, {from: spare, to: silo}]
+topics:
+  levels: {publishers: [mill], subscribers: [office]}
+"""
+
+
 @pytest.mark.every_case
 @pytest.mark.parametrize(
-    ("more", "between_sites", "hops"),
-    [("", False, None), ("colours: {cut: [direct]}", False, 2), ("colours: {cut: [direct]}", True, None)],
+    ("text", "between_sites", "hops"),
+    [
+        pytest.param(MOVING_MILL, False, None, id="normal operation"),
+        pytest.param(MOVING_MILL + "colours: {red: [mill]}\nfailures: {takeover: {mill: spare}}", False, 2, id="moved"),
+        pytest.param(MILL, False, 2, id="the slower copy may arrive first"),
+        pytest.param(MILL + "colours: {cut: [direct]}", True, None, id="within one site"),
+    ],
 )
-def test_hops_within_covers_every_failure(more: str, between_sites: bool, hops: int | None) -> None:
-    findings = checked(MILL + more, policy("hops-within", at_most=1, between_sites=between_sites)).findings
+def test_hops_within_covers_every_failure(text: str, between_sites: bool, hops: int | None) -> None:
+    findings = checked(text, policy("hops-within", at_most=1, between_sites=between_sites)).findings
     assert [finding.data["takes_hops"] for finding in findings] == ([hops] if hops else [])
 
 
