@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from momlint.findings import Proof
-from momlint.findings.verdict import Condition, Property, ReachingClient, Standing
+from momlint.findings.verdict import Condition, Limit, Property, ReachingClient, Standing
 from momlint.lint.passes import topology_parts
 from momlint.lint.results import FileResult, add_proof
 from momlint.readers.products.registry import PRODUCTS
@@ -34,6 +34,7 @@ def add_claims(result: FileResult, opened: Opened) -> None:
             continue
         network = opened.joined[loaded.index].network
         hops += network.client_hops
+        result.proof.limits |= _omitted_replicas(network)
         for broker in network.brokers.values():
             if broker.checked:
                 add_proof(result.proof, Proof(inside=dict(broker.checked), assumed_objects=broker.assumed_objects))
@@ -49,6 +50,19 @@ def add_claims(result: FileResult, opened: Opened) -> None:
                 add_proof(result.proof, Proof(assumed=assumed_for_delivery(loaded, network)))
     if hops:
         add_proof(result.proof, proof_of_clients(hops))
+
+
+def _omitted_replicas(network: Network) -> set[Limit]:
+    """Return a limit for each link address that may also lead to a replica which was not followed."""
+    limits = set()
+    for broker in network.brokers.values():
+        for address in broker.addresses():
+            if not network.peers.resolution(broker, address).omits_replicas:
+                continue
+            target = network.peers.target(broker, address) or network.peers.foreign(broker, address)
+            if target is not None and not target.settings.may_share_state:
+                limits.add(Limit("other-replicas", (address.host,)))
+    return limits
 
 
 def proof_of_clients(hops: Sequence[ClientHop]) -> Proof:

@@ -31,6 +31,8 @@ LIMITS: Final = {
     "picks-in-specifications": "specifications if a broker picks another link for each copy of a message",
     "never-yields": "the `never` of {subjects} on the routes that another entry or a subscription requires",
     "stores-of-subscriptions": "the stores that `subscriptions` need (use `topics`)",
+    "other-replicas": "the other replicas that a link to {subjects} may reach",
+    "built-in-topics": "the built-in filters of links, such as MirrorMaker's default exclusions, in the comparison",
     "further-standbys": "loops at some standby addresses, outside the declared failures",
 }
 

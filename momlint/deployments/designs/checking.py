@@ -41,6 +41,8 @@ def compare(result: FileResult, part: TopologyFindings, sides: Sides, options: O
         clusters = ClusterComparison(sides)
         differences += clusters.differences()
         result.proof.limits |= clusters.limits
+        if any(entry.is_built_in for link in sides.routes.values() for entry in link.route.filters):
+            result.proof.limits |= {Limit("built-in-topics")}
     elif sides.loaded.origins.members:
         result.proof.limits |= {Limit("written-members")}
     differences += BrokerSettings(sides).differences()

@@ -58,6 +58,8 @@ class Resolution(NamedTuple):
     path: NetworkPath | None = None
     #: The ids of the replicas that share the host name, if there are several. The target is one of them.
     replicas: tuple[str, ...] = ()
+    #: Whether it reaches a replicated broker from outside its network, where only the first replica is followed.
+    omits_replicas: bool = False
     #: Why the two ends may never run together, as a clause that follows "unless".
     doubt: str = ""
     #: Set if the address leads to a coordinator that does not keep its data.

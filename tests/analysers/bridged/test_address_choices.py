@@ -89,6 +89,20 @@ def test_the_name_of_a_pod_is_no_choice():
     assert verdict(check()).startswith("Proved")
 
 
+@pytest.mark.parametrize(
+    ("address", "replicas", "limits"),
+    [("host.docker.internal:1883", 2, ["other-replicas"]), ("host.docker.internal:1883", 1, []), ("relay", 2, [])],
+)
+def test_the_verdict_names_the_replicas_behind_a_published_port(address, replicas, limits):
+    image, path, _ = MOSQUITTO
+    services = {name: {"image": image, "volumes": [f"./{name}.conf:{path}"]} for name in ("relay", "edge")}
+    services["relay"] |= {"deploy": {"replicas": replicas}, "ports": ["1883:1883"]}
+    write(
+        {"compose.yaml": json.dumps({"services": services}), "relay.conf": mosquitto(), "edge.conf": mosquitto(address)}
+    )
+    assert [limit.name for limit in check().verdict.limits] == limits
+
+
 def test_one_replica_breaks_never():
     workload("relay", mosquitto(), 2)
     workload("edge", mosquitto("relay"))

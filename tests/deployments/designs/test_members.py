@@ -84,7 +84,7 @@ def test_a_matching_deployment_is_proved_apart_from_its_placement():
     report = check()
     assert not report.summary.errors, [finding.message for finding in report.findings]
     assert verdict(report).startswith("Proved")
-    assert "designed-members" in {limit.name for limit in report.verdict.limits}
+    assert {"designed-members", "built-in-topics"} <= {limit.name for limit in report.verdict.limits}
 
 
 @pytest.mark.parametrize(

@@ -88,7 +88,20 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
             targets = (target for id_ in resolution.targets for target in self._replicated.get(id_, ()))
             sharing = self._by_key.get(("balanced", host), ())
             self._replicas[key] = replicas_of([target for target in targets if target in sharing], sharing)
-        return resolution._replace(replicas=self._replicas[key]) if self._replicas[key] else resolution
+        if self._replicas[key]:
+            return resolution._replace(replicas=self._replicas[key])
+        for id_ in resolution.targets:
+            if any(self._hides_replicas(target, host) for target in self._replicated.get(id_, ())):
+                return resolution._replace(omits_replicas=True)
+        return resolution
+
+    def _hides_replicas(self, target: BrokerEndpoint, host: str) -> bool:
+        """Return whether a broker has replicas, and a host is none of its names on their network."""
+        if target.placement is None or host in target.service_names:
+            return False
+        return any(
+            replicas_of([target], self._by_key.get(("balanced", name), ())) for name in target.placement.balanced
+        )
 
     def _with_claims(self, dial: Link, depth: int) -> Resolution:
         """Resolve an address. If it is unresolved but deployment input claims it, it may be any broker there."""
