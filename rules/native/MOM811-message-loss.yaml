@@ -31,6 +31,11 @@ verdict:
       refutes: []
       doubts: [delivery]
       link: doubted
+    bridge-not-rebuilt:
+      refutes: []
+      doubts: [delivery]
+      link: doubted
+      condition: connect
     checkpoint-policy-differs:
       unaffected: The topics are still replicated.
 why: >-
@@ -42,6 +47,7 @@ why: >-
   It reports a MirrorMaker checkpoint connector whose replication policy differs from that of its source connector.
   After a failover, consumers then skip or repeat messages.
   It reports a chain of core address federations, because Artemis 2.57 ignores their `max-hops` in XML.
+  It reports an ActiveMQ network connector whose `failover:` list lacks `maxReconnectAttempts=0`.
   It reports an EMQX action whose topic uses `${topic}`, if the rule does not select that field.
   It reports a link or a broker whose size limit is below the limit of the brokers before and after it.
   On AWS, it reports a dead-letter queue whose policy, key or FIFO settings refuse its sender, and a function's failure

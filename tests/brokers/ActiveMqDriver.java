@@ -61,6 +61,10 @@ public class ActiveMqDriver {
             case "received" -> {
                 return String.join("\t", received);
             }
+            case "halt" -> {
+                if (connections.containsKey(words[1])) connections.remove(words[1]).close();
+                brokers.remove(words[1]).stop();
+            }
             case "stop" -> stop();
             default -> throw new IllegalArgumentException(words[0]);
         }

@@ -88,6 +88,22 @@ class Driver:
         """Return whether a queue, or the durable subscriber of a topic, gets a message."""
         return self._ask("take", name, destination) == "true"
 
+    def subscribe(self, name, destination):
+        self._ask("subscribe", name, destination)
+
+    def delivered(self, sender, receiver, destination, count):
+        """Send messages one at a time, and return how many reach the subscriber at `receiver`."""
+        delivery = f"{sender} {destination} {receiver} {destination}"
+        before = self._ask("received").split("\t").count(delivery)
+        for _ in range(count):
+            self._ask("send", sender, destination)
+            self._ask("settle")
+        return self._ask("received").split("\t").count(delivery) - before
+
+    def halt(self, name):
+        """Shut down one broker."""
+        self._ask("halt", name)
+
     def kill(self):
         """End all brokers without a shutdown."""
         self._process.kill()

@@ -14,6 +14,7 @@ from momlint.readers.products.activemq.destinations import read_lists
 from momlint.readers.products.activemq.logins import read_credentials
 from momlint.readers.products.activemq.model import NetworkConnector
 from momlint.readers.products.activemq.multicast import group_of
+from momlint.readers.products.activemq.reconnects import reconnects_of
 from momlint.readers.products.activemq.settings import check_connector
 from momlint.readers.products.activemq.uris import scheme_of, split_uri
 from momlint.readers.products.xml_syntax import XmlElement
@@ -76,6 +77,7 @@ def read_connector(config: ActiveMqConfig, element: XmlElement, node: str) -> Ne
         group=group,
         shuffled=frozenset(at for part in parts for at in _shuffled(part)),
         returns=tuple(pair for part in parts for pair in _returns(part)),
+        reconnects=frozenset(filter(None, (reconnects_of(part, uri) for part in parts))),
         user=attribute(element, "userName"),
         remote_user=attribute(element, "remoteUserName", attribute(element, "userName")),
         login=login,

@@ -25,6 +25,7 @@ from momlint.readers.products.activemq.default_ttl import check_default_ttl
 from momlint.readers.products.activemq.duplicates import check_duplicates
 from momlint.readers.products.activemq.model import Bridge, NetworkConnector, pattern_of, settings_of
 from momlint.readers.products.activemq.permissions import allows
+from momlint.readers.products.activemq.reconnects import check_reconnects
 from momlint.readers.products.activemq.topic_links import ALSO_QUEUES, topic_links
 from momlint.readers.products.activemq.transports import connections_of
 from momlint.readers.products.activemq.virtual import check_forwards
@@ -208,6 +209,7 @@ class _Network:
         for broker in self.brokers.values():
             settings = settings_of(broker)
             for connector in settings.connectors:
+                check_reconnects(broker, connector, has_failures=self.linker.manifest.declares_failures)
                 # Without declared clients, every broker already counts as a subscriber.
                 if connector.virtual_demand and (self.linker.manifest.declares_interest or self.linker.manifest.queues):
                     message = phrase("virtual-subscriptions")

@@ -90,6 +90,8 @@ class NetworkConnector:
     shuffled: frozenset[At] = frozenset()
     #: The location of the first address of each list, and whether a connection goes back to it, if that is known.
     returns: tuple[tuple[At, bool], ...] = ()
+    #: The ``maxReconnectAttempts`` of each ``failover:`` list that reconnects by itself.
+    reconnects: frozenset[str] = frozenset()
 
 
 class Authorisation(NamedTuple):

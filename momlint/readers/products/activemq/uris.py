@@ -49,7 +49,8 @@ def split_uri(uri: Token, *schemes: str) -> list[Token]:
     if text[index : index + 1] == "(":
         end = _closing(text, index)
         index += 1
-    elif (query := text.find("?", index)) >= 0:
+    elif (query := text.find("?", index)) >= 0 and "(" not in text[index:query]:
+        # In `static:failover:(a,b)?options`, the options belong to the inner list.
         end = min(end, query)
     parts, depth, first = [], 0, index
     for position in range(index, end + 1):
