@@ -11,7 +11,7 @@ from momlint.analysers.bridged.search.graph import compute_outcome
 from momlint.base.access import Access
 from momlint.units.opening import open_bytes
 from tests.analysers.bridged.engines import holds
-from tests.brokers.nats import on_loopback
+from tests.brokers.nats import nats_version, on_loopback
 from tests.brokers.nats_accounts import deliveries
 from tests.readers.products.judging import copies
 
@@ -34,7 +34,7 @@ def servers(brokers):
 
 
 def relay_in(folder, files, brokers, filters, faults=()):
-    configs = {name: {"config": f"{name}.conf"} for name in files}
+    configs = {name: {"config": f"{name}.conf", "version": nats_version()} for name in files}
     subscriptions = [{"at": name, "filter": subject_filter} for name in brokers for subject_filter in filters]
     manifest, path = f"momlint: 1\nbrokers: {configs}\nsubscriptions: {subscriptions}", str(folder / "m.yaml")
     (loaded,) = open_bytes(manifest.encode(), path, Access.of(path)).topologies

@@ -20,7 +20,7 @@ class Predicted:
     """The predictions for configuration files, which are given by broker name.
 
     `everywhere` lists filters that a generated manifest subscribes to on every broker. `folder` holds the files
-    that the configurations refer to, and `version` is the version of the brokers in it.
+    that the configurations refer to, and `version` is the version of the brokers in a manifest.
     """
 
     def __init__(
@@ -29,7 +29,7 @@ class Predicted:
         if folder is not None:
             (self.loaded,) = _in_folder(files, folder, version).topologies
         elif everywhere:
-            (self.loaded,) = _by_manifest(files, everywhere).topologies
+            (self.loaded,) = _by_manifest(files, everywhere, version).topologies
         else:
             self.loaded = load_files({f"{name}.conf": text.encode() for name, text in files.items()})
         assert self.loaded.topology is not None
@@ -83,9 +83,10 @@ class Predicted:
         return inside and not any(self.sets.matches(topic_filter, topic) for topic_filter in found.topics.outside)
 
 
-def _by_manifest(files: Mapping[str, str], everywhere: Sequence[str]) -> Opened:
+def _by_manifest(files: Mapping[str, str], everywhere: Sequence[str], version: str) -> Opened:
+    stated = f", version: {version}" if version else ""
     lines = ["momlint: 1", "brokers:"]
-    lines += [f"  {name}: {{config: {name}.conf}}" for name in files]
+    lines += [f"  {name}: {{config: {name}.conf{stated}}}" for name in files]
     lines += ["subscriptions:"]
     lines += [f'  - {{at: {name}, filter: "{topic_filter}"}}' for name in files for topic_filter in everywhere]
     with tempfile.TemporaryDirectory() as folder:

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.brokers.nats import observe, on_loopback
+from tests.brokers.nats import nats_version, observe, on_loopback
 from tests.brokers.predicted import Predicted
 from tests.brokers.processes import program, refusal, running
 from tests.readers.products.told import verdict
@@ -53,7 +53,7 @@ def random_overlay(seed: int) -> tuple[dict[str, str], int]:
 
 def agree(files: dict[str, str], links: int, folder: Path) -> None:
     texts, ports = on_loopback(files)
-    predicted = Predicted(texts, SUBSCRIBED)
+    predicted = Predicted(texts, SUBSCRIBED, version=nats_version())
     assert not {"MOM802", "MOM810", "MOM813"}.intersection(predicted.problems)
     expected = {
         (name, topic): predicted.copies(name, topic) for name in predicted.names for topic in predicted.topics()

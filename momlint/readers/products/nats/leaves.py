@@ -7,6 +7,7 @@ With ``hub: true``, the server that accepts the connection is the leaf node.
 
 ``deny_imports`` and the ``subscribe.deny`` of the hub's user block subjects from the hub. Once a client of the leaf
 subscribes to a wildcard that covers one of the denied subjects, the server blocks all of them in both directions.
+Releases 2.14.10 and 2.15.3 correct that, in ``loadMsgDenyFilterIfNeeded``.
 """
 
 from __future__ import annotations
@@ -106,6 +107,12 @@ class _Remote(NamedTuple):
     def incoming(self) -> SubjectRule:
         """Return the subjects that may travel from the hub to the leaf node."""
         return SubjectRule(deny=tuple(self.leaf.denied_in)).both(self.user.permissions.subscribe.moved(self.leaf.at))
+
+    @property
+    def may_block_exports(self) -> bool:
+        """Return whether the server's release can apply the denied imports to the messages that it sends."""
+        version = server_of(self.broker).version
+        return not (version.at_least(2, 15, 3) or (version.at_least(2, 14, 10) and not version.at_least(2, 15)))
 
     def forwards(self, subject: str) -> bool:
         """Return whether a subscription is forwarded to the hub."""
@@ -227,7 +234,7 @@ class _Leaves:
                 guarantees=frozenset({TLS} if leaf.tls else ()),
                 kind=None if leaf.is_hub else "leaf",
                 bridge=bridge,
-                assumes=(LEARNT,) if hubs.learnt and self.linker.manifest.declares_failures else (),
+                assumes=tuple(self.assumptions(remote, hubs, outward=outward)),
                 wiring=Wiring(
                     "leaf connection", wire, variants=tuple(variants), refuses=self.refused(remote, outward=outward)
                 ),
@@ -316,13 +323,25 @@ class _Leaves:
         """Return the filters of a link. A wildcard subscription can make the outward one block the denied imports."""
         if not outward:
             return tuple(remote.incoming.filters(remote.leaf.at))
-        filters, denied = remote.outgoing.filters(remote.leaf.at), remote.incoming.deny
-        subscribed = self.subscriptions(remote, set()) if denied else ()
-        wildcards = (subject for subject in subscribed if is_wild(subject) and remote.forwards(subject))
-        if any(covers(wildcard, denial.text) for wildcard in wildcards for denial in denied):
-            blocking = (Filter(subject.text, "", "", subject.at, denied=True) for subject in denied)
+        filters = remote.outgoing.filters(remote.leaf.at)
+        if remote.may_block_exports and self.covers_denied_import(remote):
+            blocking = (Filter(subject.text, "", "", subject.at, denied=True) for subject in remote.incoming.deny)
             filters = reachable([*blocking, *filters])
         return tuple(filters)
+
+    def covers_denied_import(self, remote: _Remote) -> bool:
+        """Return whether a leaf node forwards a wildcard subscription that covers one of its denied imports."""
+        denied = remote.incoming.deny
+        subscribed = self.subscriptions(remote, set()) if denied else ()
+        wildcards = (subject for subject in subscribed if is_wild(subject) and remote.forwards(subject))
+        return any(covers(wildcard, denial.text) for wildcard in wildcards for denial in denied)
+
+    def assumptions(self, remote: _Remote, hubs: _Hubs, *, outward: bool) -> Iterator[str]:
+        """Yield the conditions under which one link of a remote delivers."""
+        if hubs.learnt and self.linker.manifest.declares_failures:
+            yield LEARNT
+        if outward and not server_of(remote.broker).version.numbers and self.covers_denied_import(remote):
+            yield "leaf-release"
 
     def subscriptions(self, remote: _Remote, seen: set[tuple[str, str]]) -> list[str]:
         """Return the subscriptions at a remote's server and at the leaf nodes below it, except at the `seen` ones."""

@@ -203,7 +203,7 @@ def test_deny_imports_can_also_block_exports(
     published = [f"{{at: spoke, filter: {subject}}}" for subject in ("a.b", "a.c", "b")]
     manifest = tmp_path / "manifest.yaml"
     manifest.write_text(
-        "momlint: 1\nbrokers: {hub: {config: hub.conf}, spoke: {config: spoke.conf}}\n"
+        "momlint: 1\nbrokers: {hub: {config: hub.conf}, spoke: {config: spoke.conf, version: 2.9.10}}\n"
         f"subscriptions: [{', '.join(wanted)}]\npublications: [{', '.join(published)}]\n"
     )
     missed = {
