@@ -30,6 +30,7 @@ from momlint.readers.products.rabbitmq.nodes.node_facts import read_facts
 from momlint.readers.products.rabbitmq.nodes.node_identity import read_identity
 from momlint.readers.products.rabbitmq.nodes.setting_checks import refused_settings
 from momlint.readers.products.rabbitmq.nodes.start_faults import start_faults
+from momlint.readers.products.rabbitmq.objects.deprecated_features import PERMIT, FeatureSettings
 from momlint.readers.products.rabbitmq.objects.users import OTHER_RIGHTS
 from momlint.readers.products.rabbitmq.reader import load_inputs
 from momlint.readers.products.rabbitmq.reading.prerequisites import (
@@ -104,6 +105,7 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
     inputs = inputs._replace(
         has_other_rights=_has_other_rights(startup, settings, erlang),
         has_client_defaults=not config.is_exhaustive or config.erlang_sets("amqp(?:10)?_client"),
+        features=_feature_settings(config),
     )
     load_inputs(broker, inputs)
     definitions = rabbit(broker).definitions
@@ -157,6 +159,12 @@ def _add_hop_facts(broker: BrokerBuilder, config: NodeConfig, loading: Loading, 
         limit = SizeLimit(int(setting.value), broker.at(setting), "max_message_size")
         rabbit(broker).inputs = rabbit(broker).inputs._replace(size_limit=limit)
         broker.nodes = [vhost._replace(size_limit=limit) for vhost in broker.nodes]
+
+
+def _feature_settings(config: NodeConfig) -> FeatureSettings:
+    values = {key: setting.value for key, setting in config.settings.items() if key.startswith(PERMIT)}
+    has_other_settings = config.has_unread_line or config.erlang_sets("permit_deprecated_features")
+    return FeatureSettings(values, is_exhaustive=config.is_exhaustive and not has_other_settings)
 
 
 def _has_other_rights(startup: ScriptLaunch, settings: Mapping[str, Sourced], erlang: list[Sourced]) -> bool:

@@ -19,6 +19,7 @@ from momlint.readers.products.rabbitmq.linking.clients import admit_clients, att
 from momlint.readers.products.rabbitmq.linking.cluster_names import check_cluster_names
 from momlint.readers.products.rabbitmq.linking.cluster_routes import ClusterRoutes
 from momlint.readers.products.rabbitmq.linking.crossings import crossing_route, forget_crossing_addresses
+from momlint.readers.products.rabbitmq.linking.denied_shovels import check_denied_shovels
 from momlint.readers.products.rabbitmq.linking.forwarding import Forwarding
 from momlint.readers.products.rabbitmq.linking.other_uris import report_other_uris
 from momlint.readers.products.rabbitmq.linking.peers import (
@@ -76,6 +77,7 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
 
     # Run the checks that need the routing, and record what later checks need.
     check_queue_delivery(forwarding)
+    check_denied_shovels(wiring)
     _check_vhosts(forwarding, has_links=has_links)
     for cluster in wiring.nodes.values():
         _share_users(cluster)

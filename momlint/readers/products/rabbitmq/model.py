@@ -33,6 +33,7 @@ from momlint.readers.products.rabbitmq.objects.declarations import (
     Upstream,
     Vhost,
 )
+from momlint.readers.products.rabbitmq.objects.deprecated_features import Denial, FeatureSettings
 from momlint.source.files import File
 from momlint.source.gaps import is_unread
 from momlint.source.origin import Sourced
@@ -188,6 +189,11 @@ class RabbitInputs(NamedTuple):
     size_limit: SizeLimit | None = None
     #: The `ReaderContext.kept` of each node.
     kept: Sequence[Table] = ()
+    features: FeatureSettings = FeatureSettings()
+
+    def denial(self, feature: str) -> Denial | None:
+        """Return why the node denies a deprecated feature. The version of an export does not count."""
+        return self.features.denial(feature, self.context.version)
 
 
 @dataclass(slots=True)

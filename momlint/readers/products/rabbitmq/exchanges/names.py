@@ -20,6 +20,11 @@ _V1_ADDRESS: Final = re.compile(
 )
 
 
+def is_direct_reply(queue: str) -> bool:
+    """Return whether a name stands for the channel of a requester. It is no queue, so no policy applies to it."""
+    return f"{queue}.".startswith("amq.rabbitmq.reply-to.")
+
+
 def name_of(end: RabbitTerminus) -> str:
     """Return the name under which a shovel's end attaches."""
     if end.protocol == "amqp10":

@@ -22,6 +22,7 @@ from momlint.readers.products.rabbitmq.linking.forwarding import Forwarding
 from momlint.readers.products.rabbitmq.linking.peers import TerminusUse, VhostId, Wiring
 from momlint.readers.products.rabbitmq.model import RabbitTerminus, rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import EXPORT
+from momlint.readers.products.rabbitmq.objects.deprecated_features import V1_ADDRESSES
 from momlint.source.gaps import Effect
 
 
@@ -105,6 +106,10 @@ def _use(wiring: Wiring, request: AttachmentRequest) -> TerminusUse | Unattached
     is_old = version.source != EXPORT and not version.at_least(4)
     if is_old and request.protocol == "amqp10" and V2_ADDRESS.fullmatch(request.name):
         return Unattached(phrase("address-needs-version", address=request.name, name=name))
+    denial = rabbit(broker).inputs.denial(V1_ADDRESSES)
+    if denial and request.protocol == "amqp10" and not V2_ADDRESS.fullmatch(request.name):
+        what = phrase("version-1-address", address=request.name)
+        return Unattached(phrase("link-feature-denied", name=name, what=what, why=denial.reason))
     spot = _vhost(wiring, broker, request)
     vhost = wiring.vhost(spot)
     if vhost is None:

@@ -6,14 +6,17 @@ A federated queue pulls messages only for a client or a shovel. Another federati
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+from itertools import product
 
 from momlint.base.phrasing import phrase
 from momlint.base.search import shortest_paths
+from momlint.model.network.peers import ManifestQueue
 from momlint.model.network.queues import has_unread_routes
+from momlint.readers.products.rabbitmq.exchanges.names import is_direct_reply
 from momlint.readers.products.rabbitmq.exchanges.routing import Entry
 from momlint.readers.products.rabbitmq.linking.forwarding import Forwarding, ForwardingStep
-from momlint.readers.products.rabbitmq.linking.peers import VhostId
+from momlint.readers.products.rabbitmq.linking.peers import VhostId, Wiring
 
 
 def check_queue_delivery(forwarding: Forwarding) -> None:
@@ -21,6 +24,9 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
     wiring = forwarding.wiring
     for queue, vhost_ids in wiring.declared_queues():
         wiring.linker.checked_queues[queue] = None
+        if is_direct_reply(queue.name):
+            _check_direct_replies(wiring, queue, vhost_ids)
+            continue
         if any(map(has_unread_routes, wiring.brokers)):
             continue
         steps = forwarding.steps()
@@ -46,6 +52,18 @@ def check_queue_delivery(forwarding: Forwarding) -> None:
             message = phrase("federated-queue-unreachable", queue=queue.name, producer=producer, consumer=consumer)
             broker.report("MOM803", at, message, help_, label="the queue stops here", about={"queue": queue.name})
             break
+
+
+def _check_direct_replies(wiring: Wiring, queue: ManifestQueue, vhost_ids: Mapping[str, VhostId]) -> None:
+    """Report the first producer whose replies would have to cross a link."""
+    for producer, consumer in product(queue.producers, queue.consumers):
+        if vhost_ids[producer] != vhost_ids[consumer]:
+            broker = wiring.leaders[vhost_ids[consumer].broker or ""]
+            message = phrase("direct-reply-stays-local", queue=queue.name, producer=producer, consumer=consumer)
+            help_ = "send the replies to a declared queue, and federate or shovel that queue"
+            label = "the replies do not arrive here"
+            broker.report("MOM803", broker.nodes[0].at, message, help_, label=label, about={"queue": queue.name})
+            return
 
 
 def _paths(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from operator import itemgetter
 
+from momlint.readers.products.rabbitmq.exchanges.names import is_direct_reply
 from momlint.readers.products.rabbitmq.linking.peers import ResolvedFederation, VhostId, Wiring
 from momlint.readers.products.rabbitmq.objects.declarations import BUILT_IN, RabbitQueue, Vhost
 from momlint.readers.products.rabbitmq.reading.definitions import with_policies
@@ -75,7 +76,7 @@ def _federates(wiring: Wiring, pull: ResolvedFederation, name: str, *, is_used: 
 
 
 def _possible_kinds(vhost: Vhost, kind: str, name: str) -> tuple[str, ...]:
-    """Return the ``apply-to`` types that an object may have, or nothing if the virtual host declares it."""
+    """Return the ``apply-to`` types that an object may have, or nothing if it is declared or is no object."""
     if kind == "queue":
-        return () if name in vhost.queues else ("classic_queues", "quorum_queues")
+        return () if name in vhost.queues or is_direct_reply(name) else ("classic_queues", "quorum_queues")
     return () if name in vhost.exchanges and vhost.exchanges[name].declared else ("exchanges",)

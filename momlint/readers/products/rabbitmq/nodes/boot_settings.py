@@ -54,6 +54,7 @@ _SAFE: Final = {
     r"consumer_timeout|collect_statistics_interval": "[1-9][0-9]{3,9}",
     r"tcp_listen_options\.backlog": _POSITIVE,
     r"tcp_listen_options\.(?:nodelay|keepalive)": _BOOLEAN,
+    r"deprecated_features\.permit\.(?:transient_nonexcl_queues|queue_master_locator|amqp_address_v1)": "true",
     r"default_queue_type": "classic|quorum",
     r"queue_(?:leader|master)_locator": "client-local",
     r"cluster_partition_handling": "ignore|autoheal|pause_minority",

@@ -113,6 +113,8 @@ class RabbitQueue(NamedTuple):
     durability: Durability = KEPT
     #: It is None if the queue's declaration is not among the broker's own definitions.
     replication: QueueReplication | None = None
+    #: Whether a static shovel declares the queue for its own connection only.
+    is_exclusive: bool = False
 
     @property
     def expires(self) -> bool:

@@ -9,6 +9,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
 from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.rabbitmq.objects.declarations import EXPORT
 from momlint.readers.products.rabbitmq.objects.settings import refuse
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
 from momlint.source.template_variables import unknown_names
@@ -50,6 +51,9 @@ def check_queue_arguments(arguments: JsonObject, queue_type: str, version: Versi
         refuse(broker, at, phrase("dead-letter-key-alone"), "add `x-dead-letter-exchange`, or set both in a policy")
     elif arguments.string("x-expires") == "0":
         refuse(broker, arguments.key("x-expires").at, phrase("zero-expires"), "remove it to keep the queue")
+    elif arguments.string("x-queue-version") == "1" and version.numbers >= (4, 3) and version.source != EXPORT:
+        # The release notes also list `x-queue-mode`, but the source of 4.3.0 and 4.3.5 accepts it.
+        refuse(broker, arguments.key("x-queue-version").at, phrase("removed-queue-version"), "remove the argument")
     elif (stated := arguments.unchecked("x-queue-type")) and _is_unknown_type(stated.text):
         message = phrase("unknown-type", kind="queue", name=stated.text[:80])
         refuse(broker, stated.at, message, "write `classic`, `quorum` or `stream`")

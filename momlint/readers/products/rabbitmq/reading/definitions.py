@@ -15,7 +15,6 @@ from momlint.model.facts.durability import worst
 from momlint.model.facts.forwarding import FEDERATION_HOPS
 from momlint.model.network.locations import At, Token
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.rabbitmq.model import RabbitInputs
 from momlint.readers.products.rabbitmq.objects.bindings import ignored_header
 from momlint.readers.products.rabbitmq.objects.boot_definitions import check_import
@@ -33,6 +32,7 @@ from momlint.readers.products.rabbitmq.objects.declarations import (
     UpstreamSetMember,
     Vhost,
 )
+from momlint.readers.products.rabbitmq.objects.deprecated_features import MASTER_LOCATOR, TRANSIENT_QUEUES
 from momlint.readers.products.rabbitmq.objects.refused_arguments import (
     check_exchange_type,
     check_operator_policy,
@@ -93,7 +93,7 @@ def read_definitions(broker: BrokerBuilder, inputs: RabbitInputs) -> RabbitDefin
     """Return the declarations that the files and requests leave. Report invalid ones."""
     store = replay(broker, inputs)
     queue_type = inputs.queue_type or ("" if inputs.vhost is None else "classic")
-    definitions = _Definitions(store, inputs.context, queue_type).read()
+    definitions = _Definitions(store, inputs, queue_type).read()
     for vhost in definitions.vhosts.values():
         if definitions.open:
             assume_bound_exchanges(vhost)
@@ -112,7 +112,9 @@ class _Definitions:
     type, and is empty if the node's configuration is unknown.
     """
 
-    def __init__(self, store: DefinitionStore, context: ReaderContext, queue_type: str) -> None:
+    def __init__(self, store: DefinitionStore, inputs: RabbitInputs, queue_type: str) -> None:
+        context = inputs.context
+        self.inputs = inputs
         self.store = store
         self.broker = store.document.broker
         self.found = RabbitDefinitions(
@@ -213,6 +215,21 @@ class _Definitions:
         replication = replication_of(arguments, None if is_imported else entry.unchecked("type"), entry)
         durability = worst(queue.durability, declared_durability(entry, queue))
         vhost.queues[name.text] = queue._replace(durability=durability, replication=replication)
+        if replication.transient:
+            self.check_feature(TRANSIENT_QUEUES, replication.transient.at, phrase("shared-transient-queue"))
+        if arguments is not None:
+            self.check_locator(arguments, "x-queue-master-locator")
+
+    def check_locator(self, settings: JsonObject, key: str) -> None:
+        if key in settings:
+            self.check_feature(MASTER_LOCATOR, settings.key(key).at, phrase("deprecated-key", key=key))
+
+    def check_feature(self, feature: str, at: At, what: str) -> None:
+        """Report a declaration that uses a deprecated feature, if the node denies it."""
+        denial = self.inputs.denial(feature)
+        if denial is not None:
+            message = phrase("feature-denied", what=what, why=denial.reason)
+            self.broker.report("MOM813", at, message, denial.advice, doubt=denial.doubt)
 
     def binding(self, vhost: Vhost, entry: JsonObject) -> None:
         """Add a binding to `vhost`. A binding with an unknown routing key is kept only if `widen` is set."""
@@ -271,6 +288,7 @@ class _Definitions:
             return None
         if not self.checks.policy(definition):
             return None
+        self.check_locator(definition, "queue-master-locator")
         if isinstance(definition.table, JsonTable) and not definition.table:
             message = phrase("incomplete-policy", name=name.text, missing="key in its definition")
             refuse(self.broker, definition.at, message, "add a key, or remove the policy")

@@ -153,6 +153,7 @@ class _Declarations:
                 self.vhost.queues[name.text] = queue._replace(
                     durability=worst(queue.durability, declared_durability(flags, queue)),
                     replication=replication_of(arguments, flags=flags),
+                    is_exclusive=flags.string("exclusive") != "false",
                 )
             elif method.value == "exchange.declare":
                 self._exchange(fields, arguments)
