@@ -7,6 +7,7 @@ on the size of the input, so the same input always gives the same answer.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -18,7 +19,7 @@ from momlint.base.faults import FaultTrait, fault_of, traits_in
 from momlint.base.phrasing import fields_of, phrase, reason_of
 from momlint.findings import Finding, Related
 from momlint.lint.moving import moved
-from momlint.lint.near_misses import TOPOLOGY_SWITCHES, Clues, Line, NearMiss, NearMisses
+from momlint.lint.near_misses import TOPOLOGY_SWITCHES, Clues, Line, NearMiss, NearMisses, Replacement
 from momlint.lint.required_lines import required_lines
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.comparison import UNDELIVERED, Route, routes_of, undelivered_routes
@@ -52,6 +53,9 @@ _EFFORT = 10
 _MAX_TRIALS, _MAX_IN_GROUP = 120, 16
 #: An edit that adds one of these findings breaks or hides the input, so it proves nothing.
 _BREAKING: Final = ("MOM1", "MOM808", "MOM813", "MOM814", "MOM815", "MOM816", "MOM9")
+#: What follows a word in the key of a setting.
+_REST_OF_KEY: Final = re.compile(r"""[\w.>-]*["']?\s*(?:=|:(?![\w/]))""")
+_MEANINGLESS: Final = "qzxqzx"
 
 
 class EditedInput:
@@ -274,10 +278,24 @@ class Corrector:
             return wider
         if causes and wider:
             return wider
+        if edit.kind == "spelling" and self._only_hides_word(edit, outcome, delivers):
+            return None
         edit = edit._replace(wider=wider.edit if wider else None)
         replaces_name = edit.kind == "spelling" and not self.near_misses.is_stray(*edit.replacements[0][1:])
         remaining = len(undelivered_routes(outcome.faults))
         return Correction(edit, causes, remaining, edit.line in self.required, replaces_name)
+
+    def _only_hides_word(self, edit: NearMiss, outcome: Outcome, delivers: Callable[[EditedInput], bool]) -> bool:
+        """Return whether a meaningless word in a key has the same `outcome`. The edit then makes a setting unread."""
+        span, old, _ = edit.replacements[0]
+        file, number = edit.line
+        if not _REST_OF_KEY.match(self._texts[file][number - 1], span.end.column - 1):
+            return False
+        control = self._trial(edit._replace(replacements=(Replacement(span, old, _MEANINGLESS),)))
+        if control is None or not delivers(control) or control.outcome is None:
+            return False
+        has_same_assumptions = control.outcome.result.proof.assumed == outcome.result.proof.assumed
+        return has_same_assumptions and not control.outcome.compared_with(outcome).added
 
     def _trial(self, edit: NearMiss | None) -> EditedInput | None:
         """Read the input after an edit. Return None if it cannot be read, or the trials are used up."""

@@ -212,7 +212,13 @@ class NearMisses:
             (old, new)
             for old, new in pairs
             if self.count(old) <= _RARE and self._is_likely(old, new) and _resembles(old, new)
+            if not self._differ_by_convention(old, new)
         }
+
+    def _differ_by_convention(self, old: str, new: str) -> bool:
+        """Return whether two words differ only because one is part of a variable, as in ``SASL_JAAS_CONFIG``."""
+        capitals = old.upper()
+        return {old, new} == {capitals, old.lower()} and self._in_compounds[capitals] == self.count(capitals)
 
     @cached_property
     def _switched(self) -> list[tuple[NearMiss, set[str]]]:
