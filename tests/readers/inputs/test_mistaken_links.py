@@ -1,5 +1,7 @@
 """The address of a link is a fault if it evidently means another broker of its project, and misses it."""
 
+from pathlib import Path
+
 import pytest
 import yaml
 
@@ -108,3 +110,10 @@ def test_a_broken_link_between_two_projects_fails_its_route(names, port, state):
         write({"compose.yaml": project, "m.conf": config}, name.partition("/")[0])
     write({"topology.yaml": REQUIRED.replace("ferry", names[0]).replace("harbour", names[1])})
     assert [requirement.state for requirement in check().verdict.requirements] == [state]
+
+
+@pytest.mark.parametrize(("host", "expected"), [("port-uk", []), ("port-usa", []), ("prot-us", ["no-such-host"])])
+def test_a_sibling_is_no_typing_error(host, expected):
+    write_compose(f"{host}:1884")
+    write({"compose.yaml": Path("compose.yaml").read_text().replace("harbour:", "port-us:")})
+    assert reasons(check()) == expected

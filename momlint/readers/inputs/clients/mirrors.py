@@ -2,7 +2,7 @@
 
 One rule differs. The broker beside an application is evidently the one that a wrong address means. A mirror uses
 several clusters, and one of them often runs elsewhere. So a name that leads nowhere is a fault only if the files have a
-cluster that the mirror does not use for another end.
+cluster that the mirror does not use for another end. It is an error only if it is nearly the name of that cluster.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 
 from momlint.base.hosts import DOCKER_HOST, is_loopback
 from momlint.base.phrasing import reason_of
-from momlint.base.spelling import is_slip
+from momlint.base.spelling import differ_in_number, is_misspelling, is_near
 from momlint.model.network.addresses import read_address
 from momlint.model.network.applications import Application, LinkSession, as_client, link_sessions
 from momlint.model.network.locations import TOP
 from momlint.model.network.peers import PeerKey, Resolution
 from momlint.readers.inputs.addresses.cluster_servers import ClusterPeers
 from momlint.readers.inputs.addresses.dials import Dial, Purpose
-from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, runs_in_container
+from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, NetworkEnd, runs_in_container
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.clients.reaches import Reach, advertised_by, advertised_reaches, reaches_of
 from momlint.readers.inputs.paths.ends import client_end
@@ -51,7 +51,7 @@ def with_mirror_paths(peers: ClusterPeers, servers: Sequence[BrokerEndpoint], re
             used = {key for other in by_node if other is not client for key in reached[other]}
             client.other_brokers = {server for key in used for server in clusters[key]}
             own_reaches = [*reaches_of(client, index, repository)]
-            reaches += (*own_reaches, *advertised_reaches(client, own_reaches, advertised, index))
+            reaches += (*map(_with_doubt, own_reaches), *advertised_reaches(client, own_reaches, advertised, index))
         # Many manifests may share a namespace, so a pod that reaches no cluster may belong to other ones.
         is_placed = any(reached[client] for client in by_node)
         inside = [reach for reach in reaches if not _may_lead_outside(reach, is_placed=is_placed)]
@@ -107,10 +107,35 @@ def _may_lead_outside(reach: Reach, *, is_placed: bool) -> bool:
     if not (path.may_be_elsewhere or is_stranger):
         return False
     _, host, _ = reach.key
-    name = host.partition(".")[0]
     if is_loopback(host) or host in DOCKER_HOST:
         return False
-    return not any(name == other or is_slip(name, other) for other in reach.broker.service_names)
+    return not _nearly_names(host, reach.broker)
+
+
+def _with_doubt(reach: Reach) -> Reach:
+    """Add a doubt to an unknown host, if the only sign of a fault is a cluster that the mirror does not use."""
+    path = reach.resolution.path
+    if reach.key is None or reach.broker is None or path is None or path.doubt:
+        return reach
+    _, host, _ = reach.key
+    if reason_of(path.reason) not in ("no-such-host", "no-such-service") or _nearly_names(host, reach.broker):
+        return reach
+    advice = f"if the mirror should reach that broker, {path.advice}"
+    path = path._replace(advice=advice, doubt="a cluster outside the files has that name")
+    return reach._replace(resolution=reach.resolution._replace(path=path))
+
+
+def _nearly_names(host: str, server: NetworkEnd) -> bool:
+    """Return whether a host has the name of a server, apart from its domain and one typing error."""
+    name = host.partition(".")[0]
+    for known in server.service_names:
+        if name == known or is_misspelling(name, known):
+            return True
+        # Siblings differ in a number, a short word or a letter at one end.
+        has_same_ends = name[:1] == known[:1] and name[-1:] == known[-1:]
+        if name.isalnum() and has_same_ends and is_near(name, known, 1) and not differ_in_number(name, known):
+            return True
+    return False
 
 
 def _resolutions(reaches: Sequence[Reach], named: Mapping[PeerKey, Resolution]) -> dict[PeerKey, Resolution]:

@@ -12,7 +12,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from momlint.base.hosts import is_loopback
-from momlint.base.spelling import is_slip
+from momlint.base.spelling import is_misspelling, is_slip
 from momlint.model.network.peers import Resolution
 from momlint.readers.inputs.addresses.dials import Answer, Dial, Purpose
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, NetworkEnd, runs_in_container
@@ -126,4 +126,6 @@ def _fits(link: BrokerEndpoint, other: PackagedBroker, host: str, port: int) -> 
     broker, name = other.endpoint, host.partition(".")[0]
     if port not in broker.ports or not link.broker.family.connects_to(broker.broker.family):
         return False
-    return is_loopback(host) or any(name == known or is_slip(name, known) for known in broker.service_names)
+    if is_loopback(host) or name in broker.service_names:
+        return True
+    return any(is_slip(name, known) and is_misspelling(name, known) for known in broker.service_names)
