@@ -23,6 +23,10 @@ verdict:
       refutes: [links]
       doubts: [delivery]
       link: broken
+    target-size-limit:
+      refutes: [links]
+      doubts: [delivery]
+      link: doubted
     writes-to-source:
       refutes: [links]
       doubts: [delivery]
@@ -50,6 +54,7 @@ why: >-
   It reports an ActiveMQ network connector whose `failover:` list lacks `maxReconnectAttempts=0`.
   It reports an EMQX action whose topic uses `${topic}`, if the rule does not select that field.
   It reports a link or a broker whose size limit is below the limit of the brokers before and after it.
+  It reports a mirror's target that takes smaller records than its source and its producer.
   On AWS, it reports a dead-letter queue whose policy, key or FIFO settings refuse its sender, and a function's failure
   target that gets nothing because the function only polls.
 remedy: >-

@@ -8,6 +8,8 @@ verdict:
   fault: configuration error
   doubts: [client-access]  # MOM504 reports each requirement that needs such a store.
   by_reason:
+    mirror-ends:
+      doubts: [client-access, delivery]
     transactions-fail:
       doubts: [client-access, delivery]
 why: >-

@@ -158,6 +158,8 @@ class Store(NamedTuple):
     holds_nothing: bool = False
     #: Why it may exist although the product refuses its declaration, as a clause that follows "unless".
     doubt: str = ""
+    #: Whether a mirror ends if the product refuses it.
+    ends_mirror: bool = False
     #: Set if the product can deal its copies to racks.
     racks: Racks | None = None
     #: The `holders` of each partition, if the configuration assigns different ones.

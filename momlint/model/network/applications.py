@@ -90,13 +90,16 @@ class ClientSession(NamedTuple):
 class LinkSession(NamedTuple):
     """A session that the route with the id `route` needs at the node with the key `node`, as a mirror's flow does."""
 
-    route: str
+    #: None if the process ends without the session, so that all its routes need it.
+    route: str | None
     node: str
     session: ClientSession
     #: Whether it reads or writes the route's messages. It is empty for a session that only supports the route.
     direction: Direction = ""
     #: Whether it only creates the topics at its node, so that the messages may arrive without it.
     only_creates: bool = False
+    #: Why it exists, if no setting shows that. The help of a finding starts with this clause.
+    purpose: str = ""
 
 
 def link_sessions(broker: Broker) -> list[LinkSession]:

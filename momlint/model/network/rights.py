@@ -86,6 +86,10 @@ class Login(NamedTuple):
     stops: RouteVia | None = None
     #: Why the user may have a right that the grants refuse, as a clause that follows "unless".
     doubt: str = ""
+    #: Whether a missing right stops all routes of its owner. The model keeps them.
+    ends_process: bool = False
+    #: As in `LinkSession`.
+    purpose: str = ""
 
     def extent(self, need: RequiredRight) -> Extent:
         """Return how much of a need the grants allow."""

@@ -104,6 +104,8 @@ def _impossible(cluster: Cluster, remotes: Remotes, needed: Mapping[Store, Relat
             advice = _advice_for_needs(cluster, store)
         if store._replace(doubt="") == cluster.transaction_store:
             message = phrase("transactions-fail", why=message)
+        elif any(faulty.ends_mirror for faulty in (store, *others)):
+            message = phrase("mirror-ends", why=message)
         related = [*_related(others, "has the same fault")]
         if _needs_more(store) and store.needs_setting and store.needs_setting.location != (file, span):
             related.insert(0, Related(*store.needs_setting.location, f"a write needs {store.needs} copies"))

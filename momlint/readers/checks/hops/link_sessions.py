@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Condition, Standing
-from momlint.model.network.applications import ClientSession, SettingsFault, as_client, link_sessions
+from momlint.model.network.applications import ClientSession, LinkSession, SettingsFault, as_client, link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.outcomes import ConditionOutcome, Subject
 from momlint.model.network.rights import RouteVia
@@ -27,13 +28,42 @@ _UNSHOWN: Final = [
 def session_outcomes(broker: Broker, remotes: Remotes) -> Iterator[tuple[Subject, ConditionOutcome]]:
     """Yield the outcomes of connecting and logging in for each route. A route needs all its sessions."""
     client, checked_ends = as_client(broker), set()
-    for own in link_sessions(broker):
+    sessions = link_sessions(broker)
+    for own in sessions:
+        if own.route is None:
+            continue
         checked_ends.add((own.route, own.node))
         for outcome in _outcomes(client, own.session, remotes):
             yield (broker.id, RouteVia(own.route, None)), _of_creator(outcome) if own.only_creates else outcome
+    shared = _process_outcomes(client, sessions, remotes)
     for link in broker.routes:
+        yield from (((broker.id, RouteVia(link.id, None)), outcome) for outcome in shared)
         if ((link.id, link.local.key) in checked_ends) != ((link.id, link.remote.key) in checked_ends):
             yield from (((broker.id, RouteVia(link.id, None)), outcome) for outcome in _UNSHOWN)
+
+
+def _process_outcomes(client: Broker, sessions: Sequence[LinkSession], remotes: Remotes) -> list[ConditionOutcome]:
+    """Return the faults of the sessions that all routes need, and one assumption for each condition."""
+    faults: list[ConditionOutcome] = []
+    assumed: dict[Condition, ConditionOutcome] = {}
+    of_routes: dict[str, list[LinkSession]] = defaultdict(list)
+    for own in sessions:
+        if own.route is not None:
+            of_routes[own.node].append(own)
+    for own in sessions:
+        if own.route is not None:
+            continue
+        connections = own.session.connections
+        # A route's session with the same settings has the same fault, which is reported once.
+        checked = next((other for other in of_routes[own.node] if other.session.connections == connections), own)
+        for outcome in _outcomes(client, checked.session, remotes):
+            problem = outcome.problem
+            if problem is not None:
+                help_ = f"{checked.purpose}; {problem.help}" if checked.purpose else problem.help
+                faults.append(outcome._replace(problem=replace(problem, help=help_)))
+            elif outcome.standing is Standing.ASSUMED:
+                assumed.setdefault(outcome.condition, outcome)
+    return [*faults, *assumed.values()]
 
 
 def _outcomes(client: Broker, session: ClientSession, remotes: Remotes) -> Iterator[ConditionOutcome]:

@@ -45,7 +45,12 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
 
         names, targets = link_flows(linker, mirrors)
         apply_acls(linker, mirrors, clusters)
-    linker.rename({**names, **name_clusters(brokers, names, peers)})
+    names = {**names, **name_clusters(brokers, names, peers)}
+    if any(route.size_limit for mirror in mirrors for route in mirror.routes):
+        from momlint.readers.products.kafka.mirrors.target_sizes import check_target_sizes
+
+        check_target_sizes(linker.brokers, names)
+    linker.rename(names)
     _report_idle_grants(linker, targets)
     for servers in clusters:
         check_cluster(servers, linker.by_id, peers)

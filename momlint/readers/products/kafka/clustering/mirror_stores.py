@@ -14,12 +14,14 @@ from typing import Final
 
 from momlint.base.regex import expression_in
 from momlint.model.facts.stores import Cluster, Store
+from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import link_id, location_of
 from momlint.model.network.model import Filter
 from momlint.model.network.network import Link, Network
+from momlint.readers.checks.certainty import doubt_about
 from momlint.readers.products.kafka.clustering.topics import ClusterReplication
-from momlint.readers.products.kafka.mirrors.flows import CreatedTopics, flows_of
-from momlint.readers.products.kafka.mirrors.globs import enclosing_glob
+from momlint.readers.products.kafka.mirrors.flows import CreatedTopics, IdleWorkers, flows_of, idle_workers_of
+from momlint.readers.products.kafka.mirrors.globs import glob_of
 from momlint.readers.products.kafka.model.servers import DEFAULT_FACTOR, ServerSetting
 
 #: Stands for a topic of any name.
@@ -30,6 +32,42 @@ _USE_DEFAULT_FACTOR: Final = -1
 
 def with_mirrors(cluster: Cluster, replication: ClusterReplication, network: Network) -> Cluster:
     """Return the cluster with the topics that mirrors create on it, and with the links that use each topic."""
+    return _with_idle_workers(_with_flows(cluster, replication, network), replication, network)
+
+
+def _with_idle_workers(cluster: Cluster, replication: ClusterReplication, network: Network) -> Cluster:
+    """Add the refused topics of the workers for unused flows. Each ends its process, and so stops all its flows.
+
+    The other topics of these workers are omitted, because a later outage of them stops no flow.
+    """
+    stores = {store.name: store for store in cluster.stores}
+    for mirror in network.brokers.values():
+        for workers in idle_workers_of(mirror):
+            if network.peers.name(mirror.id, workers.target) != cluster.name:
+                continue
+            for store in _refused_topics(mirror, workers, replication):
+                known = stores.setdefault(store.name, store)
+                if not known.is_topic and known.copies == 0 and not store.doubt:
+                    links = (link_id(network, mirror, route) for route in mirror.routes)
+                    stores[store.name] = known._replace(links=(*known.links, *links))
+    return cluster._replace(stores=tuple(stores.values()))
+
+
+def _refused_topics(mirror: Broker, workers: IdleWorkers, replication: ClusterReplication) -> Iterator[Store]:
+    for created in workers.creates:
+        store = _own_topic(created, _factor(mirror, created, replication), replication)
+        if store.copies == 0 and store.copies_setting is not None:
+            setting = store.copies_setting._replace(migration=workers.purpose)
+            doubt = doubt_about([mirror]) or workers.session.doubt
+            yield store._replace(copies_setting=setting, doubt=doubt, ends_mirror=True)
+
+
+def _own_topic(created: CreatedTopics, factor: ServerSetting, replication: ClusterReplication) -> Store:
+    store = replication.store(created.name, "mirror's own topic", factor.location, factor)
+    return store._replace(is_topic=False, save_interval=None)
+
+
+def _with_flows(cluster: Cluster, replication: ClusterReplication, network: Network) -> Cluster:
     links = [link for link in network.all_links() if _is_mirror(link) and cluster.name in (link.tail, link.head)]
     if not links:
         return cluster
@@ -64,11 +102,10 @@ def _created(link: Link, replication: ClusterReplication) -> Iterator[Store]:
     """Yield the topics that a flow creates on its target. The name of a remote topic may be a glob."""
     flow = next(flow for flow in flows_of(link.owner) if flow.route.id == link.route.id)
     for created in flow.creates:
-        factor = _factor(link, created, replication)
+        factor = _factor(link.owner, created, replication)
         is_own_topic = bool(created.name)  # An entry without a name stands for all remote topics.
         if is_own_topic:
-            store = replication.store(created.name, "mirror's own topic", factor.location, factor)
-            yield store._replace(is_topic=False, save_interval=None)
+            yield _own_topic(created, factor, replication)
             continue
         for entry in link.route.filters:
             if not entry.denied:
@@ -94,13 +131,12 @@ def _as_created(remote: Store, replication: ClusterReplication) -> Store:
 
 def _remote_name(entry: Filter) -> str:
     """Return a glob that covers the names that a filter's topics get on the target."""
-    expression = expression_in(entry.pattern)
-    return entry.add + (entry.pattern if expression is None else enclosing_glob(expression))
+    return entry.add + glob_of(entry.pattern)
 
 
-def _factor(link: Link, created: CreatedTopics, replication: ClusterReplication) -> ServerSetting:
+def _factor(mirror: Broker, created: CreatedTopics, replication: ClusterReplication) -> ServerSetting:
     """Return the replication factor with which a flow creates topics, located at the mirror's setting."""
-    factor = ServerSetting(created.factor, created.key, location_of(link.owner, created.at))
+    factor = ServerSetting(created.factor, created.key, location_of(mirror, created.at))
     if factor.number == _USE_DEFAULT_FACTOR:
         return factor._replace(text=replication.creation_default(DEFAULT_FACTOR).text)
     return factor

@@ -103,6 +103,16 @@ class MirrorFlow(NamedTuple):
     sessions: tuple[LinkSession, ...] = ()
 
 
+class IdleWorkers(NamedTuple):
+    """The workers that MirrorMaker starts for unused flows into `target`. The process ends if one cannot start."""
+
+    target: str
+    session: ClientSession
+    creates: tuple[CreatedTopics, ...]
+    #: As in `LinkSession`.
+    purpose: str
+
+
 @dataclass(slots=True)
 class MirrorFlows(Settings):
     """The enabled flows of a file. The process runs only those whose routes it also has."""
@@ -110,11 +120,17 @@ class MirrorFlows(Settings):
     flows: list[MirrorFlow]
     #: Whether API calls create the flows. No image or start script can then change their settings.
     are_requested: bool = False
+    idle_workers: Sequence[IdleWorkers] = ()
 
 
 def flows_of(broker: BrokerView) -> list[MirrorFlow]:
     """Return the flows that were read so far."""
     return broker.settings.flows if isinstance(broker.settings, MirrorFlows) else []
+
+
+def idle_workers_of(mirror: BrokerView) -> Sequence[IdleWorkers]:
+    """Return the workers of a mirror's unused flows."""
+    return mirror.settings.idle_workers if isinstance(mirror.settings, MirrorFlows) else ()
 
 
 def sessions_of(mirror: Broker) -> Iterator[LinkSession]:
@@ -127,6 +143,9 @@ def sessions_of(mirror: Broker) -> Iterator[LinkSession]:
         if flow.route.id in running:
             for own in flow.sessions:
                 yield own._replace(session=own.session._replace(doubt=doubt))
+    for workers in idle_workers_of(mirror):
+        session = workers.session._replace(doubt=doubt or workers.session.doubt)
+        yield LinkSession(None, workers.target, session, purpose=workers.purpose)
 
 
 class FlowClients(NamedTuple):

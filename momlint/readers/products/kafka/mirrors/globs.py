@@ -43,6 +43,12 @@ def _globs(node: Node) -> list[str] | None:
     return None
 
 
+def glob_of(pattern: str) -> str:
+    """Return a glob that covers the topics of a filter's pattern, which may hold a regular expression."""
+    expression = expression_in(pattern)
+    return pattern if expression is None else enclosing_glob(expression)
+
+
 def enclosing_glob(expression: str) -> str:
     """Return a glob that matches every name that the expression can match: its literal prefix, then ``*``."""
     prefix = re.match(r"\^?((?:(?:[\w-]|\\[.-])(?![*?{\\])|[\w-](?=\\[.dw-]))*)", expression)

@@ -71,11 +71,18 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
         subject = f"the command loads `{properties_path.value}`"
         broker.prerequisites.append(Prerequisite(broker.at(properties_path), subject, is_met=True))
     targets = startup.search(r"--clusters[ =]([^\n;&|]+)")
-    if targets is not None and not broker.is_unknown(targets.value, broker.at(targets), "`--clusters` option"):
-        # The process runs only the flows into these clusters.
-        aliases = [word.strip("\"'") for word in targets.value.split()]
-        broker.routes[:] = [route for route in broker.routes if route.remote.key in aliases]
+    if targets is not None:
+        _keep_targets(broker, targets)
     return startup.finish(broker, has_config=True)
+
+
+def _keep_targets(broker: BrokerBuilder, targets: Sourced) -> None:
+    """Apply ``--clusters``. The process runs only the flows and the workers that write to these clusters."""
+    aliases = [word.strip("\"'") for word in targets.value.split()]
+    if not broker.is_unknown(targets.value, broker.at(targets), "`--clusters` option"):
+        broker.routes[:] = [route for route in broker.routes if route.remote.key in aliases]
+    if isinstance(broker.settings, MirrorFlows):
+        broker.settings.idle_workers = [idle for idle in broker.settings.idle_workers if idle.target in aliases]
 
 
 def _is_configured_by_api(startup: ScriptLaunch) -> bool:

@@ -7,7 +7,6 @@ from collections.abc import Callable, Sequence
 from functools import cache
 
 from momlint.base.phrasing import phrase
-from momlint.base.regex import expression_in
 from momlint.model.facts.clients import Direction
 from momlint.model.network.applications import LinkSession, as_client, link_sessions
 from momlint.model.network.broker import Broker
@@ -16,7 +15,7 @@ from momlint.model.network.peers import Peers
 from momlint.model.network.rights import Login
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.kafka.access.accounts import ClusterAccounts
-from momlint.readers.products.kafka.mirrors.globs import covers, enclosing_glob
+from momlint.readers.products.kafka.mirrors.globs import covers, glob_of
 from momlint.readers.products.kafka.model.acls import READ, WRITE, need_of
 from momlint.readers.products.kafka.model.servers import KafkaServer
 from momlint.readers.products.linker import Linker
@@ -35,12 +34,13 @@ def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Seq
 
     for mirror in mirrors:
         builder, client = linker.by_id[mirror.id], as_client(mirror)
-        logins: dict[str, list[tuple[Login, Direction]]] = defaultdict(list)
+        logins: dict[str | None, list[tuple[Login, Direction]]] = defaultdict(list)
         for own in link_sessions(mirror):
             if login := _login(client, own, linker.peers, lambda server: accounts_of(cluster_of[server.id])):
                 logins[own.route].append((login, own.direction))
         permitted = [_permitted(builder, route, logins[route.id]) for route in builder.routes]
         builder.routes[:] = filter(None, permitted)
+        builder.logins += (login._replace(ends_process=True) for login, _ in logins[None] if login.missing)
 
 
 def _login(
@@ -64,6 +64,7 @@ def _login(
                 covers=covers,
                 meet=_overlap,
                 doubt=accounts.doubt or session.doubt,
+                purpose=own.purpose,
             )
     return None
 
@@ -106,8 +107,7 @@ def _denied(entry: Filter) -> Filter:
 
 def _names(entry: Filter, direction: Direction) -> str:
     """Return a glob for the topics of a filter, as the mirror reads or writes them."""
-    expression = expression_in(entry.pattern)
-    glob = enclosing_glob(expression) if expression else entry.pattern
+    glob = glob_of(entry.pattern)
     return entry.add + glob if direction == "writes" else glob
 
 

@@ -10,7 +10,8 @@ from typing import Final
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import most_alike
 from momlint.findings import Severity
-from momlint.model.network.applications import ClientSession
+from momlint.model.network.applications import ApplicationUse, ClientSession
+from momlint.model.network.hop_facts import SizeLimit
 from momlint.model.network.locations import TOP, At, Token
 from momlint.model.network.model import Node
 from momlint.readers.products.builder import BrokerBuilder
@@ -19,8 +20,15 @@ from momlint.readers.products.java_placeholders import fill
 from momlint.readers.products.kafka import is_connector
 from momlint.readers.products.kafka.mirrors.connect_api import connectors_in
 from momlint.readers.products.kafka.mirrors.connectors import add_connectors
-from momlint.readers.products.kafka.mirrors.flows import CreatedTopics, FlowClients, FlowReader
+from momlint.readers.products.kafka.mirrors.flows import (
+    CreatedTopics,
+    FlowClients,
+    FlowReader,
+    IdleWorkers,
+    MirrorFlows,
+)
 from momlint.readers.products.kafka.mirrors.sessions import ClientSettings, session_of, worker_uses
+from momlint.readers.products.kafka.mirrors.sizes import stated_limit
 from momlint.readers.products.kafka.mirrors.typed_values import check_flow_values, check_servers
 from momlint.readers.products.properties_syntax import JavaProperty, Value, read_properties
 from momlint.readers.products.refused_links import report_missing
@@ -38,6 +46,9 @@ _FLOW: Final = re.compile(r"(.+?)->(.+)\.([^.]+(?:\.[^>]*)?)")
 _HEARTBEAT_KEY: Final = re.compile(r"\.(?:emit\.)?heartbeats\.")
 #: The largest numbers of misspelt settings to report, and of clusters that a global `enabled` joins.
 _MAX_NOTES, _MAX_CLUSTERS = 20, 50
+_HEARTBEATS: Final = "emit.heartbeats.enabled"
+#: Earlier releases start a worker for every pair of clusters, even without heartbeats.
+_SKIPS_WORKERS_FROM: Final = (2, 7, 1)
 #: The settings that affect routing.
 _ROUTING_KEYS: Final = (
     "clusters",
@@ -85,6 +96,8 @@ class _Reader(FlowReader):
         clusters = self.read_clusters()
         for (source, target), at in self.mentioned_flows(clusters).items():
             self.flow(source, target, at, clusters)
+        if self.flows and not self.partial:
+            self.broker.settings_as(MirrorFlows).idle_workers = [*self.idle_workers(clusters)]
         self.report_misspellings(clusters)
         self.check_interceptors((key, setting.value) for key, setting in self.settings.items())
         # A global setting is read once for each flow.
@@ -169,12 +182,46 @@ class _Reader(FlowReader):
     def has_worker(self, flow: str, enabled: Value) -> bool:
         """Return whether MirrorMaker starts a worker for an enabled flow. This test does not trim values."""
         is_own = f"{flow}.enabled" in self.settings
-        if (is_own and enabled.text.lower() == "true") or self.is_true(flow, "emit.heartbeats.enabled"):
+        if (is_own and enabled.text.lower() == "true") or self.always_has_worker(flow) is not False:
             return True
         if is_own:
             message = phrase("enabled-with-space", flow=flow)
             self.broker.report("MOM805", enabled.at, message, "remove the white space", label="never used")
         return False
+
+    def always_has_worker(self, flow: str) -> bool | None:
+        """Return whether a flow gets a worker even if it is off, or None if that is unknown."""
+        heartbeats = self.value(flow, _HEARTBEATS)
+        if heartbeats is None or not self.context.version.at_least(*_SKIPS_WORKERS_FROM):
+            return True
+        return None if unknown_names(heartbeats.text) else heartbeats.text.lower() == "true"
+
+    def idle_workers(self, clusters: dict[str, Token]) -> Iterator[IdleWorkers]:
+        """Yield the workers of the unused flows into each cluster. They share the settings of that cluster."""
+        used = {flow.route.id for flow in self.flows}
+        aliases = list(clusters)[:_MAX_CLUSTERS]
+        for target, token in clusters.items():
+            unused = [source for source in aliases if source != target and f"{source}->{target}" not in used]
+            certain = [source for source in unused if self.always_has_worker(f"{source}->{target}")]
+            sources = certain or [source for source in unused if self.always_has_worker(f"{source}->{target}") is None]
+            session = self.worker_session(target)
+            if not sources or session is None:
+                continue
+            uses: list[ApplicationUse] = []
+            creates: list[CreatedTopics] = []
+            for source in sources:
+                # A worker can start without writing.
+                uses += (use for use in self.worker_needs(source, target, session.at) if use.direction == "reads")
+                creates += self.worker_topics(source, target, token.at, advised_prefix=f"{target}.")
+            session = session._replace(uses=tuple(uses), doubt="" if certain else "heartbeats are off")
+            yield IdleWorkers(target, session, tuple(creates), self.idle_purpose(sources[0], target))
+
+    def idle_purpose(self, source: str, target: str) -> str:
+        """Explain the worker of an unused flow, and how to avoid it."""
+        flow = f"{source}->{target}"
+        can_skip = self.context.version.at_least(*_SKIPS_WORKERS_FROM)
+        remedy = f"`{flow}.{_HEARTBEATS}` is `false`" if can_skip else f"`--clusters` omits `{target}`"
+        return f"the unused flow `{flow}` also gets a worker, which creates topics at `{target}`, unless {remedy}"
 
     def is_enabled(self, source: str, target: str, at: At, clusters: dict[str, Token]) -> bool:
         """Return whether a flow certainly runs. Report settings for a flow that cannot run."""
@@ -210,8 +257,16 @@ class _Reader(FlowReader):
         protocols = [self.settings.get(f"{alias}.security.protocol", shared) for alias in (source, target)]
         is_tls = all(protocol is not None and "SSL" in protocol.value.text.upper() for protocol in protocols)
         if read := self.read_flow(flow, source, target, place, is_tls=is_tls):
-            emits = any(self.is_true(name, "emit.heartbeats.enabled") for name in (flow, f"{target}->{source}"))
-            self.add_flow(read._replace(emits=emits), self.clients(source, target))
+            emits = any(self.is_true(name, _HEARTBEATS) for name in (flow, f"{target}->{source}"))
+            route = read.route._replace(size_limit=self.producer_limit(flow, target))
+            self.add_flow(read._replace(route=route, emits=emits), self.clients(source, target))
+
+    def producer_limit(self, flow: str, target: str) -> SizeLimit | None:
+        """Return the size limit that the file states for a flow's producer."""
+        for key in (f"{flow}.producer.override.max.request.size", f"{target}.producer.max.request.size"):
+            if value := self.written(key):
+                return stated_limit(value.text.strip(), value.at, key)
+        return None
 
     def clients(self, source: str, target: str) -> FlowClients:
         """Return the clients of a flow. MirrorMaker copies the settings of a cluster to each of its clients."""
@@ -226,10 +281,8 @@ class _Reader(FlowReader):
             return session_of(settings(*prefixes), self.namespace)
 
         producer = settings(f"{flow}producer.override.", f"{target}.producer.", f"{target}.", "")
-        if worker := session_of(settings(f"{target}.", ""), self.namespace):
-            names = (f"{source}-mm2", *(f"mm2-{use}.{source}.internal" for use in ("configs", "offsets", "status")))
-            uses = worker_uses(settings(f"{target}."), settings("", f"{target}."), names, worker.at)
-            worker = worker._replace(uses=uses)
+        if worker := self.worker_session(target):
+            worker = worker._replace(uses=self.worker_needs(source, target, worker.at))
         return FlowClients(
             consumer=client("source", source, "consumer"),
             producer=session_of(producer, self.namespace),
@@ -238,19 +291,41 @@ class _Reader(FlowReader):
             target_admin=client("target", target, "admin"),
         )
 
+    def worker_session(self, target: str) -> ClientSession | None:
+        """Return the session of any worker at a cluster."""
+        settings = ClientSettings(self.written, (f"{target}.", ""), is_complete=not self.partial)
+        return session_of(settings, self.namespace)
+
+    def worker_needs(self, source: str, target: str, at: At) -> tuple[ApplicationUse, ...]:
+        """Return the group and the topics that the worker of a flow uses."""
+        names = (f"{source}-mm2", *(f"mm2-{use}.{source}.internal" for use in ("configs", "offsets", "status")))
+        group = ClientSettings(self.written, (f"{target}.",))
+        storage = ClientSettings(self.written, ("", f"{target}."))
+        return worker_uses(group, storage, names, at)
+
     def written(self, key: str) -> Value | None:
         """Return the value of a whole key."""
         setting = self.settings.get(key)
         return None if setting is None else setting.value
 
     def created_topics(self, flow: str, source: str, target: str, place: At) -> Iterator[CreatedTopics]:
-        """Add the topics of the flow's Connect worker. A global setting overrides the target's own."""
+        """Add the topics of the flow's Connect worker."""
         yield from super().created_topics(flow, source, target, place)
+        yield from self.worker_topics(source, target, place)
+
+    def worker_topics(self, source: str, target: str, place: At, advised_prefix: str = "") -> Iterator[CreatedTopics]:
+        """Yield the topics of a flow's worker. A global setting overrides the target's own.
+
+        The advice about a default replication factor names the setting with `advised_prefix`.
+        """
+        storage = ClientSettings(self.written, ("", f"{target}."))
         for kind, topic in (("offset", "offsets"), ("config", "configs"), ("status", "status")):
             key = f"{kind}.storage.replication.factor"
-            name = next((name for name in (key, f"{target}.{key}") if name in self.settings), key)
+            name = next((name for name in (key, f"{target}.{key}") if name in self.settings), advised_prefix + key)
             value = self.settings[name].value if name in self.settings else None
-            yield self.created(f"mm2-{topic}.{source}.internal", name, value, "3", place)
+            stated = storage.get(f"{kind}.storage.topic")
+            topic_name = "" if stated is None else stated.text.strip()
+            yield self.created(topic_name or f"mm2-{topic}.{source}.internal", name, value, "3", place)
 
     def has_own_topics(self, flow: str) -> bool:
         return f"{flow}.topics" in self.settings

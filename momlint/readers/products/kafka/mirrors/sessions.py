@@ -37,6 +37,7 @@ _KEY_SOURCES: Final = (
 #: A value that is meant as a security protocol, such as ``TLS`` or ``SASL_PLAIN``.
 _PROTOCOL_WORDS: Final = re.compile(r"(?:(?:SASL|SSL|TLS|PLAIN|TEXT)[_-]?){1,3}")
 _DEFAULT_MECHANISM: Final = "GSSAPI"
+_MECHANISM_NAMES: Final = ("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "GSSAPI", "OAUTHBEARER")
 _MECHANISM: Final = re.compile(r"PLAIN(?:TEXT)?|SCRAM[\w-]*|GSSAPI|OAUTHBEARER|AWS_MSK_IAM")
 
 
@@ -94,7 +95,7 @@ def session_of(client: ClientSettings, namespace: str, servers: Setting | None =
         namespace=namespace,
         is_final=True,
         is_bound=True,
-        fault=None if stated is None else _protocol_fault(protocol, stated.at),
+        fault=None if stated is None else _protocol_fault(protocol, stated.at) or _mechanism_fault(client, protocol),
     )
 
 
@@ -153,6 +154,18 @@ def _login(client: ClientSettings, entry: Setting) -> Credentials:
         return UNKNOWN_CREDENTIALS
     login = login_in_entry(entry.text.strip())
     return UNKNOWN_CREDENTIALS if login.user is None and not login.is_malformed else login
+
+
+def _mechanism_fault(client: ClientSettings, protocol: str) -> SettingsFault | None:
+    """Return the fault of a SASL mechanism that is not in upper case. Kafka compares these names exactly."""
+    mechanism = client.get("sasl.mechanism")
+    if mechanism is None or not protocol.startswith("SASL_"):
+        return None
+    written = mechanism.text.strip()
+    if written.isupper() or written.upper() not in _MECHANISM_NAMES:
+        return None
+    why = phrase("client-value-malformed", name="sasl.mechanism", expected="in upper case")
+    return SettingsFault(mechanism.at, why, f"write `{written.upper()}`", "")
 
 
 def _protocol_fault(protocol: str, at: At) -> SettingsFault | None:

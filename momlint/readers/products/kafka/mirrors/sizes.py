@@ -15,13 +15,13 @@ CLUSTER_LIMIT: Final = "{end}.cluster.size.limit"
 WORKER_LIMIT: Final = "worker.size.limit"
 _OVERRIDE: Final = "producer.override.max.request.size"
 _PRODUCER_DEFAULT: Final = 1_048_576
-_BROKER_DEFAULT: Final = 1_048_588
+BROKER_DEFAULT: Final = 1_048_588
 
 
 def cluster_limit(broker: BrokerBuilder, config: Table, end: str) -> SizeLimit | None:
     """Return the limit of the ``source`` or ``target`` cluster, unless it is unknown or the default."""
     limit = _limit(broker, config.scalar(CLUSTER_LIMIT.format(end=end)), "message.max.bytes")
-    return None if limit is None or limit.size == _BROKER_DEFAULT else limit
+    return None if limit is None or limit.size == BROKER_DEFAULT else limit
 
 
 def producer_limit(broker: BrokerBuilder, config: Table, at: At) -> SizeLimit | None:
@@ -35,7 +35,11 @@ def producer_limit(broker: BrokerBuilder, config: Table, at: At) -> SizeLimit | 
 
 
 def _limit(broker: BrokerBuilder, stated: Scalar | None, setting: str) -> SizeLimit | None:
+    return None if stated is None else stated_limit(stated.value, broker.at(stated.sourced()), setting)
+
+
+def stated_limit(text: str, at: At, setting: str) -> SizeLimit | None:
     """Return the limit that a setting states, or None unless its value is a number of at most ten digits."""
-    if stated is None or not (stated.value.isascii() and stated.value.isdigit() and len(stated.value) <= 10):
+    if not (text.isascii() and text.isdigit() and len(text) <= 10):
         return None
-    return SizeLimit(int(stated.value), broker.at(stated.sourced()), setting)
+    return SizeLimit(int(text), at, setting)

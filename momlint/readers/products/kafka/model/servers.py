@@ -23,6 +23,7 @@ OFFSETS_FACTOR: Final = "offsets.topic.replication.factor"
 MIN_IN_SYNC: Final = "min.insync.replicas"
 AUTO_CREATE: Final = "auto.create.topics.enable"
 FLUSH_INTERVAL: Final = "log.flush.interval.messages"
+BROKER_LIMIT: Final = "message.max.bytes"
 VOTERS: Final = "controller.quorum.voters"
 CONTROLLERS: Final = "controller.quorum.bootstrap.servers"
 ZOOKEEPER: Final = "zookeeper.connect"
@@ -48,6 +49,7 @@ DEFAULTS: Final = {
     MIN_IN_SYNC: "1",
     AUTO_CREATE: "true",
     FLUSH_INTERVAL: "",
+    BROKER_LIMIT: "",  # It depends on the version.
     VOTERS: "",
     CONTROLLERS: "",
     ZOOKEEPER: "",
