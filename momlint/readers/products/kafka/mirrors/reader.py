@@ -182,7 +182,8 @@ class _Reader(FlowReader):
     def has_worker(self, flow: str, enabled: Value) -> bool:
         """Return whether MirrorMaker starts a worker for an enabled flow. This test does not trim values."""
         is_own = f"{flow}.enabled" in self.settings
-        if (is_own and enabled.text.lower() == "true") or self.always_has_worker(flow) is not False:
+        may_have_one = self.is_true(flow, _HEARTBEATS) or self.always_has_worker(flow)
+        if (is_own and enabled.text.lower() == "true") or may_have_one:
             return True
         if is_own:
             message = phrase("enabled-with-space", flow=flow)
