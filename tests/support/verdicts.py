@@ -27,6 +27,7 @@ def without_engines(json_report: str) -> str:
     """Blank the keys of a JSON report that depend on ``--engine``."""
     blanked = re.sub(r'"engines": \[[^\]]*\](,\s*"solver": "\w+")?', '"engines": []', json_report)
     blanked = re.sub(r',\s*"trusted": \[[^\]]*\]', "", blanked)
+    blanked = re.sub(r',\s*"decided_by_solver": true', "", blanked)
     return re.sub(r'"confirmed": \d+', '"confirmed": 0', blanked)
 
 

@@ -136,7 +136,9 @@ def test_tolerated_failures_need_no_colour_where_routes_heal(more: str, errors: 
 
 
 @pytest.mark.slow
-def test_a_specification_is_proved_only_for_the_declared_scenarios() -> None:
+def test_a_specification_is_proved_for_the_tolerated_failures_too() -> None:
     text = "momlint: 1\nbrokers: [a, b, c]\nlinks: [[a, b], [b, c], [c, a]]\ncolours: {green: []}\n"
     write({"topology.yaml": text + "specs: [{ctl: AF loc = dest}]\nfailures: {tolerate: single-broker}\n"})
-    assert "1 specification holds in normal operation and the declared scenarios" in verdict(check())
+    report = check()
+    assert "1 specification holds." in verdict(report)
+    assert report.verdict.limits == ()

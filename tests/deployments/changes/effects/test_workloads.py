@@ -39,7 +39,8 @@ def test_a_renamed_claim_template_is_refused():
 
 def test_discard_accepts_the_loss_of_a_broker():
     edits = {MANIFEST: RENAMED, "topology.yaml": "momlint: 1\nchanges:\n  discard: [rabbitmq]\n"}
-    assert check_change(BIKES, edits).findings == []
+    # The new topology file has no `deployment`, which gets a note.
+    assert [finding.code for finding in check_change(BIKES, edits).findings] == ["MOM857"]
 
 
 def service(added):
