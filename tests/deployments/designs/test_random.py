@@ -14,6 +14,11 @@ from tests.support.repositories import check, write
 pytestmark = pytest.mark.slow
 
 
+def without_replays(report):
+    """Return the findings, except the notes that the incoming bridges with a standby get in any version."""
+    return [finding for finding in report.findings if (finding.code, finding.severity) != ("MOM804", "note")]
+
+
 @pytest.mark.parametrize("kind", KINDS)
 def test_each_difference_fails_and_most_have_one_finding(kind, tmp_path):
     count, several = 6 * SCALE, {}
@@ -24,8 +29,8 @@ def test_each_difference_fails_and_most_have_one_finding(kind, tmp_path):
         mistake = make_mistake(estate, random)
         write({"topology.yaml": design, **files_of(estate)}, tmp_path / str(seed))
         report = check(tmp_path / str(seed))
-        codes = [finding.code for finding in report.findings]
-        assert "MOM855" in codes, (seed, mistake, [finding.message for finding in report.findings])
+        codes = [finding.code for finding in without_replays(report)]
+        assert "MOM855" in codes, (seed, mistake, [finding.message for finding in without_replays(report)])
         assert "MOM902" not in codes
         assert report.verdict.status == "failed"
         if len(codes) > 1:
@@ -41,7 +46,7 @@ def test_no_equivalent_rewrite_has_a_finding(kind, tmp_path):
         estate = generate(kind, random)
         write({"topology.yaml": design_of(estate), **files_of(estate, random)}, tmp_path / str(seed))
         report = check(tmp_path / str(seed))
-        assert [finding.message for finding in report.findings] == [], seed
+        assert [finding.message for finding in without_replays(report)] == [], seed
         assert report.verdict.status == "proved"
 
 
