@@ -175,6 +175,8 @@ def test_ansible_renders_the_settings(repository, client, host):
 @pytest.fixture
 def cache(tmp_path, monkeypatch):
     monkeypatch.delenv("MOMLINT_NO_CACHE")
+    # A quick run would otherwise store nothing, because its files are too new for a reliable stamp.
+    monkeypatch.setattr("momlint.base.recording.TICK_NANOSECONDS", 0)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     return tmp_path / "cache"
 
