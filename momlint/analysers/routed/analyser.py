@@ -322,8 +322,9 @@ class RoutedAnalysis:
     def _confirm(self) -> None:
         """Let z3 repeat the queued queries.
 
-        Those read the computed next hops, and would miss a bug in computing them. If the rules found no lost message,
-        z3 therefore also proves delivery from the topology itself, unless that is too costly.
+        Those take the next hops as given, and would miss a bug in computing them. If momlint has computed some, and the
+        rules found no lost message, z3 therefore also proves delivery from the topology itself. If that is too costly,
+        the verdict says that z3 confirmed the result "for precomputed paths".
         """
         from momlint.analysers.routed.second_opinion import confirm_delivery
 

@@ -19,6 +19,9 @@ answer, "not in colour 2", and queues it. The rule reports its finding. After th
 - It reaches a limit. The answer stands, and the report lists it as unconfirmed.
 - It finds anything else. Neither engine wins: the run reports a bug in momlint (MOM902), and proves nothing.
 
+`decide_routing` may replace a delivery query for both engines. If a destination has no next hops in the overlay,
+because its messages take shortest working paths, the engines only ask whether a path exists.
+
 A query that no engine answers is undecided (MOM901). If its own search would be slow, the solver only checks a
 *witness*: numbers from the graph engine that imply the answer, such as the hops that remain from each broker. A
 `Credit` records which engines answered, and whether the solver searched or checked a witness. The verdict states that.
@@ -405,8 +408,8 @@ class QueryRunner:
     ) -> str | QueryUndecided | None:
         """Let the solver prove delivery without the computed next hops, in the time that `settle` has left.
 
-        Return None for a proof, or else a description of the fault. Each of `standbys` lists brokers that must not all
-        fail together.
+        Return None for a proof, a description of a fault, or `QueryUndecided` if the search would be too costly. Each
+        of `standbys` lists brokers that must not all fail together.
         """
         return self._smt(max(self._deadline - cpu_seconds(), 0)).delivery_fault(topology, overlay, standbys)
 

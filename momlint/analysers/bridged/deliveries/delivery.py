@@ -91,7 +91,8 @@ def check_requirements(
 
     verdict = into or DeliveryVerdict(relay)
     verdict.relay = with_demand(relay, demanding)
-    # Of many twins, the solver gets only two as publishers. One of them differs from any given subscriber.
+    # Above `FEW_PUBLISHERS`, the solver gets only two of each set of twins as publishers. Two are needed, because a
+    # subscriber may be one of them. The graph search still follows all publishers.
     share = SolverShare(relay, cross_check, with_filters=with_filters)
     limits = limits or RequirementLimits()
 

@@ -1,7 +1,8 @@
 """Searches a bridged topology for loops and duplicates, and holds the results for all rules.
 
-An *origin* is a broker that publishes. The search follows each topic class of each origin. Take three links, of which
-only ``a → c`` has a filter, ``x/#``:
+An *origin* is a broker that publishes. The search follows each topic class that an origin publishes. If the file
+declares its publishers, it thus covers only their topics, and `checks.undeclared_loops` repeats it for all others.
+Otherwise every broker publishes every topic. Take three links, of which only ``a → c`` has a filter, ``x/#``:
 
     a → b → c          origin   class      outcome
     a → c              a        x/#        one copy at b, and two at c: a duplicate
@@ -9,7 +10,8 @@ only ``a → c`` has a filter, ``x/#``:
                        b        all        one copy at c
 
 Each row is an `AnalysedClass`. Its outcome counts the copies at each broker under each name, and lists the cycles that
-they can take. A *shard* is the work for one origin, and workers can share the shards.
+they can take. A *shard* is the work for one origin, or after a reduction for one origin in one region. Workers can
+share the shards.
 
 The `Searcher` hands each outcome to z3 at once. z3 gets the links that the class may cross, and derives the arrivals,
 loops and duplicates itself. It thus confirms the search, but trusts the matching of filters. There are three results:
@@ -96,7 +98,7 @@ class Outcomes:
 
     #: The time limits that all checks of requirements and failures share.
     limits: RequirementLimits = field(default_factory=RequirementLimits)
-    #: The keys of the requirements whose messages the checks of delivery do not follow.
+    #: The keys of the requirements whose delivery is not checked, because the caller needs only `Request.only_keys`.
     skipped_keys: frozenset[str] = frozenset()
     #: If the searches concern one service level, the keys of its requirements. The key None means ``subscriptions``.
     entries: frozenset[str | None] | None = None

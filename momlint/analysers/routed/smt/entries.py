@@ -25,7 +25,8 @@ messages that e4 decides: "from ``a`` to ``c`` in ``red``". That list can be emp
 other entries, until none can be true.
 
 No variable selects a colour, because that choice would take most of the solver's time. One script thus covers all
-colours of several destinations. ``templates/smt/entries.smt2.j2`` prints it.
+colours of several destinations. ``templates/smt/entries.smt2.j2``, at the root of the repository, prints it, and
+`solve.never_arriving` runs it. A query with a hop limit has another script, but its witness uses this graph too.
 
 There can be millions of entries, so the code works on whole arrays. ``Packing(n)`` stores a pair as the integer
 ``first * n + second``, and `distinct` sorts an array and drops its repeats.
