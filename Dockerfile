@@ -12,6 +12,7 @@ COPY pyproject.toml README.md LICENSE ./
 COPY momlint momlint
 COPY rules rules
 COPY templates templates
+COPY examples/designs examples/designs
 RUN python -m pip wheel --no-cache-dir --no-deps --wheel-dir /wheels .
 RUN python -m venv /opt/momlint
 RUN /opt/momlint/bin/python -m pip install --no-cache-dir /wheels/momlint-*.whl

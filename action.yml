@@ -106,7 +106,7 @@ runs:
         import hashlib, pathlib, sys
         root = pathlib.Path(sys.argv[1])
         digest = hashlib.sha256(repr((sys.version, sys.executable, sys.argv[2])).encode())
-        for folder in ("momlint", "rules", "templates"):
+        for folder in ("momlint", "rules", "templates", "examples/designs"):
             for path in sorted((root / folder).rglob("*")):
                 if path.is_file() and "__pycache__" not in path.parts:
                     digest.update(path.relative_to(root).as_posix().encode() + b"\0" + path.read_bytes())

@@ -1,5 +1,6 @@
-# A momlint topology. Edit it to describe your brokers, then run `momlint check`.
-# `momlint schema` prints the JSON Schema of this file, and `momlint rules` lists the checks.
+# Three routers that take shortest paths. Edit the file to describe yours, then run `momlint check`.
+# Kafka, Mosquitto, NATS and RabbitMQ forward differently, so each has its own starter:
+#   momlint init --product kafka kafka.mom.yaml
 momlint: 1                # the file format version
 name: starter
 
@@ -17,7 +18,6 @@ topics:                   # the brokers with publishers and subscribers; `max_ho
   weather: {publishers: [london], subscribers: [paris, berlin], max_hops: 2}
 
 routing:
-  # product: zenoh        # name yours in place of `protocol`: mosquitto, nats, qpid, rabbitmq or zenoh
   protocol: shortest-path # route by lowest cost; the order of `brokers` breaks ties
   # With `protocol: tables`, list the routes as broker: {next hop: [destinations]}
   # tables:

@@ -1,4 +1,4 @@
-"""Locates the data folders `rules/` and `templates/`.
+"""Locates the data folders `rules/`, `templates/` and `examples/designs/`.
 
 They are at the root of a checkout, or under ``momlint/_data`` in an installed wheel. This module avoids `pathlib`,
 which is slow to import.
@@ -14,7 +14,7 @@ from momlint.base.errors import InternalError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-Folder: TypeAlias = Literal["rules", "templates"]
+Folder: TypeAlias = Literal["rules", "templates", "examples/designs"]
 
 
 def folder(name: Folder) -> str:

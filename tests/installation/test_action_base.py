@@ -69,7 +69,7 @@ def act(tmp_path_factory):
         pytest.skip("needs act")
     folder = tmp_path_factory.mktemp("act")
     action, stand_in = folder / "momlint", folder / "stand-in"
-    for name in ("momlint", "rules", "templates", "scripts"):
+    for name in ("momlint", "rules", "templates", "examples/designs", "scripts"):
         shutil.copytree(CHECKOUT / name, action / name, ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("action.yml", "pyproject.toml", "README.md", "LICENSE"):
         shutil.copy(CHECKOUT / name, action)

@@ -31,7 +31,7 @@ def momlint(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_the_wheel_holds_all_data_files(wheel: Path) -> None:
     packed = set(zipfile.ZipFile(wheel).namelist())
-    for folder, pattern in (("rules", "**/*.yaml"), ("templates", "**/*.*")):
+    for folder, pattern in (("rules", "**/*.yaml"), ("templates", "**/*.*"), ("examples/designs", "*.yaml")):
         files = sorted((CHECKOUT / folder).glob(pattern))
         assert files
         for file in files:

@@ -18,10 +18,11 @@ from momlint.cli.commands.options import (
 )
 from momlint.cli.commands.sharing import PLACEHOLDERS, READING, takes
 from momlint.cli.completing import words
+from momlint.cli.drafting.starters import STARTERS
 from momlint.run.reading import ReadingOptions
 
 
-@help_layout("force", "requirements", "example", "topology", "render", "var")
+@help_layout("product", "force", "requirements", "example", "topology", "render", "var")
 @takes("root", *PLACEHOLDERS)
 def init(
     reading: ReadingOptions,
@@ -32,6 +33,9 @@ def init(
             help="The file to write (default: topology.yaml). With --from, the files or folders to list. "
             "With --requirements, the deployment's folder or file (default: the current folder).",
         ),
+    ] = None,
+    product: Annotated[
+        str | None, typer.Option(**words([*STARTERS]), help="Write a typical design for this product.")
     ] = None,
     force: Annotated[bool, typer.Option("--force", help="Overwrite an existing file.")] = False,
     kind: Annotated[
@@ -54,7 +58,12 @@ def init(
     from momlint.base.errors import UsageError
     from momlint.cli.drafting.init import init as run_init
     from momlint.cli.drafting.init import manifest
+    from momlint.run.config import choice
 
+    if product is not None:
+        if requirements or kind is not None:
+            raise UsageError("--product writes a new design, so it takes neither --from nor --requirements")
+        product = choice("--product", product.casefold(), tuple(STARTERS))
     if requirements:
         from momlint.cli.drafting.requirements import requirements as print_requirements
 
@@ -67,8 +76,14 @@ def init(
         return
     if paths is not None and len(paths) > 1:
         raise UsageError("init writes one file; use --from to list several files in a topology file")
+    reads_brokers = not example and product is None
     run_init(
-        paths[0] if paths else "topology.yaml", force, topology, None if example else reading, with_schema=not no_schema
+        paths[0] if paths else "topology.yaml",
+        force,
+        topology,
+        reading if reads_brokers else None,
+        with_schema=not no_schema,
+        product=product,
     )
 
 

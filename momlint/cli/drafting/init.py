@@ -10,11 +10,11 @@ from dataclasses import replace
 
 from momlint.base.access import reason
 from momlint.base.errors import UsageError
-from momlint.base.resources import read_text
 from momlint.base.shell_words import shell_path
 from momlint.base.writing import Rewrite, current_content, rewrite_files, write_file
 from momlint.cli import topologies
 from momlint.cli.console import complain, write
+from momlint.cli.drafting.starters import starter
 from momlint.cli.information.schema import schema_of
 from momlint.model.opened import Opened
 from momlint.readers.inputs.kinds import has_topology_name
@@ -27,12 +27,18 @@ _HEADER = f"# yaml-language-server: $schema={SCHEMA}\n"
 
 
 def init(
-    path: str, force: bool, name: str | None = None, reading: ReadingOptions | None = None, *, with_schema: bool = True
+    path: str,
+    force: bool,
+    name: str | None = None,
+    reading: ReadingOptions | None = None,
+    *,
+    with_schema: bool = True,
+    product: str | None = None,
 ) -> None:
     """Write a topology to `path`, and its JSON Schema next to it if `with_schema` is set.
 
     With `reading`, the topology requires today's flows among the brokers in its folder. Without it, or without brokers,
-    it is the starter topology.
+    it is the starter of `product`, or the plain starter.
 
     Raise `UsageError` if the topology exists and `force` is not set. An existing schema is always overwritten.
     """
@@ -56,7 +62,7 @@ def init(
         with chdir(folder):
             text = from_brokers(name, reading, path)
     header = _HEADER if with_schema else ""
-    data = (header + (text or read_text("templates", "starter.yaml"))).encode("utf-8")
+    data = (header + (text or starter(product))).encode("utf-8")
     try:
         if force:
             rewrite_files([Rewrite(path, old, data)])

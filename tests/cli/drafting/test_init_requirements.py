@@ -10,14 +10,14 @@ import yaml
 
 from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
+from tests.support.renderers import require_renderers
 from tests.support.repositories import check, codes, mosquitto, verdict, write
 
 EXAMPLES = CHECKOUT / "examples"
-#: The examples that have only topology files, no flows, or whose files need `--render` or `--var`.
+#: The examples that have only topology files, and so no broker files to draft from.
 OTHER_EXAMPLES = {
     *("clients", "fifty-brokers", "first", "own-rules", "real-networks", "relayed", "ring", "simulation", "sites"),
-    *("six-brokers", "three-brokers", "triangle", "helm", "kustomize", "templates", "rabbitmq-operator", "estates"),
-    *("designs", "service-levels"),
+    *("six-brokers", "three-brokers", "triangle", "estates", "designs", "service-levels"),
 }
 
 
@@ -147,10 +147,15 @@ def test_each_standby_address_gets_a_scenario(run: Run, before: str, after: str)
 @pytest.mark.parametrize("name", sorted({path.name for path in EXAMPLES.iterdir() if path.is_dir()} - OTHER_EXAMPLES))
 def test_the_requirements_of_an_example_hold(run: Run, name: str) -> None:
     shutil.copytree(EXAMPLES / name, "deploy", ignore=shutil.ignore_patterns("topology.yaml"))
-    before = check("deploy")
+    is_rendered = name in ("helm", "kustomize")
+    if is_rendered:
+        require_renderers()
+    if name == "templates":
+        write({"momlint.toml": '[vars]\nHUB = "hub"\n'})
+    before = check("deploy", render=is_rendered)
     ran = run("init", "--requirements", "deploy")
     write({"topology.yaml": ran.out})
-    after = check("topology.yaml")
+    after = check("topology.yaml", render=is_rendered)
     # A link that only a document creates may not exist, so it cannot prove delivery.
     uncertain = {"MOM816 note"} if name == "instructions" else set()
     assert (ran.code, set(codes(after))) == (0, {*codes(before), *uncertain})
