@@ -21,6 +21,8 @@ LIMITS: Final = {
     "unknown-copies": "the stated copies of {subjects}, where the files show no store or no number to compare",
     "deployed-standby": "whether a failover target already has the earlier messages",
     "network-partitions": "network partitions between members",
+    "restarts-in-failures": "a restart while another broker is down",
+    "failed-targets": "the clients of a broker that fails together with all its `takeover` targets",
     "empty-standby": "earlier messages at a failover target that gets no copy under the subscribed name ({subjects})",
     "outage-during-failure": "the outage of a link that is not `durable` during another failure",
     "replayed-backlogs": "duplicates from a backlog that a hub replays after a failover",

@@ -147,6 +147,12 @@ class _BridgedAnalysis:
             Property.SPECIFICATIONS: context.specifications,
         }
         properties = [name for name, is_checked in checked.items() if is_checked]
+        limits = declared_limits(
+            topology,
+            properties,
+            has_writable_stores=bool(context.writable_stores),
+            has_restarts=bool(context.durable_routes and context.restarting_keys),
+        )
         return Outcome(
             Summary(
                 brokers=len(topology.brokers),
@@ -178,7 +184,7 @@ class _BridgedAnalysis:
                 claims=claims | survivors,
                 assumed=dict.fromkeys(sorted(context.assumed - context.settled), 0),
                 assumed_details=frozenset(context.assumed_details),
-                limits=frozenset((*context.not_covered, *declared_limits(topology, properties))),
+                limits=frozenset((*context.not_covered, *limits)),
                 checked=frozenset(properties),
                 credits=credits_of(
                     properties,

@@ -12,8 +12,13 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
 
 
-def declared_limits(topology: Topology, checked: Collection[Property]) -> Iterator[Limit]:
-    """Yield the limits of the `checked` properties. A check adds those of its own search to its context."""
+def declared_limits(
+    topology: Topology, checked: Collection[Property], *, has_writable_stores: bool, has_restarts: bool
+) -> Iterator[Limit]:
+    """Yield the limits of the `checked` properties. A check adds those of its own search to its context.
+
+    The two flags say whether the verdict claims that stores stay writable, and that messages survive restarts.
+    """
     if Property.FAULT_TOLERANCE in checked and _requires_transient_delivery(topology):
         yield Limit("messages-during-failover")
     if any(topic.durable for topic in topology.topics) and _may_lose_whole_broker(topology):
@@ -22,8 +27,12 @@ def declared_limits(topology: Topology, checked: Collection[Property]) -> Iterat
         yield from _limits_of_specifications(topology)
     if Property.FAULT_TOLERANCE in checked and _has_subscriptions_beside_stores(topology):
         yield Limit("stores-of-subscriptions")
-    if any(cluster.is_designed for cluster in topology.clusters):
+    if has_writable_stores or any(cluster.is_designed for cluster in topology.clusters):
         yield Limit("network-partitions")
+    if has_restarts and topology.may_lose_brokers:
+        yield Limit("restarts-in-failures")
+    if Property.FAULT_TOLERANCE in checked and _may_lose_unchecked_targets(topology):
+        yield Limit("failed-targets")
 
 
 def _limits_of_specifications(topology: Topology) -> Iterator[Limit]:
@@ -38,6 +47,21 @@ def _limits_of_specifications(topology: Topology) -> Iterator[Limit]:
 def _may_lose_whole_broker(topology: Topology) -> bool:
     """Return whether a declared failure stops a plain broker, or all members of a cluster."""
     return any(map(BrokerLosses(topology).may_lose, range(len(topology.brokers))))
+
+
+def _may_lose_unchecked_targets(topology: Topology) -> bool:
+    """Return whether a tolerated failure stops a broker with all its ``takeover`` targets, unreported by MOM409.
+
+    Beside a deployed cluster, that rule checks only the colours, because clients may move to another of its servers.
+    """
+    if not any(len(cluster.members) > 1 and not cluster.is_designed for cluster in topology.clusters):
+        return False
+    losses = BrokerLosses(topology)
+    for failed in topology.takeover_places:
+        for _, targets in topology.takeover[failed].by_noun():
+            if targets and losses.tolerated(topology.tolerate, (failed, *targets)) is not None:
+                return True
+    return False
 
 
 def _has_subscriptions_beside_stores(topology: Topology) -> bool:
