@@ -46,6 +46,7 @@ SMALL: dict[str, list[list[str]]] = {
     "smv": [["render"]],
     "startup": [["--runs", "10"]],
     "stores": [["--topics", "1000", "--runs", "1"]],
+    "topics": [["growth", "plain", "kafka", "--topics", "100"]],
     "clients": [["--clients", "200", "--runs", "1"]],
 }
 #: The arguments for ``--full``.

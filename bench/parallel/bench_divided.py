@@ -2,7 +2,8 @@
 
     python -m bench.parallel.bench_divided [SHAPE=SCALE...] [--pool] [--mistake] [--keep FOLDER]
 
-The shapes are those of `bench_large`. The default estates take about four minutes, once `--keep` has stored them.
+The shapes are those of `bench_large`, and those of `catalogues` with a number of topics, as in `kafka-lists=50000`.
+The default estates take about four minutes, once `--keep` has stored them.
 `--pool` adds a pool of two processes. The benchmark fails if the reports differ. Run it on an idle Linux machine.
 
 Spark has already checked two small estates. Its CPU seconds cover the driver, Java and the workers, and come from
@@ -28,8 +29,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import patch
 
+from bench.topologies import catalogues
 from bench.topologies.bench_estates import CHECKOUT
-from bench.topologies.large_shapes import write_shape
+from bench.topologies.large_shapes import SIZES, write_shape
 from tests.run.workers.processes import descendants
 
 CORES, EXECUTORS = 2, 16
@@ -142,6 +144,14 @@ def compare(name: str, file: Path, worker_start: float, *, has_pool: bool) -> bo
     return all(cost.report == serial.report != "" for cost in costs.values())
 
 
+def write_estate(shape: str, scale: str, folder: Path, *, has_mistake: bool) -> None:
+    """Write a shape of `bench_large`, or else a catalogue with `scale` topics."""
+    if shape in SIZES:
+        write_shape(shape, folder, float(scale), has_mistake=has_mistake)
+    else:
+        catalogues.write(shape, catalogues.Size(topics=int(scale), edit="mistake" if has_mistake else "none"), folder)
+
+
 def main() -> int:
     """Print the figures, and return 1 if the reports of an estate differ."""
     from momlint.run.workers import ShardLimits
@@ -165,7 +175,7 @@ def main() -> int:
             shape, _, scale = estate.partition("=")
             file = Path(options.keep or temporary, f"{shape}-{scale}{'-mistake' * options.mistake}", "topology.yaml")
             if not file.exists():
-                write_shape(shape, file.parent, float(scale), has_mistake=options.mistake)
+                write_estate(shape, scale, file.parent, has_mistake=options.mistake)
             if not compare(estate, file, worker_start, has_pool=options.pool):
                 different.append(estate)
     if different:
