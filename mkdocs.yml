@@ -38,7 +38,7 @@ nav:
       - The language: reference/topology-files.md
       - Bridged topologies: reference/bridged-topologies.md
       - Failures: reference/failures.md
-      - Clusters and zones: reference/clusters.md
+      - Clusters, stores and zones: reference/clusters.md
       - Topology keys: reference/topology-keys.md
       - Products and uplinks: reference/products-in-designs.md
       - NATS and Kafka designs: reference/nats-and-kafka-designs.md
@@ -67,8 +67,6 @@ nav:
           - Addresses: reference/addresses.md
           - Hops: reference/hops.md
           - Clients: reference/clients.md
-          - Stores: reference/stores.md
-          - Machines, zones and drains: reference/domains.md
           - Placement rules: reference/placement.md
           - Restarts: reference/restarts.md
           - Changes: reference/changes.md

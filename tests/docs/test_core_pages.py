@@ -12,13 +12,13 @@ from tests.support.paths import CHECKOUT
 
 pytestmark = pytest.mark.slow
 
-PAGES = ("topology-files", "bridged-topologies", "failures")
+PAGES = ("topology-files", "bridged-topologies", "failures", "clusters", "products-in-designs", "nats-and-kafka-designs")
 #: The page and line of each complete topology → its text.
 EXAMPLES = {
     f"{page}:{step.line}": step.body
     for page in PAGES
     for step in steps(CHECKOUT / "docs" / "reference" / f"{page}.md")
-    if step.language == "yaml"
+    if step.language == "yaml" and not step.title
 }
 
 
@@ -53,6 +53,9 @@ def test_an_example_is_proved(place: str, tmp_path: Path) -> None:
         ("group: hubs", "subscribers: [cloud]", "subscribers: [hub-a]", "failed", "MOM803"),
         ("alternatives", "{brokers: 1, among: [north, south]}", "{links: 1}", "failed", "MOM502"),
         ("unprotected", "  unprotected: [lerwick]\n", "", "failed", "MOM502"),
+        ("ship-", "brokers:", "failures: {tolerate: {links: 1}}\nbrokers:", "failed", "MOM502"),
+        ("lille", "replicas: 4", "replicas: 3", "failed", "MOM504"),
+        ("lille", ", lille]", "]", "failed", "MOM504"),
         ("atlantic", "red: [atlantic]", "red: [atlantic, hub-eu--hub-us]", "failed", "MOM506"),
     ],
 )

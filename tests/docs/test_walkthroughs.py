@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+import momlint
 from tests.docs.pages import commands, name
 from tests.docs.walking import Step, Walk, steps
 from tests.support.commands import Run
@@ -30,6 +31,16 @@ def test_the_first_screen_of_the_readme_has_the_commands_one_finding_and_a_proof
     assert len(re.findall("MOM[0-9]+ error", finding.body)) == 1
     assert "\nProved: " in proof.body
     assert proof.line <= 40
+
+
+@pytest.mark.slow
+def test_each_topology_of_the_readme_is_proved_after_its_repair(tmp_path: Path) -> None:
+    walk = Walk(tmp_path, "")
+    for step in steps(CHECKOUT / "README.md"):
+        if step.title:
+            walk.save(step.language, step.title, step.body)
+    statuses = {file.name: momlint.check(file).verdict.status.value for file in tmp_path.iterdir()}
+    assert statuses == dict.fromkeys(("topology.yaml", "kafka.yaml", "estate.yaml"), "proved")
 
 
 @pytest.mark.slow
