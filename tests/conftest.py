@@ -13,7 +13,7 @@ from hypothesis import HealthCheck, is_hypothesis_test, settings
 from hypothesis.internal.conjecture import providers
 
 from momlint.base import spreading
-from momlint.cli import main
+from momlint.cli import console, main
 from tests.cli.topologies import BLACK_HOLE, GOOD, WARNING
 from tests.support.budget import SCALE
 from tests.support.commands import Ran, Run
@@ -33,6 +33,8 @@ os.environ["MOMLINT_NO_CACHE"] = "1"
 
 # The speed of the machine must not decide where a test's work runs. Tests of the workers set this themselves.
 spreading.SPREAD_SECONDS = float("inf")
+# Nor must it decide whether standard error gets a line of progress.
+console.LOG_INTERVAL = 86_400.0
 
 # Each run draws the same examples, so that a commit has one result.
 settings.register_profile(

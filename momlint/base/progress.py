@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sized
+from collections.abc import Callable, Collection, Iterable, Iterator, Sized
 from typing import TypeVar
 
 _T = TypeVar("_T")
@@ -17,6 +17,12 @@ class ProgressStep(str):
     __slots__ = ()
 
 
+class ProgressCount(str):
+    """A message that says how far the current step is. The next step removes it."""
+
+    __slots__ = ()
+
+
 def announce(activity: str, file: str) -> None:
     """Show what the run does with a file, as in ``evaluating: start.sh``."""
     if LISTENERS:
@@ -27,6 +33,14 @@ def announce_step(activity: str, index: int = 0, total: int | None = None) -> No
     """Show a step of the current activity. A 0-based `index` and a `total` give ``routing scenario 3 of 40``."""
     if LISTENERS:
         LISTENERS[-1](ProgressStep(activity if total is None else f"{activity} {index + 1:,} of {total:,}"))
+
+
+def counting_in_step(noun: str, items: Collection[_T]) -> Iterator[_T]:
+    """Yield `items`, and show each beside the current step, as in ``topic 3 of 40``. One item needs no count."""
+    for number, item in enumerate(items, 1):
+        if LISTENERS and len(items) > 1:
+            LISTENERS[-1](ProgressCount(f"{noun} {number:,} of {len(items):,}"))
+        yield item
 
 
 def counting(activity: str, items: Iterable[_T], file_of: Callable[[_T], str]) -> Iterator[_T]:

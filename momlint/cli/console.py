@@ -9,14 +9,14 @@ import stat
 import sys
 import threading
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import PurePath
 from typing import Self, TextIO, TypeAlias
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, read_stream, reason
 from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
-from momlint.base.progress import LISTENERS, ProgressStep
+from momlint.base.progress import LISTENERS, ProgressCount, ProgressStep
 from momlint.cli.estimates import Estimate
 
 #: An option that names a file to write, and its value. None means that the option was not given.
@@ -25,6 +25,8 @@ Output: TypeAlias = tuple[str, str | None]
 _STDIN_DESCRIPTOR = 0
 #: Seconds before the progress line appears.
 PATIENCE = 1.0
+#: Seconds between two lines of progress if standard error is not a terminal.
+LOG_INTERVAL = 30.0
 _REFRESH = 0.25
 # ASCII replacements for momlint's own symbols, for terminals that cannot encode them.
 _SIGNS = (("\u2192", "->"), ("\u2013", "-"), ("\u201c", '"'), ("\u201d", '"'))
@@ -191,6 +193,8 @@ class _StatusLine:
     def __init__(self) -> None:
         self.lock = threading.RLock()
         self.active: list[Progress] = []
+        #: The time of the last line of progress in a log, or else of the start.
+        self.logged_at = 0.0
         self._is_shown = False
 
     def show(self, text: str) -> None:
@@ -214,71 +218,102 @@ _LINE = _StatusLine()
 
 
 class Progress:
-    """A progress line on standard error that appears after one second.
+    """Shows on standard error what a slow command is doing.
+
+    On a terminal, one line appears after a second and is then kept up to date. Anywhere else, such as in a CI log, a
+    new line follows every `LOG_INTERVAL` seconds. Nothing appears unless `enabled` is true.
 
     Call the object with the current activity. A count such as ``file 3 of 40`` can add an `Estimate`. Use it as a
-    context manager, which clears the line on exit. A nested one takes over the line and continues the elapsed time. It
-    prints nothing unless `enabled` is true and standard error is a terminal. An activity that lasts a second also
-    shows its latest `ProgressStep`.
+    context manager, which clears the line on exit. A nested one takes over the line and continues the elapsed time. An
+    activity that lasts a second also shows its latest `ProgressStep` and `ProgressCount`.
     """
 
-    def __init__(self, enabled: bool = True) -> None:
-        self._live = enabled and _is_terminal(sys.stderr) and os.environ.get("TERM") != "dumb"
+    def __init__(self, enabled: bool = True, clock: Callable[[], float] = time.monotonic) -> None:
+        self._is_enabled = enabled
+        self._is_logged = not _is_terminal(sys.stderr) or os.environ.get("TERM") == "dumb"
+        self._clock = clock
         self._doing = ""
         self._estimate = Estimate()
-        self._doing_since = time.monotonic()
+        self._doing_since = clock()
         self._step = ""
+        self._count = ""
         self._step_estimate = Estimate()
-        self._started: float = next(
-            (progress._started for progress in _LINE.active if progress._live), time.monotonic()
-        )
+        self._started: float = next((progress._started for progress in _LINE.active if progress._is_enabled), clock())
+        self._done = threading.Event()
+        # A thread keeps the elapsed time moving during one long query.
+        self._thread = threading.Thread(target=self._run, name="progress", daemon=True)
 
     def __call__(self, doing: str) -> None:
-        if not self._live:
+        if not self._is_enabled:
             return
-        now = time.monotonic()
+        now = self._clock()
         with _LINE.lock:
-            if isinstance(doing, ProgressStep):
+            if isinstance(doing, ProgressCount):
+                self._count = doing
+                self._step_estimate.record(doing, now)
+            elif isinstance(doing, ProgressStep):
                 self._step = doing
+                self._count = ""
                 self._step_estimate.record(doing, now)
             else:
-                self._doing, self._doing_since, self._step = doing, now, ""
+                self._doing = doing
+                self._doing_since = now
+                self._step = self._count = ""
                 self._estimate.record(doing, now)
 
     def __enter__(self) -> Self:
         with _LINE.hidden():
+            if not any(progress._is_enabled for progress in _LINE.active):
+                _LINE.logged_at = self._started
             _LINE.active.append(self)
-        if self._live:
+        if self._is_enabled:
             LISTENERS.append(self)
-            # A thread keeps the elapsed time moving during one long query.
-            self._done = threading.Event()
-            self._thread = threading.Thread(target=self._run, name="progress", daemon=True)
-            self._thread.start()
+            # A limit on processes can forbid the thread. The command then runs without showing its progress.
+            with contextlib.suppress(RuntimeError):
+                self._thread.start()
         return self
 
     def __exit__(self, *_: object) -> None:
         with _LINE.hidden():
             _LINE.active.remove(self)
-        if self._live:
+        if self._is_enabled:
             LISTENERS.remove(self)
-            self._done.set()
+        self._done.set()
+        if self._thread.is_alive():
             self._thread.join()
 
-    def _run(self) -> None:
-        while not self._done.wait(max(_REFRESH, self._started + PATIENCE - time.monotonic())):
-            with _LINE.lock:
-                if _LINE.active[-1:] == [self]:
-                    _LINE.show(self._text())
+    def refresh(self) -> None:
+        """Write the line if it is due."""
+        with _LINE.lock:
+            if not self._is_enabled or _LINE.active[-1:] != [self] or self._seconds_until_due() > 0:
+                return
+            if self._is_logged:
+                _LINE.logged_at = self._clock()
+                complain("".join(self._text()))
+            else:
+                # Shorten the activity if needed, so that the times stay visible.
+                activity, times = self._text()
+                width = _width_of(sys.stderr) - 1
+                _LINE.show((activity[: max(0, width - len(times))] + times)[:width])
 
-    def _text(self) -> str:
-        """Format the line. Shorten the activity if needed, so that the times stay visible."""
+    def _run(self) -> None:
+        while not self._done.wait(max(_REFRESH, self._seconds_until_due())):
+            self.refresh()
+
+    def _seconds_until_due(self) -> float:
+        due = _LINE.logged_at + LOG_INTERVAL if self._is_logged else self._started + PATIENCE
+        return due - self._clock()
+
+    def _text(self) -> tuple[str, str]:
+        """Return the two parts of the line: the activity and the times."""
         from momlint.findings.masking import mask
 
-        now, width = time.monotonic(), _width_of(sys.stderr) - 1
-        doing, estimate = self._doing, self._estimate.text(now)
-        if self._step and now - self._doing_since >= PATIENCE:
-            doing = f"{self._step}; {doing}" if doing else self._step
+        now = self._clock()
+        parts = [self._doing]
+        estimate = self._estimate.text(now)
+        if (self._step or self._count) and now - self._doing_since >= PATIENCE:
+            parts = [self._count, self._step, self._doing]
             estimate = estimate or self._step_estimate.text(now)
-        times = f" ({int(now - self._started)} s{estimate})"
+        doing = "; ".join(filter(None, parts))
         activity = f"momlint: {printable(mask(doing)) or 'working'}".encode("ascii", "replace").decode()
-        return (activity[: max(0, width - len(times))] + times)[:width]
+        return activity, f" ({int(now - self._started)} s{estimate})"

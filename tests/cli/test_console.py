@@ -12,12 +12,25 @@ from pathlib import Path
 
 import pytest
 
+import momlint
 from momlint.base.progress import announce_step
 from momlint.cli import console, main
 from momlint.cli.estimates import Estimate
 from tests.cli.topologies import BLACK_HOLE
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
+
+THREE_TOPICS = """momlint: 1
+routing: {protocol: relay}
+brokers: [plant, hub-a, hub-b, office]
+links:
+  - {from: plant, to: "hub-*"}
+  - {from: "hub-*", to: office}
+topics:
+  "line-{n}": {for_each: {n: 1..3}, publishers: [plant], subscribers: [office], duplicates: allow}
+failures:
+  tolerate: {links: 1}
+"""
 
 
 class Terminal(io.StringIO):
@@ -84,18 +97,71 @@ def test_progress_is_silent_for_quick_work(monkeypatch: pytest.MonkeyPatch) -> N
     assert terminal.getvalue() == ""
 
 
-def test_progress_is_silent_if_disabled_or_redirected(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_progress_is_silent_if_disabled(monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = a_terminal(monkeypatch)
     with console.Progress(enabled=False) as progress:
         progress("a.yaml")
         time.sleep(0.1)
     assert terminal.getvalue() == ""
-    plain = io.StringIO()
-    monkeypatch.setattr(sys, "stderr", plain)
-    with console.Progress() as progress:
+
+
+class Clock:
+    """A clock that moves only when a test sets `now`."""
+
+    now = 1_000.0
+
+    def __call__(self) -> float:
+        return self.now
+
+
+def a_log(monkeypatch: pytest.MonkeyPatch) -> io.StringIO:
+    """Replace standard error with a file, which gets a line of progress every 30 seconds."""
+    log = io.StringIO()
+    monkeypatch.setattr(sys, "stderr", log)
+    monkeypatch.setattr(console, "LOG_INTERVAL", 30.0)
+    return log
+
+
+@pytest.mark.parametrize(("enabled", "seconds"), [(True, [30, 60, 90]), (False, [])])
+def test_a_log_gets_two_lines_a_minute(enabled: bool, seconds: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
+    log, clock = a_log(monkeypatch), Clock()
+    with console.Progress(enabled, clock) as progress:
         progress("a.yaml")
-        time.sleep(0.1)
-    assert plain.getvalue() == ""
+        for _ in range(100):
+            clock.now += 1
+            progress.refresh()
+    assert log.getvalue() == "".join(f"momlint: a.yaml ({elapsed} s)\n" for elapsed in seconds)
+
+
+def test_a_nested_activity_keeps_the_pace_of_the_log(monkeypatch: pytest.MonkeyPatch) -> None:
+    log, clock = a_log(monkeypatch), Clock()
+    with console.Progress(clock=clock) as outer:
+        clock.now += 30
+        outer.refresh()
+        with console.Progress(clock=clock) as inner:
+            inner("a.yaml")
+            for _ in range(3):
+                clock.now += 10
+                outer.refresh()
+                inner.refresh()
+    assert log.getvalue().splitlines() == ["momlint: working (30 s)", "momlint: a.yaml (60 s)"]
+
+
+def test_a_bridged_check_shows_its_stage_and_its_topics(monkeypatch: pytest.MonkeyPatch) -> None:
+    log, clock = a_log(monkeypatch), Clock()
+    with console.Progress(clock=clock) as progress:
+
+        def slowly(message: str) -> None:
+            progress(message)
+            clock.now += 30
+            progress.refresh()
+
+        monkeypatch.setattr("momlint.base.progress.LISTENERS", [slowly])
+        momlint.check_text(THREE_TOPICS)
+    activities = [line.rpartition(" (")[0] for line in log.getvalue().splitlines()]
+    assert "momlint: message propagation" in activities
+    assert "momlint: topic 2 of 3; the check of the requirements" in activities
+    assert "momlint: the check of the tolerated failures" in activities
 
 
 def test_output_respects_the_terminal_encoding(monkeypatch: pytest.MonkeyPatch) -> None:

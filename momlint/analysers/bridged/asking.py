@@ -11,6 +11,7 @@ from momlint.analysers.ledger import Ledger
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
+from momlint.base.progress import announce_step
 from momlint.findings import Draft
 
 T = TypeVar("T")
@@ -37,6 +38,7 @@ class CheckRunner:
         """
         from momlint.analysers.bridged.matching.patterns import TooLarge
 
+        announce_step(subject)
         try:
             answer = limited(self._seconds, question)
             reason = phrase("search-timeout", seconds=self._seconds)

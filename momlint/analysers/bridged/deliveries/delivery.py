@@ -50,6 +50,7 @@ from momlint.analysers.bridged.model.time_limits import RequirementLimits
 from momlint.analysers.bridged.search.following import Follower, with_demand
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
 from momlint.base.errors import ReplayError
+from momlint.base.progress import counting_in_step
 
 __all__ = ["DeliveryVerdict", "Lost", "Trip", "check_requirements"]
 
@@ -113,7 +114,7 @@ def check_requirements(
         return True
 
     searches = searches_with(follower or Follower(verdict.relay, chosen))
-    for requirement in chosen:
+    for requirement in counting_in_step("topic", chosen):
         key = requirement.topic.name
         if key in limits.overdue:
             continue

@@ -34,6 +34,7 @@ from momlint.analysers.bridged.search.following import Followed, Follower
 from momlint.analysers.bridged.search.known_prefixes import certain_steps, covers
 from momlint.analysers.bridged.solver.smt_flow import Nodes, Place, time_budget
 from momlint.base.components import strong_components
+from momlint.base.progress import counting_in_step
 from momlint.model.topology.resolved_clients import ClientEnd
 
 _UNCHANGED = Rewritten()
@@ -106,7 +107,7 @@ class Goals:
         relaxed = replace(without_visited_sets(self._union), wanted=())
         scope = BoundedScope(relaxed)
         follower = Follower(relaxed, [clients.requirement for clients in spread], scope)
-        for clients in spread:
+        for clients in counting_in_step("topic", spread):
             scope.renew()
             try:
                 followed = [*follower.follow(clients.requirement)]

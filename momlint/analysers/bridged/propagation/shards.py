@@ -25,6 +25,7 @@ from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.analysers.bridged.search.subscribers import repeated_example
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
 from momlint.base.clock import with_timer_paused
+from momlint.base.progress import counting_in_step
 from momlint.base.phrasing import phrase
 
 #: The reason given when a broker has too many topic classes.
@@ -87,7 +88,7 @@ class Searcher:
     def run_all(self, shards: Sequence[Shard], spread: ShardSpread | None) -> Iterator[ShardResult]:
         """Yield the results in order. The search starts here, until its speed shows that workers are worthwhile."""
         started, classes = time.process_time(), 0
-        for done, shard in enumerate(shards):
+        for done, shard in enumerate(counting_in_step("source", shards)):
             result = ShardResult()
             # Estimate within a shard too, because one shard can be a large part of the work.
             for _ in chain([None], self._fill(shard, result)):
