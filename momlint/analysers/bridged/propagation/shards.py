@@ -25,8 +25,8 @@ from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.analysers.bridged.search.subscribers import repeated_example
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
 from momlint.base.clock import with_timer_paused
-from momlint.base.progress import counting_in_step
 from momlint.base.phrasing import phrase
+from momlint.base.progress import counting_in_step
 
 #: The reason given when a broker has too many topic classes.
 TOO_MANY = phrase("too-many-patterns")
