@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Container, Hashable, Iterable, Iterator, Sequence
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple, Protocol, TypeAlias
 
@@ -24,7 +24,7 @@ from momlint.base.phrasing import joined, phrase
 from momlint.findings.change_records import Overrun
 
 if TYPE_CHECKING:
-    from momlint.findings import Place
+    from momlint.findings import Place, Witness
     from momlint.model.facts.stores import Location, Store
     from momlint.model.topology.resolved import QueueSubscriber, Topic, Topology
     from momlint.model.topology.resolved_clients import ClientEnd
@@ -330,6 +330,19 @@ class WorstFailure(NamedTuple):
     walk: Walk
 
 
+class Damage(NamedTuple):
+    """The working brokers that the violated routes of a scenario affect (see `momlint.analysers.damage`)."""
+
+    #: The number of lost routes that have no path, and their ends on the smaller side of the cut.
+    cut_routes: int = 0
+    cut_off: tuple[int, ...] = ()
+    #: Both ends of the other lost routes, and of the late ones.
+    losing: tuple[int, ...] = ()
+    late: tuple[int, ...] = ()
+    #: The brokers that a forbidden message reaches.
+    leaked_to: tuple[int, ...] = ()
+
+
 class Answers(Protocol):
     """The answers about one topology."""
 
@@ -347,6 +360,14 @@ class Answers(Protocol):
 
     def of(self, route: Route, scenario: Scenario) -> RouteAnswer:
         """Return what happens to a route in a scenario."""
+        ...
+
+    def witnessed(self, witness: Witness) -> Scenario | None:
+        """Return the colour or the cut of a witness, or else normal operation. Return None if it has no answers."""
+        ...
+
+    def damage(self, scenario: Scenario, skipped: Container[str | None] = ()) -> Damage:
+        """Sum up the violated routes of a scenario, except those of the entries with the `skipped` keys."""
         ...
 
 

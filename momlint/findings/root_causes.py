@@ -15,6 +15,28 @@ class TextEdit(NamedTuple):
     text: str
 
 
+class CountedCut(NamedTuple):
+    """The numbers of `brokers` and `routes` that a failure cuts off. `colour` and `failed` are those of its witness."""
+
+    colour: str | None
+    failed: tuple[str, ...]
+    brokers: int
+    routes: int
+
+
+class CutExtent(NamedTuple):
+    """All the `brokers` of publishers and subscribers that some failures cut off, and the counts for each failure."""
+
+    brokers: tuple[str, ...]
+    cuts: tuple[CountedCut, ...]
+    #: The further failures of the same findings, whose brokers are not counted.
+    uncounted_failures: int
+
+    def cut_by(self, colour: str | None, failed: tuple[str, ...]) -> CountedCut | None:
+        """Return the counts for the failure of a witness, if it has any."""
+        return next((cut for cut in self.cuts if (cut.colour, cut.failed) == (colour, tuple(sorted(failed)))), None)
+
+
 class RootCause(NamedTuple):
     """What some findings have in common. Reports for people show one block for them all.
 
@@ -23,7 +45,8 @@ class RootCause(NamedTuple):
 
     `instruction` describes an edit that has passed a check of the whole topology, with its line. `edits` make it,
     unless the layout prevents that. `decision` says why ``fix`` leaves it to the author, if it does. `stranded` names
-    the brokers that the findings cut off. A `message` replaces that of the findings in the block.
+    the brokers that are cut off on the findings' own routes, which may be examples. `extent` counts those of all
+    routes. A `message` replaces that of the findings in the block.
     """
 
     line: Related | None
@@ -34,6 +57,7 @@ class RootCause(NamedTuple):
     suspects: tuple[Related, ...] = ()
     stranded: tuple[str, ...] = ()
     message: str = ""
+    extent: CutExtent | None = None
 
 
 class LostProof(NamedTuple):

@@ -125,6 +125,28 @@ def _on_other_lines(places: Iterable[Related], primary: Related) -> tuple[Relate
     return tuple(by_line.values())[1:]
 
 
+def _cut_off(cause: RootCause, block: Finding) -> str:
+    """Count what the findings of a block cut off, starting with the failure that its message names."""
+    extent = cause.extent
+    if extent is None:
+        names = listed(cause.stranded, _MAX_NAMES)
+        # Each isolated broker has a finding of its own.
+        return names if all(finding.code == "MOM203" for finding in block.repeats) else f"at least {names}"
+    brokers = listed(extent.brokers, _MAX_NAMES)
+    if len(extent.brokers) > _MAX_NAMES:
+        example = next((name for name in cause.stranded if name in extent.brokers), extent.brokers[0])
+        brokers = f"{counted(len(extent.brokers), 'broker')}, such as `{example}`"
+    own = block.witness and extent.cut_by(block.witness.colour, block.witness.cut)
+    at_least = "at least " if extent.uncounted_failures else ""
+    failures = len(extent.cuts) + extent.uncounted_failures
+    if not own or not own.brokers:
+        return at_least + brokers
+    routes = counted(own.routes, "route")
+    if failures == 1:
+        return f"{brokers} ({routes})"
+    return f"{counted(own.brokers, 'broker')} ({routes}); in {failures:,} reported scenarios, {at_least}{brokers}"
+
+
 def cause_notes(finding: Finding) -> Iterator[tuple[str, str]]:
     """Yield the label and text of each line that says what else follows from the cause of a folded finding."""
     if is_undecided(finding) and len(finding.repeats) > 1:
@@ -136,7 +158,7 @@ def cause_notes(finding: Finding) -> Iterator[tuple[str, str]]:
     if finding.root_cause is None:
         return
     if finding.root_cause.stranded:
-        yield "cut off", listed(finding.root_cause.stranded, _MAX_NAMES)
+        yield "cut off", _cut_off(finding.root_cause, finding)
     if len(finding.repeats) > 1:
         rules = Counter(f"{repeat.code} {repeat.rule_name}" for repeat in plainest_first(finding.repeats)[1:])
         by_rule = joined([f"{number:,} {rule}" for rule, number in rules.items()])

@@ -175,7 +175,8 @@ def _cause_object(cause: RootCause) -> dict[str, Any]:
         "help": cause.help,
         "edits": edits,
         "suspects": [*map(_related_object, cause.suspects)],
-        "cut_off": list(cause.stranded),
+        "cut_off": [*dict.fromkeys((*(cause.extent.brokers if cause.extent else ()), *cause.stranded))],
+        "cut_off_is_counted": cause.extent is not None and not cause.extent.uncounted_failures,
     }
 
 

@@ -95,7 +95,10 @@ def _cause(related: dict[str, Any], span: dict[str, Any]) -> dict[str, Any]:
             "suspects": {**list_of(related), "description": "The entries that they depend on, if none stands out."},
             "cut_off": {**TEXTS, "description": "The brokers that the findings cut off."},
         },
-        {"line": {**related, "description": "The entry or cell that needs the edit."}},
+        {
+            "line": {**related, "description": "The entry or cell that needs the edit."},
+            "cut_off_is_counted": {"type": "boolean", "description": "If false, `cut_off` may have only examples."},
+        },
     )
 
 

@@ -164,6 +164,41 @@ def test_a_deleted_link_is_one_block_that_names_the_brokers_and_accuses_no_line(
     assert len(blocks(report)) == 1
 
 
+FLEET = """\
+momlint: 1
+routing: {product: mosquitto}
+brokers:
+  hq:
+  "hub-{r}": {for_each: {r: [eu, us]}}
+  "shop-{r}-{n}": {for_each: {r: [eu, us], n: 01..20}}
+links:
+  - [hq, "hub-*"]
+  - ["shop-{r}-*", "hub-{r}"]
+topics:
+  "sales/#": {publishers: ["shop-*"], subscribers: [hq]}
+  "prices/#": {publishers: [hq], subscribers: ["shop-*"]}
+failures:
+  tolerate: {brokers: 1, among: ["hub-*"]}
+"""
+
+
+@pytest.mark.parametrize(
+    ("most_failures", "expected"),
+    [
+        (2, "20 brokers (40 routes); in 2 reported scenarios, 40 brokers, such as `shop-eu-01`"),
+        (1, "20 brokers (40 routes); in 2 reported scenarios, at least 20 brokers, such as `shop-eu-01`"),
+        (0, "at least `shop-eu-01` and `shop-us-01`"),
+    ],
+)
+def test_a_block_counts_all_that_is_cut_off_or_marks_its_examples(monkeypatch, most_failures, expected):
+    monkeypatch.setattr("momlint.lint.causes.extent._MAX_FAILURES", most_failures)
+    monkeypatch.setattr("momlint.lint.causes.search._MAX_CAUSES", 0)
+    write({"topology.yaml": FLEET})
+    report = momlint.check("topology.yaml")
+    assert f"= cut off: {expected}\n" in render("text", report).text
+    assert ('"cut_off_is_counted": true' in render("json", report).text) == (most_failures == 2)
+
+
 def test_a_link_in_the_wrong_direction_is_not_annotated_as_a_failing_one():
     topology = """\
 momlint: 1

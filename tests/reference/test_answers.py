@@ -8,7 +8,7 @@ import pytest
 from momlint.analysers.answers import VIOLATIONS
 from momlint.analysers.bridged.answers.routes import BridgedAnswers
 from momlint.analysers.routed.answers.routes import RoutedAnswers
-from tests.reference import bridged_comparison, bridged_levels, routed_levels, routed_series
+from tests.reference import bridged_comparison, bridged_levels, damage_series, routed_levels, routed_series
 from tests.reference.answers_series import KINDS, disagreements, topology_from
 from tests.support.budget import seeds
 
@@ -71,3 +71,10 @@ def test_check_agrees_with_the_bridged_answers(seed, has_levels):
         pytest.skip("the tolerated failures are too many to list")
     statuses = statuses_by_topic(answers, [answers.scenario(), *answers.declared(), *tolerated])
     assert_agrees(bridged_comparison.check(document, reduced=seed % 4 < 2), statuses)
+
+
+@pytest.mark.parametrize("kind", damage_series.KINDS)
+def test_the_counts_of_cut_off_brokers_agree_with_the_reference(kind):
+    seen = Counter()
+    assert [(seed, line) for seed in seeds(4) for line in damage_series.disagreements(kind, seed, seen)] == []
+    assert seen["blocks with more than their examples"]

@@ -11,7 +11,7 @@ from typing import Any
 from momlint.compat.wording import rewritten
 from momlint.findings import Finding, Problem, Related, Report
 from momlint.findings.masking.text import MASK, MaskedLines, map_strings, mask, mask_data, mask_lines
-from momlint.findings.root_causes import RootCause
+from momlint.findings.root_causes import CutExtent, RootCause
 from momlint.findings.verdict import Verdict
 
 #: The rules for syntax errors. Their messages can quote any text near the error.
@@ -120,7 +120,16 @@ def _mask_cause(cause: RootCause, mask_text: Callable[[str], str]) -> RootCause:
         edits=() if has_secret else cause.edits,
         suspects=tuple(map(masked, cause.suspects)),
         stranded=tuple(map(mask_text, cause.stranded)),
+        extent=cause.extent and _mask_extent(cause.extent, mask_text),
     )
+
+
+def _mask_extent(extent: CutExtent, mask_text: Callable[[str], str]) -> CutExtent:
+    cuts = []
+    for cut in extent.cuts:
+        failed = tuple(sorted(map(mask_text, cut.failed)))
+        cuts.append(cut._replace(colour=cut.colour and mask_text(cut.colour), failed=failed))
+    return extent._replace(brokers=tuple(map(mask_text, extent.brokers)), cuts=tuple(cuts))
 
 
 def mask_problem(problem: Problem, lines: Sequence[str]) -> Problem:

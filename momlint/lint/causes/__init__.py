@@ -13,7 +13,8 @@ With ``tolerate``, each shop has a finding for its link, and all have one for ``
 4. `explaining` gives each finding that the edit removes the same `momlint.findings.root_causes.RootCause`. It calls
    only an odd line the cause. `patches` writes the edit as text, if the layout allows that.
 
-`suspects` groups and annotates the findings that no edit removes. The search changes no finding's identity or location.
+`suspects` groups and annotates the findings that no edit removes, and `extent` counts all that their failures cut off.
+The search changes no finding's identity or location.
 
 A line is *odd* if it is one slip from a name in use, as ``privte/#`` is. So is one without effect, such as a filter
 that no required topic passes, and one unlike its siblings, such as the only link of a ring with another ``max_hops``.

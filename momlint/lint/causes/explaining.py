@@ -14,6 +14,7 @@ from momlint.lint.causes.symptoms import FAULTS, Fault
 from momlint.lint.trials.outcome import Outcome
 
 if TYPE_CHECKING:
+    from momlint.lint.causes.extent import Extents
     from momlint.lint.causes.symptoms import Estate
 
 _MAX_RIVALS: Final = 2
@@ -33,11 +34,12 @@ class Repaired(NamedTuple):
         return finding in self.removed
 
 
-def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[Finding]) -> RootCause:
+def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[Finding], extents: Extents) -> RootCause:
     """Return the cause of the findings that the first repair removes. With several repairs, it accuses no line."""
     (relaxation, after, _), *rivals = repairs
     assert after is not None
     stranded = stranded_names(estate, findings)
+    extent = extents.of(findings) if stranded else None
     advice = _advice(relaxation, relaxation.instruction, after)
     instruction = relaxation.instruction
     if not relaxation.names_its_lines:
@@ -45,11 +47,11 @@ def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[F
     edits, lead = as_text(estate.files, relaxation.edits), plainest_first(findings)[0]
     if not rivals and relaxation.tier.accuses:
         line = _labelled(relaxation, "the likely cause" if relaxation.proviso else "the cause")
-        advice += last_resort(estate, findings)
+        advice += last_resort(estate, findings, extent)
         if relaxation.proviso and FAULTS.get(lead.code) == (Fault.DELAY,):
             advice += f"; otherwise {lead.help}"
         decision = _decision(relaxation, findings) if edits else _NO_PATCH
-        return RootCause(line, advice, edits, instruction, decision, stranded=stranded)
+        return RootCause(line, advice, edits, instruction, decision, stranded=stranded, extent=extent)
     suspects = []
     for repair in repairs[: 1 + _MAX_RIVALS]:
         label = f"one repair: {repair.relaxation.instruction}" if repair.after else "this may be the cause too"
@@ -57,17 +59,17 @@ def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[F
     advice = _advice(relaxation, instruction, after)
     if relaxation.tier.accuses:
         advice, decision = f"no single line stands out; {advice}", "other edits may repair it too"
-        return RootCause(None, advice, edits, instruction, decision, tuple(suspects), stranded)
+        return RootCause(None, advice, edits, instruction, decision, tuple(suspects), stranded, extent=extent)
     # The edit only silences the findings if the mistake is elsewhere, so the cut and the missing link come first.
     if stranded:
-        advice = f"{link_advice(estate, findings, stranded)}; or {advice}"
+        advice = f"{link_advice(estate, findings, stranded, extent)}; or {advice}"
         suspects += cut_suspects(estate, findings, stranded)
     elif relaxation.tier is Tier.ADDITION or not lead.help:
         advice = f"no single line stands out; {advice}"
     else:
         advice = f"{lead.help}; or {advice}"
     decision = "nothing shows that this line is wrong"
-    return RootCause(None, advice, edits, instruction, decision, tuple(suspects), stranded)
+    return RootCause(None, advice, edits, instruction, decision, tuple(suspects), stranded, extent=extent)
 
 
 def _advice(relaxation: Relaxation, instruction: str, after: Outcome) -> str:

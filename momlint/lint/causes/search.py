@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.findings import Finding, Severity
 from momlint.lint.causes.explaining import Repaired, cause_from
+from momlint.lint.causes.extent import Extents
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
 from momlint.lint.causes.relaxations.listing import relaxations_for
 from momlint.lint.causes.relaxations.spellings import UNKNOWN_NAMES
@@ -42,6 +43,7 @@ def find_root_causes(result: FileResult, opened: Opened, options: Options, servi
         if finding.severity is not Severity.NOTE and not (selection.hides(finding) or finding.root_cause)
     }
     estate = Estate(opened)
+    extents = Extents(estate.topology, unexplained.values())
     search = _Search(estate, opened, options, result)
     for _ in range(_MAX_CAUSES):
         findings = list(unexplained.values())
@@ -49,11 +51,11 @@ def find_root_causes(result: FileResult, opened: Opened, options: Options, servi
         if not repairs:
             break
         explained = {index: finding for index, finding in unexplained.items() if repairs[0].removes(finding)}
-        cause = cause_from(estate, repairs, list(explained.values()))
+        cause = cause_from(estate, repairs, list(explained.values()), extents)
         for index, finding in explained.items():
             result.findings[index] = replace(search.at_correction(finding, repairs), root_cause=cause)
             del unexplained[index]
-    changed = add_suspects(estate, unexplained)
+    changed = add_suspects(estate, unexplained, extents)
     if search.removal is not None:
         changed |= search.removal.reworded(unexplained)
     for index, finding in changed.items():

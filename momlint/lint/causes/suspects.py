@@ -16,11 +16,12 @@ from momlint.analysers.unprotected import with_uplink_advice
 from momlint.base.phrasing import listed
 from momlint.base.spelling import WORD
 from momlint.findings import Finding, Related, plainest_first
-from momlint.findings.root_causes import RootCause
+from momlint.findings.root_causes import CutExtent, RootCause
 from momlint.lint.causes.symptoms import FAULTS, Fault
 from momlint.model.topology.written_nodes import value_place
 
 if TYPE_CHECKING:
+    from momlint.lint.causes.extent import Extents
     from momlint.lint.causes.symptoms import Estate
 
 #: The searches for cuts follow at most this many links, and this many for each link of the topology.
@@ -31,7 +32,7 @@ _ACCEPTABLE: Final = frozenset({"MOM203", "MOM506", "MOM510"})
 
 
 def stranded_names(estate: Estate, findings: Sequence[Finding]) -> tuple[str, ...]:
-    """Return the brokers that the findings cut off, in the order of the file."""
+    """Return the brokers that are cut off on the findings' own routes, in the order of the file."""
     stranded = _innermost(_stranded(estate, finding) for finding in findings)
     return tuple(estate.names[broker] for broker in sorted(stranded))
 
@@ -56,12 +57,12 @@ def _stranded(estate: Estate, finding: Finding) -> Sequence[int]:
     return graph.reach(finding, graph.failure_of(finding)).stranded
 
 
-def add_suspects(estate: Estate, findings: Mapping[int, Finding]) -> dict[int, Finding]:
+def add_suspects(estate: Estate, findings: Mapping[int, Finding], extents: Extents) -> dict[int, Finding]:
     """Return those of the findings that get a root cause, by the same index."""
     explained: dict[int, Finding] = {}
     for indices, stranded in _by_cut(estate, findings):
         members = [findings[index] for index in indices]
-        cause = _missing_link(estate, members, stranded)
+        cause = _missing_link(estate, members, stranded, extents.of(members))
         indices += [index for index, finding in findings.items() if _is_starved(finding, members)]
         explained |= {index: replace(findings[index], root_cause=cause) for index in indices}
     slow: dict[Related, RootCause] = {}
@@ -95,7 +96,7 @@ def _is_starved(finding: Finding, losses: Sequence[Finding]) -> bool:
     return WORD.findall(str(finding.data.get("filter")))[:1] in (WORD.findall(topic)[:1] for topic in lost)
 
 
-def last_resort(estate: Estate, findings: Sequence[Finding]) -> str:
+def last_resort(estate: Estate, findings: Sequence[Finding], extent: CutExtent | None) -> str:
     """Return the way to promise less, to follow other advice. It must not hide the missing link of a standby."""
     lead = plainest_first(findings)[0]
     stranded = _stranded(estate, lead)
@@ -104,13 +105,18 @@ def last_resort(estate: Estate, findings: Sequence[Finding]) -> str:
     has_failover = not targets.isdisjoint(estate.graph.ends_of(lead, failure) or ())
     if has_failover or len(stranded) != 1 or any(finding.code != "MOM502" for finding in findings):
         return ""
+    if extent is not None and len(extent.brokers) > 1:
+        return "; if the cut is acceptable, list the cut-off brokers under `failures.unprotected`"
     return with_uplink_advice("", [estate.names[stranded[0]]])
 
 
-def _missing_link(estate: Estate, findings: Sequence[Finding], stranded: set[int]) -> RootCause:
+def _missing_link(
+    estate: Estate, findings: Sequence[Finding], stranded: set[int], extent: CutExtent | None
+) -> RootCause:
     names = tuple(estate.names[broker] for broker in sorted(stranded))
     suspects = cut_suspects(estate, findings, names)
-    return RootCause(None, link_advice(estate, findings, names), suspects=tuple(suspects), stranded=names)
+    advice = link_advice(estate, findings, names, extent)
+    return RootCause(None, advice, suspects=tuple(suspects), stranded=names, extent=extent)
 
 
 def cut_suspects(estate: Estate, findings: Sequence[Finding], names: Sequence[str]) -> list[Related]:
@@ -130,12 +136,14 @@ def cut_suspects(estate: Estate, findings: Sequence[Finding], names: Sequence[st
     return suspects
 
 
-def link_advice(estate: Estate, findings: Sequence[Finding], stranded: Sequence[str]) -> str:
+def link_advice(estate: Estate, findings: Sequence[Finding], stranded: Sequence[str], extent: CutExtent | None) -> str:
     """Return the advice for brokers that lack a link."""
     if all(finding.code in _ACCEPTABLE for finding in findings):
         return plainest_first(findings)[0].help
-    needs = "needs" if len(stranded) == 1 else "need"
-    return f"{listed(stranded)} {needs} a further link to the rest of the network{last_resort(estate, findings)}"
+    subject = f"{listed(stranded)} {'needs' if len(stranded) == 1 else 'need'}"
+    if extent is not None and not set(stranded).issuperset(extent.brokers):
+        subject = "the cut-off brokers need"
+    return f"{subject} a further link to the rest of the network{last_resort(estate, findings, extent)}"
 
 
 def _slowest_link(estate: Estate, finding: Finding) -> Related | None:

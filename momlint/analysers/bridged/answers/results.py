@@ -13,12 +13,13 @@ from fractions import Fraction
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from momlint.analysers.answers import Route, RouteAnswer, Status, Stop, Walk, overruns_of
+from momlint.analysers.answers import VIOLATIONS, Route, RouteAnswer, Status, Stop, Walk, overruns_of
 from momlint.analysers.bridged.answers.walks import RequirementWalks, walk_along
 from momlint.analysers.bridged.deliveries.unread_names import name_after_failover
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.route_results import Result, RouteResults, RouteSet
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
+from momlint.analysers.damage import ViolatedRoutes
 from momlint.base.decimals import decimal_of
 from momlint.base.phrasing import counted
 from momlint.findings.change_records import Overrun
@@ -117,6 +118,16 @@ class ScenarioAnswers:
                     yield group, "down", down
                 if publishers != down:
                     yield group, self._status(routes, result), publishers ^ down
+
+    def violated(self, skipped: Container[str | None]) -> Iterator[ViolatedRoutes]:
+        """Yield the violated routes between the brokers that serve them, except those of the `skipped` entries."""
+        moved = self.scenario.moved
+        for group, status, publishers in self.statuses():
+            routes = self._checker.sets[group]
+            if status in VIOLATIONS and routes.requirement.entry not in skipped:
+                successor = None if routes.is_forbidden else routes.subscriber.moved(moved.subscribers)
+                dest = (successor or routes.subscriber).broker
+                yield from ViolatedRoutes(status, publishers, dest).served(moved.publishers)
 
     def counts(self) -> dict[str | None, Counter[Status]]:
         """Count the routes of each entry of ``topics`` with each status. None stands for ``subscriptions``."""

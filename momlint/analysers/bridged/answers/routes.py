@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Container, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from momlint.analysers.answers import Answers, Length, Route, RouteAnswer, Scenario, Status, has_budget
+from momlint.analysers.answers import Answers, Damage, Length, Route, RouteAnswer, Scenario, Status, has_budget
 from momlint.analysers.bridged.answers.examples import example_routes, lost_route
 from momlint.analysers.bridged.answers.journeys import Journey, served_ends, topics_travelling
 from momlint.analysers.bridged.answers.lengths import longest_routes
@@ -20,6 +20,7 @@ from momlint.analysers.bridged.answers.route_statuses import RouteStatuses
 from momlint.analysers.bridged.answers.scenarios import Scenarios
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.search.copy_counts import MAX_COPIES
+from momlint.analysers.damage import damage_of
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.requirements import Requirement
@@ -100,6 +101,12 @@ class BridgedAnswers(Scenarios, Answers):
     def counts(self, scenario: Scenario) -> dict[str | None, Counter[Status]]:
         """Count the routes of each of the `keys` with each status."""
         return self.prepare(scenario).counts()
+
+    def damage(self, scenario: Scenario, skipped: Container[str | None] = ()) -> Damage:
+        """Sum up the violated routes of a scenario, except those of the entries with the `skipped` keys."""
+        violated = [*self.prepare(scenario).violated(skipped)]
+        arcs = ((arc.tail, arc.head) for arc in self.links_in_use(scenario)) if violated else ()
+        return damage_of(self.topology, violated, arcs, scenario.failure.brokers)
 
     def refusal(self, key: str, client: str) -> str:
         """Return why the link of a client loses messages of a requirement in normal operation, if it does."""

@@ -2,12 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from momlint.analysers.answers import Answers, Route, RouteAnswer, Scenario, Status, Tally, Walk, WorstFailure
+from momlint.analysers.answers import (
+    Answers,
+    Damage,
+    Hop,
+    Route,
+    RouteAnswer,
+    Scenario,
+    Status,
+    Tally,
+    Walk,
+    WorstFailure,
+)
+from momlint.analysers.damage import ViolatedRoutes, damage_of
 from momlint.analysers.routed.answers.scenarios import Scenarios
 from momlint.analysers.routed.answers.table import RouteTable, RouteTopics, UsualPaths
 from momlint.analysers.routed.answers.tallies import Tallies
@@ -15,11 +27,13 @@ from momlint.analysers.routed.answers.walks import Walks
 from momlint.analysers.routed.overlay.keys import Keys
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.walk_ends import served_ends
+from momlint.model.topology.resolved import Topic
 from momlint.model.topology.service_levels import service_levels
+from momlint.model.topology.takeover import ROLES, server_of
 
 if TYPE_CHECKING:
     from momlint.analysers.explanations import Sharing
-    from momlint.model.topology.resolved import Topic, Topology
+    from momlint.model.topology.resolved import Topology
 
 #: `tallies` searches this many routes for a tie. It leaves the others in doubt.
 _MAX_TIE_SEARCHES = 10_000
@@ -160,6 +174,30 @@ class RoutedAnswers(Scenarios, Answers):
                 if searches > _MAX_TIE_SEARCHES or "in doubt" in statuses:
                     by_scenario[position] = tally.doubting("holds")
         return tallies
+
+    def damage(self, scenario: Scenario, skipped: Container[str | None] = ()) -> Damage:
+        """Sum up the violated routes of a scenario, except those of the `skipped` topics. This needs no `prepare`."""
+        topology, failure = self.topology, scenario.failure
+        brokers = tuple(range(len(topology.brokers)))
+        topics = topology.topics or [Topic("", topology.brokers[0].place, brokers, brokers)]
+        topics = [topic for topic in topics if topic.publishers and topic.subscribers and topic.name not in skipped]
+        if not topics:
+            return Damage()
+        publishers_at, subscribers_at = (
+            {home: server_of(topology.takeover, home, role, failure.brokers.__contains__) for home in failure.brokers}
+            for role in ROLES
+        )
+        violated: list[ViolatedRoutes] = []
+        for routes in Tallies(RouteTable.of(topology, (), [scenario], topics), topics).violated(scenario):
+            dest = subscribers_at.get(routes.dest)
+            violated += routes._replace(dest=routes.dest if dest is None else dest).served(publishers_at)
+        arcs = []
+        for number, link in enumerate(topology.links):
+            if not failure.stops(Hop(link.tail, link.head, number)):
+                arcs.append((link.tail, link.head))
+                if not link.one_way:
+                    arcs.append((link.head, link.tail))
+        return damage_of(topology, violated, arcs, failure.brokers)
 
     @property
     def may_tie(self) -> bool:

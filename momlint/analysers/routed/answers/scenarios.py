@@ -13,6 +13,7 @@ from momlint.model.topology.service_levels import IntolerantEntries
 from momlint.model.topology.takeover import ROLES, server_of
 
 if TYPE_CHECKING:
+    from momlint.findings import Witness
     from momlint.model.topology.resolved import Topology
 
 
@@ -29,6 +30,14 @@ class Scenarios:
         if colour is not None:
             return self.declared()[[declared.name for declared in self.topology.colours].index(colour)]
         return self.scenario_of(self._failure_named(failed))
+
+    def witnessed(self, witness: Witness) -> Scenario | None:
+        """Return the colour or the cut of a witness, or else normal operation. Return None if it has no answers."""
+        scenario = self.scenario(witness.cut)
+        for declared in self._declared:
+            if declared.colour is not None and self.topology.colours[declared.colour].name == witness.colour:
+                scenario = declared
+        return scenario if self.has_next_hops(scenario) and not self.is_incomplete(scenario) else None
 
     def _failure_named(self, names: Sequence[str]) -> Failure:
         topology = self.topology

@@ -6,12 +6,13 @@ A *need* is one route of one topic.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
 from momlint.analysers.answers import Length, Route, Scenario, Status, Tally
+from momlint.analysers.damage import ViolatedRoutes
 from momlint.analysers.routed.outcomes import NeedLengths, TopicNeeds
 
 if TYPE_CHECKING:
@@ -55,6 +56,21 @@ class Tallies:
                 if tally != tallies[topic].get(0):
                     tallies[topic][position] = tally
         return tallies
+
+    def violated(self, scenario: Scenario) -> Iterator[ViolatedRoutes]:
+        """Yield the violated routes of a scenario, between their home brokers."""
+        statuses = self._statuses(scenario, self._needs.lengths(self._table.colour_of(scenario)))
+        needs = np.flatnonzero(statuses < _HOLDS)
+        if not needs.size:
+            return
+        keys = np.stack((statuses[needs], self._needs.topic[needs], self._dests[needs]))
+        order = np.lexsort(keys)
+        starts = np.flatnonzero(np.diff(keys[:, order]).any(axis=0)) + 1
+        for group in np.split(needs[order], starts):
+            is_source = np.zeros(len(self._table.topology.brokers), np.bool_)
+            is_source[self._sources[group]] = True
+            sources = int.from_bytes(np.packbits(is_source, bitorder="little").tobytes(), "little")
+            yield ViolatedRoutes(_STATUSES[int(statuses[group[0]])], sources, int(self._dests[group[0]]))
 
     def _statuses(self, scenario: Scenario, lengths: NeedLengths) -> NDArray[np.int64]:
         table, positions = self._table, self._needs.position
