@@ -5,15 +5,15 @@ With --check, write nothing and fail if a page is out of date.
 
 from __future__ import annotations
 
-import json
 import sys
 from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Any
 
 from momlint.cli.information.schema import schema_of
+from momlint.model.topology.keys.reference import TopologyKey
+from momlint.model.topology.keys.wording import describe_values, meaning_of
 from momlint.model.topology.sections.protocol_keys import CORE_KEYS
-from momlint.model.topology.validation.examples import EXAMPLES
 from momlint.report.assumptions import known_conditions
 from momlint.run import config as settings
 
@@ -28,17 +28,8 @@ _CORE_MODELS = {
     "topics": ("TopicEntry", "In a topic"),
     "failures": ("FailuresEntry", "Under `failures`"),
 }
-#: The values of the core keys that `EXAMPLES` lacks, or for which it has a longer one.
-_MORE_EXAMPLES = {
-    ("", "momlint"): "1",
-    ("", "topics"): "{prices: …}",
-    ("", "routing"): "{product: …}",
-    ("", "failures"): "{tolerate: …}",
-    ("routing", "product"): "nats",
-    ("links", "kind"): "leaf",
-    ("topics", "tolerate"): "none",
-    ("topics", "duplicates"): "allow",
-}
+#: The examples that are too long for the table of core keys.
+_SHORT_EXAMPLES = {("", "topics"): "{prices: …}", ("", "routing"): "{product: …}", ("", "failures"): "{tolerate: …}"}
 #: Model → the heading of its section in topology-keys.md.
 _TOPOLOGY_HEADINGS = {
     "": "Top level",
@@ -91,11 +82,11 @@ _MODEL_HEADINGS = {
 #: The start of the description of a key that only bridged topologies have.
 _BRIDGED = "Bridged topologies: "
 _BOOLEANS = "A boolean is false by default, unless its row says otherwise."
-#: The alternatives that the tables leave out. The introduction explains the variable.
-_IMPLIED = ({"type": "null"}, {"$ref": "#/$defs/Variable"})
-_ANY_ROWS = "map to text or list of text or list of map to text or list of text or text"
-_SELECTOR = "[selector](topology-files.md#selectors)"
-_SELECTORS = "[selectors](topology-files.md#selectors)"
+_LINKS = {
+    "SelectorEntry": "[selector](topology-files.md#selectors)",
+    "selectors": "[selectors](topology-files.md#selectors)",
+    "rows": "[rows](rows.md)",
+}
 
 
 def _cell(text: str) -> str:
@@ -109,17 +100,17 @@ def topology_keys() -> str:
     lines = [
         "# Topology keys\n",
         "Most files need only the core keys. [Topology files](topology-files.md) has complete examples, and "
-        "`momlint schema` prints the JSON Schema. Client models, sites and simulation have "
+        "`momlint explain KEY` shows any key in an example. Client models, sites and simulation have "
         "[their own page](model-keys.md).\n",
         "## Core keys\n",
     ]
     for section, (name, place) in _CORE_MODELS.items():
         lines += [f"| {place} | Meaning |", "|---|---|"]
         for key in CORE_KEYS[section]:
-            example = _MORE_EXAMPLES.get((section, key)) or EXAMPLES[section][key]
-            meaning = _meaning(models[name], key)
+            example = _SHORT_EXAMPLES.get((section, key)) or TopologyKey(name, key).example_value
+            meaning = meaning_of(models[name], key)
             if key == "product":
-                meaning += f" One of {kind(models[name]['properties'][key])}."
+                meaning += f" One of {describe_values(models[name]['properties'][key], _link_to)}."
             lines.append(f"| `{key}: {example}` | {_cell(meaning)} |")
         lines.append("")
     lines += [
@@ -193,74 +184,24 @@ def _section(heading: str, model: dict[str, Any], core_keys: Collection[str] = (
 def _table(model: dict[str, Any], keys: Iterable[str], *, are_bridged: bool = False) -> list[str]:
     rows = [f"| Key | Value | {'Meaning in a bridged topology' if are_bridged else 'Meaning'} |", "|---|---|---|"]
     for key in keys:
-        meaning = _meaning(model, key)
+        meaning = meaning_of(model, key)
         if are_bridged:
             meaning = meaning.removeprefix(_BRIDGED)
             meaning = meaning[0].upper() + meaning[1:]
         is_alias = meaning.startswith("Another name for")
-        value = "" if is_alias else kind(model["properties"][key])
+        value = "" if is_alias else describe_values(model["properties"][key], _link_to)
         rows.append(f"| `{key}` | {_cell(value)} | {_cell(meaning)} |")
     return [*rows, ""]
 
 
-def _meaning(model: dict[str, Any], key: str) -> str:
-    """Return the description of a key, with its default unless the description or the page states it."""
-    value = model["properties"][key]
-    meaning: str = value.get("description", "")
-    if key in model.get("required", ()):
-        meaning += " Required."
-    default = value.get("default")
-    if default is not None and default is not False and "default" not in meaning.lower():
-        meaning += f" Default: `{json.dumps(default, ensure_ascii=False)}`."
-    return meaning
-
-
 def _link_to(name: str) -> str:
     """Return a link to the section of a model. A model without a heading raises a KeyError."""
-    if name == "SelectorEntry":
-        return _SELECTOR
+    if name in _LINKS:
+        return _LINKS[name]
     heading = _TOPOLOGY_HEADINGS.get(name) or _MODEL_HEADINGS[name]
     page = "model-keys.md" if name in _MODEL_HEADINGS else ""
     text = heading if heading.split()[0].isupper() else heading.lower()
     return f"[{text}]({page}#{heading.lower().replace(' ', '-')})"
-
-
-def kind(schema: dict[str, Any]) -> str:
-    """Describe the values that a JSON Schema allows."""
-    if "$ref" in schema:
-        return _link_to(schema["$ref"].rpartition("/")[2])
-    if "const" in schema:
-        return f"`{json.dumps(schema['const'])}`"
-    if "enum" in schema:
-        return ", ".join(f"`{value}`" for value in schema["enum"])
-    for word in ("anyOf", "oneOf"):
-        if word in schema:
-            kinds = [kind(choice) for choice in schema[word] if choice not in _IMPLIED]
-            described = " or ".join(dict.fromkeys(kinds)).replace(f"text or {_SELECTOR}", _SELECTOR)
-            described = described.replace(_ANY_ROWS, "[rows](rows.md)")
-            return described.replace(f"{_SELECTOR} or list of {_SELECTOR}", _SELECTORS)
-    type_ = schema.get("type")
-    if isinstance(type_, list) or type_ == "string":
-        return "text"
-    if type_ == "array":
-        return f"list of {kind(schema.get('items', {}))}"
-    if type_ == "object":
-        values = schema.get("additionalProperties")
-        return f"map to {kind(values)}" if isinstance(values, dict) and values else "map"
-    if type_ in ("number", "integer"):
-        return f"{type_}{_bounds(schema)}"
-    return "boolean" if type_ == "boolean" else "any value"
-
-
-def _bounds(schema: dict[str, Any]) -> str:
-    least, most, above = (schema.get(key) for key in ("minimum", "maximum", "exclusiveMinimum"))
-    lower = ""
-    if above is not None:
-        lower = f" above {above:g}"
-    elif least is not None:
-        lower = f" from {least:g}"
-    upper = f" to {most:g}" if most is not None and most < 1e9 else ""
-    return lower + upper
 
 
 def main(arguments: list[str]) -> int:

@@ -14,7 +14,7 @@ from momlint.run.arguments import Arguments
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-_LETTERS = {"-f": "--format", "-o": "--output", "-j": "--jobs", "-q": "--quiet", "-w": "--watch"}
+_LETTERS = {"-f": "--format", "-o": "--output", "-j": "--jobs", "-q": "--quiet", "-v": "--verbose", "-w": "--watch"}
 #: Maps each option to its field in `Arguments` and that field's type annotation as text, such as ``"bool"``.
 #: A named tuple wraps that text in a `ForwardRef`.
 _OPTIONS = {

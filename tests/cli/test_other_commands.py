@@ -313,9 +313,9 @@ def test_every_rule_is_explained(run: Run, rule: object, monkeypatch: pytest.Mon
 def test_a_rule_that_does_not_exist(run: Run) -> None:
     ran = run("explain", "MOM320")
     assert (ran.code, ran.out) == (2, "")
-    assert "there is no rule `MOM320`; did you mean `MOM" in ran.err
+    assert "there is no rule or key `MOM320`; did you mean `MOM" in ran.err
     assert "did you mean `forwarding-loop`?" in run("explain", "forwarding-lop").err
-    assert "`momlint rules` lists them" in run("explain", "quite something else").err
+    assert "`momlint rules` lists the rules" in run("explain", "quite something else").err
 
 
 def test_the_list_of_rules(run: Run) -> None:

@@ -32,7 +32,9 @@ def alike(arguments: Arguments | None) -> list[object] | None:
 OPTIONS = [f"--{name.replace('_', '-')}" for name in Arguments._fields if name != "paths"]
 VALUES = ["json", "graph", "MOM3", "MOM301,MOM4", "0", "1", "007", "2.5", "1e3", "nan", "-1", "", "-", "--", "a=b", "ä"]
 WORDS = st.one_of(
-    st.sampled_from(["a.yaml", "-", "--", "b/*.yaml", "", "-q", "-f", "-o", "-j", "-fjson", "-j2", "-qf", "-q=1"]),
+    st.sampled_from(
+        ["a.yaml", "-", "--", "b/*.yaml", "", "-q", "-v", "-f", "-o", "-j", "-fjson", "-j2", "-qf", "-q=1"]
+    ),
     st.sampled_from(["--help", "-h", "--quie", "--nothing", "---", "--=", "-x", "--no-quiet"]),
     st.sampled_from(OPTIONS),
     st.builds("{}={}".format, st.sampled_from([*OPTIONS, "-f"]), st.sampled_from(VALUES)),

@@ -184,7 +184,7 @@ def check(
         bool, typer.Option("--quiet", "-q", help="Print only findings, without summary, remarks or progress.")
     ] = False,
     verbose: Annotated[
-        bool, typer.Option("--verbose", help="Show the full verdict, and the notes that it sums up.")
+        bool, typer.Option("--verbose", "-v", help="Show the full verdict, and the notes that it sums up.")
     ] = False,
     notes: Annotated[
         str | None,
@@ -274,7 +274,7 @@ def inspect(
     paths: Paths = None,
     format: TextOrJson = "text",
     verbose: Annotated[
-        bool, typer.Option("--verbose", help="List every broker and link, instead of a summary of each entry.")
+        bool, typer.Option("--verbose", "-v", help="List every broker and link, instead of a summary of each entry.")
     ] = False,
 ) -> None:
     """Show the deployments, brokers and links that momlint finds.

@@ -17,18 +17,23 @@ from momlint.cli.information.schema import KINDS
 
 
 def explain(
-    rule: Annotated[
-        str, typer.Argument(metavar="CODE", autocompletion=rules_like, help="A rule's code, name or kind.")
+    name: Annotated[
+        str,
+        typer.Argument(
+            metavar="NAME",
+            autocompletion=rules_like,
+            help="A rule's code, name or kind, or a key of the topology file, such as takeover or links.kind.",
+        ),
     ],
 ) -> None:
-    """Explain a rule, with examples."""
+    """Explain a rule or a key, with examples."""
     import shutil
 
     from momlint.analysers.catalogue import load_rules
     from momlint.cli.console import write
-    from momlint.cli.information.explain import find, own_rules, page
+    from momlint.cli.information.explain import explain as explanation
 
-    write(page(find(rule, load_rules(), own_rules), shutil.get_terminal_size().columns))
+    write(explanation(name, load_rules(), shutil.get_terminal_size().columns))
 
 
 def rules(

@@ -53,7 +53,7 @@ def trace(
     colour: Colour = None,
     topology: TopologyName = None,
     verbose: Annotated[
-        bool, typer.Option("--verbose", help="List every subscriber of a routed topic, or every copy.")
+        bool, typer.Option("--verbose", "-v", help="List every subscriber of a routed topic, or every copy.")
     ] = False,
 ) -> None:
     """Show the path of a message, hop by hop.

@@ -5,14 +5,10 @@ from __future__ import annotations
 from typing import Final
 
 from momlint.base.resources import read_text
+from momlint.model.facts.forwarding import FORWARDING
 
 #: Product → its file in ``examples/designs/``.
-STARTERS: Final = {
-    "kafka": "kafka-zones.yaml",
-    "mosquitto": "mosquitto.yaml",
-    "nats": "nats-zones.yaml",
-    "rabbitmq": "rabbitmq-zones.yaml",
-}
+STARTERS: Final = {product: facts.starter for product, facts in FORWARDING.items() if facts.starter}
 
 
 def starter(product: str | None) -> str:

@@ -1,10 +1,10 @@
-"""Formats rule descriptions for ``momlint explain`` and ``momlint rules``."""
+"""Describes rules and the keys of the topology file, for ``momlint explain`` and ``momlint rules``."""
 
 from __future__ import annotations
 
 import json
 import textwrap
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from momlint.base.errors import UsageError
@@ -17,9 +17,12 @@ from momlint.run.config import did_you_mean
 
 if TYPE_CHECKING:
     from momlint.analysers.catalogue import Rule
+    from momlint.model.topology.keys.reference import TopologyKey
 
 #: Lines longer than this are hard to read, however wide the terminal is.
 _WIDEST = 100
+#: The most keys of one name that are described in full.
+_MOST_KEYS = 3
 
 _ROLES = {
     FindingRole.UNREAD: "A part of the input is not read, so a property that depends on it is not proved.",
@@ -41,23 +44,48 @@ def own_rules() -> list[Rule]:
     return [policy.rule for policy in policies_of(config.find("."))]
 
 
-def find(name: str, rules: Sequence[Rule], own: Callable[[], Sequence[Rule]] = tuple) -> Rule:
-    """Return the rule or kind whose code or id is `name`, ignoring case. Raise `UsageError` if there is none.
-
-    `own` loads the custom rules.
-    """
+def explain(name: str, rules: Sequence[Rule], width: int) -> str:
+    """Describe the rule, kind or key of the topology file called `name`. Raise `UsageError` if there is none."""
     wanted = RENAMED_RULES.get(name.casefold(), name).casefold()
-    for rule in rules:
-        if wanted in (rule.code.casefold(), rule.id.casefold()):
-            return rule
-    # Load the custom rules only if no built-in rule matches.
-    others = [*own(), *(kind for rule in rules for kind in rule.kinds)]
-    for rule in others:
-        if wanted in (rule.code.casefold(), rule.id.casefold()):
-            return rule
-    rules = [*rules, *others]
-    hint = did_you_mean(name, dict.fromkeys(word for rule in rules for word in (rule.code, rule.id)))
-    raise UsageError(f"there is no rule `{name}`{hint or '; `momlint rules` lists them'}")
+    rule = _find(wanted, rules)
+    if rule is not None:
+        return page(rule, width)
+    # Load the custom rules and the schema only if no built-in rule matches.
+    others = [*own_rules(), *(kind for rule in rules for kind in rule.kinds)]
+    rule = _find(wanted, others)
+    if rule is not None:
+        return page(rule, width)
+    from momlint.model.topology.keys.reference import all_keys, find_keys
+
+    if keys := find_keys(wanted):
+        return _keys_page(wanted, keys, width)
+    words = [word for rule in (*rules, *others) for word in (rule.code, rule.id)]
+    words += [key.path if "." in name else key.name for key in all_keys()]
+    hint = did_you_mean(name, dict.fromkeys(words))
+    advice = "; `momlint rules` lists the rules, and `momlint explain topics` the keys of a section"
+    raise UsageError(f"there is no rule or key `{name}`{hint or advice}")
+
+
+def _find(wanted: str, rules: Sequence[Rule]) -> Rule | None:
+    return next((rule for rule in rules if wanted in (rule.code.casefold(), rule.id.casefold())), None)
+
+
+def _keys_page(name: str, keys: Sequence[TopologyKey], width: int) -> str:
+    """Describe the key whose whole path is `name`, or else the first few that it can mean. Name the others."""
+    width = max(40, min(width, _WIDEST))
+    shown = [key for key in keys if key.path == name] or keys[:_MOST_KEYS]
+    parts = [_key_page(key, width) for key in shown]
+    if others := dict.fromkeys(f"`{key.path}`" for key in keys if key not in shown):
+        parts.append(_wrapped(f"See also {joined([*others])}.", width, ""))
+    return "\n".join(parts)
+
+
+def _key_page(key: TopologyKey, width: int) -> str:
+    parts = [f"{key.path}\n{_wrapped(key.meaning, width, '')}", f"Value\n{_wrapped(key.values, width)}"]
+    if children := dict.fromkeys(child.name for child in key.unlisted_children()):
+        parts.append(f"Keys\n{_wrapped(', '.join(children), width)}")
+    parts.append(f"Example\n{textwrap.indent(key.example(), '  ')}\n")
+    return "\n".join(parts)
 
 
 def page(rule: Rule, width: int) -> str:

@@ -46,13 +46,16 @@ class Forwarding(NamedTuple):
     max_transit_brokers: int | None = None
     #: The first release that sends a copy for each matching filter of a link by default.
     copies_per_filter_since: tuple[int, ...] | None = None
+    #: The file in ``examples/designs/`` that ``init --product`` writes.
+    starter: str | None = None
 
 
 FEDERATION_HOPS: Final = 1
 MOSQUITTO_COPIES_SINCE: Final = (2, 1)
 #: Add a product only if real brokers confirm its row. Qpid's use of uplinks and its limit follow its source.
 FORWARDING: Final[Mapping[str, Forwarding]] = {
-    "kafka": Forwarding("relay", "kafka", {}),  # The loop prevention depends on the flows, so linking sets it.
+    # The loop prevention of Kafka depends on the flows, so linking sets it.
+    "kafka": Forwarding("relay", "kafka", {}, starter="kafka-zones.yaml"),
     "mosquitto": Forwarding(
         "relay",
         "mqtt",
@@ -61,9 +64,16 @@ FORWARDING: Final[Mapping[str, Forwarding]] = {
         backlog="session",
         prefers_renaming=True,
         copies_per_filter_since=MOSQUITTO_COPIES_SINCE,
+        starter="mosquitto.yaml",
     ),
     "nats": Forwarding(
-        "relay", "nats", {"split_horizon": "connection"}, has_leaf_nodes=True, returns=False, backlog="absent"
+        "relay",
+        "nats",
+        {"split_horizon": "connection"},
+        has_leaf_nodes=True,
+        returns=False,
+        backlog="absent",
+        starter="nats-zones.yaml",
     ),
     "qpid": Forwarding(
         "shortest-path",
@@ -82,6 +92,7 @@ FORWARDING: Final[Mapping[str, Forwarding]] = {
         returns=False,
         picks_addresses=True,
         backlog="queue",
+        starter="rabbitmq-zones.yaml",
     ),
     "zenoh": Forwarding(
         "shortest-path", "mqtt", {}, uplinks="one", has_key_expressions=True, has_peers=True, has_edge_links=False

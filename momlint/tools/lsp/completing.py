@@ -262,6 +262,11 @@ def _schema() -> dict[str, Any]:
     return json_schema(PRODUCTS)
 
 
+def models_at(path: Sequence[str | int]) -> list[str]:
+    """Return the names of the models that the mapping at a key path can have. The top level has the empty name."""
+    return [schema["title"] for schema in _schemas(path) if "properties" in schema] if path else [""]
+
+
 def _schemas(path: Sequence[str | int]) -> list[dict[str, Any]]:
     """Return the schemas for the value at a key path."""
     schemas = _unfolded(_schema())

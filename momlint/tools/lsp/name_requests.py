@@ -11,13 +11,15 @@ from collections.abc import Callable
 from lsprotocol import types as lsp
 from pygls.exceptions import JsonRpcException
 
-from momlint.findings import Span
+from momlint.findings import Position, Span
 from momlint.lint import Unit
+from momlint.model.topology.keys.reference import TopologyKey
 from momlint.model.topology.load import LoadedTopology
 from momlint.tools.fixing.refactor.names import NameOccurrence
 from momlint.tools.fixing.refactor.renaming import RenameRefused, rename
 from momlint.tools.lsp.completing import DeclaredNames, names_in, offers, word_before
 from momlint.tools.lsp.editor import Editor, range_of, uri_of
+from momlint.tools.lsp.keys import key_at
 from momlint.tools.lsp.texts import EditorEdit, EditorText, Spot, Stretch
 
 _OFFERED = {
@@ -66,6 +68,15 @@ class NameRequests:
                 for use in names:
                     if use.file == file and use.span.start <= place <= use.span.end:
                         return unit, use
+        return None
+
+    def key_at(self, file: str, place: Position) -> tuple[TopologyKey, Span] | None:
+        """Return the key of the topology file at a position, with its span, or None."""
+        for unit in self._folder.units(file):
+            for loaded, _ in self.named(unit):
+                for source, document in loaded.documents:
+                    if source.file == file and (found := key_at(document.root, place)):
+                        return found
         return None
 
     def definition(self, params: lsp.DefinitionParams) -> list[lsp.Location]:

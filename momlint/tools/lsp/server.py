@@ -31,6 +31,7 @@ from momlint.tools.lsp.editor import Editor, path_of, range_of, uri_of
 from momlint.tools.lsp.fixes import FixAction, fix_all, is_fixable, without_comment
 from momlint.tools.lsp.folder import Folder
 from momlint.tools.lsp.hovering import on_end, on_finding, on_topic
+from momlint.tools.lsp.keys import on_key
 from momlint.tools.lsp.name_requests import NameRequests
 from momlint.tools.lsp.standard_input import closable_input
 from momlint.tools.lsp.texts import EditorText, Stretch
@@ -291,7 +292,7 @@ class MomlintServer:
     # Hover
 
     def _hover(self, params: lsp.HoverParams) -> lsp.Hover | None:
-        """Describe the broker, topic and findings under the cursor. Return None if there are none."""
+        """Describe the key, broker, topic and findings under the cursor. Return None if there are none."""
         location = self._editor.at(params.text_document.uri, params.position)
         if location is None:
             return None
@@ -313,6 +314,10 @@ class MomlintServer:
                 parts.update(dict.fromkeys(on_end(topologies, use.name)))
             else:
                 parts.update(dict.fromkeys(on_topic(topology, use.name) for topology in topologies))
+        elif (found := self._names.key_at(file, place)) is not None:
+            key, span = found
+            stretch = text.stretch(span)
+            parts[on_key(key)] = None
         for checked in self._checked.values():
             if not checked.current:
                 continue

@@ -88,6 +88,25 @@ def test_broken_text_gives_its_finding(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+def test_hover_tells_keys_of_one_name_apart(tmp_path: Path) -> None:
+    (tmp_path / "deploy").mkdir()
+    (tmp_path / "deploy" / "hub.conf").write_text("listener 1883\nallow_anonymous true\n")
+    design = "momlint: 1\nbrokers: [a, b]\nlinks: [{from: a, to: b, topics: [x]}]\ncolours: {site: [a]}\n"
+    requirements = "momlint: 1\ndeployment: deploy\ntopics: {x: {subscribers: [{broker: hub, queue: q}]}}\n"
+
+    async def scenario(editor: Editor) -> None:
+        for name, text in (("a.yaml", design), ("topology.yaml", requirements)):
+            editor.open(name, text)
+            await editor.codes(name)
+        assert "the topics that the link forwards" in await editor.hover("a.yaml", editor.at("a.yaml", "topics"))
+        assert "**key" not in await editor.hover("a.yaml", editor.at("a.yaml", "site"))
+        for key, meaning in (("topics", "The messages that must arrive"), ("queue", "The name of the queue")):
+            assert meaning in await editor.hover("topology.yaml", editor.at("topology.yaml", key))
+
+    run(tmp_path, scenario)
+
+
+@pytest.mark.slow
 def test_hover_shows_rules_and_routes(tmp_path: Path) -> None:
     async def scenario(editor: Editor) -> None:
         editor.open("a.yaml", LOOP)
@@ -102,7 +121,9 @@ def test_hover_shows_rules_and_routes(tmp_path: Path) -> None:
         assert "publishers: `𝕃ondon`; subscribers: `paris`" in await editor.hover(
             "a.yaml", editor.at("a.yaml", "weather")
         )
-        assert await editor.hover("a.yaml", editor.at("a.yaml", "protocol")) == ""
+        on_key = await editor.hover("a.yaml", editor.at("a.yaml", "protocol"))
+        assert on_key.startswith("**key `protocol`**: `shortest-path`, `tables`, `relay`\n")
+        assert on_key.endswith("```yaml\nrouting:\n  protocol: relay\n```")
 
     run(tmp_path, scenario)
 

@@ -1,0 +1,272 @@
+"""Gives an example of each key of the topology file. It extends the examples that the help of an error shows."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final, NamedTuple
+
+from momlint.model.topology.validation.examples import EXAMPLES
+
+#: The `KeyedSection.entry` of a mapping that is an item of a list.
+ITEM: Final = "-"
+
+
+class KeyedSection(NamedTuple):
+    """A mapping with fixed keys. It usually stands under `key` in the model `parent`, directly or as an `entry`."""
+
+    parent: str
+    key: str
+    #: Key → a valid value, as YAML.
+    values: Mapping[str, str]
+    #: The steps from `key` to the mapping. Each is `ITEM`, or an example of a name.
+    entry: tuple[str, ...] = ()
+
+
+_TOP_LEVEL = {
+    **EXAMPLES[""],
+    "momlint": "1",
+    "queues": "{orders: {producers: [shop-1], consumers: [hub]}}",
+    "closed": "true",
+    "ignore": "[{code: MOM801, file: hub.json}]",
+    "changes": "{discard: [old-orders]}",
+    "findings": '[{code: MOM808, at: "shop.conf:5:9", message: no broker listens on port 1884}]',
+    "pubsub": "{messages: {claim: {topic: lock}}}",
+    "sites": "{europe: {brokers: [hub-a, hub-b]}}",
+    "delivery": "{routing: filtering, order: fifo}",
+    "clients": "{till: {site: europe, publishes: [sales]}}",
+    "simulation": "{traffic: [{topic: prices}]}",
+}
+_BROKER = {
+    **EXAMPLES["brokers"],
+    "except": "[shop-4]",
+    "address": "192.0.2.1",
+    "cluster": "east",
+    "rack": "a",
+    "roles": "[controller]",
+    "config": "shop/mosquitto.conf",
+    "kind": "mosquitto",
+    "version": '"2.1"',
+    "hosts": '["shop.example:1883"]',
+    "prefix": "amq/topic/",
+    "external": "true",
+    "assumed": "true",
+}
+_LINK = {
+    **EXAMPLES["links"],
+    "assumed": "true",
+    "kind": "leaf",
+    "connection": "uplink-1",
+    "counter": "amqp",
+    "demand_hops": "2",
+    "per_subscription": "true",
+    "deduplicated": "true",
+    "echo": "true",
+    "returns": "false",
+    "choice": "{group: uplinks}",
+    "unguarded": "true",
+    "forgets": "true",
+    "syntax": "amqp",
+}
+_TOPIC = {
+    **EXAMPLES["topics"],
+    "replicas": "3",
+    "min_insync_replicas": "2",
+    "message": "{detail-type: OrderPlaced}",
+    "topic": '"sales/#"',
+    "except": "[shop-4]",
+    "min_matches": "3",
+    "tolerate": "none",
+}
+_ROUTING = {
+    **EXAMPLES["routing"],
+    "product": "nats",
+    "protocol": "relay",
+    "syntax": "amqp",
+    "metric": "latency",
+    "after_failure": "keep",
+    "uplinks": "one",
+    "static_rows": "withdraw",
+}
+_FAILURES = {
+    **EXAMPLES["failures"],
+    "domains": "{machines: 6, zones: 3}",
+    "planned": "{network: 3f2a9c1e, added: [red]}",
+}
+_TOLERATE = {
+    "links": "1",
+    "brokers": "1",
+    "among": '["hub-*"]',
+    "groups": "1",
+    "sites": "1",
+    "restarts": "1",
+    "machines": "1",
+    "zones": "1",
+    "drains": "1",
+}
+_FILTER = {"filter": '"sales/#"', "strip": "sales/", "add": "eu/", "deny": "true", "to": "archive", "to_syntax": "amqp"}
+_GUARD = {"split_horizon": "connection", "hops": "2", "visited": "broker", "once": "true"}
+_CHOICE = {"group": "uplinks", "alternative": "first", "optional": "true", "fallback": "true"}
+_ATTRIBUTES = {"name": '"shop-*"', "site": "oslo", "tag": "core"}
+_INTEREST = {"at": "hub", "local": "true", "filter": '"sales/#"', "syntax": "mqtt"}
+_RECOVERY_ROW = {
+    "to": "shop-1",
+    "via": "shop-2",
+    **dict.fromkeys(("scenarios", "colours", "colors", "except"), "[red]"),
+}
+_SPECIFICATION = {"name": "arrives", "ctl": "AF loc = dest", "ltl": "F loc = dest"}
+_FINDING = {
+    "code": "MOM808",
+    "at": '"shop.conf:5:9"',
+    "message": "no broker listens on port 1884",
+    "help": "write port 1883",
+    "kind": "wrong-port",
+}
+_PUBSUB = {
+    "messages": "{claim: {topic: lock}}",
+    "broker": "{workers: 2}",
+    "clients": "{candidate: {start: ready}}",
+    "properties": "[{never: late(claim)}]",
+}
+_PUBSUB_BROKER = {
+    "workers": "2",
+    "list": "live",
+    "notify": "each",
+    "on_error": "abort",
+    "qos": "1",
+    "session": "persistent",
+}
+_ROLE = {
+    "start": "ready",
+    "count": "2",
+    "offline": "true",
+    "crash": "true",
+    "steps": "[{from: ready, to: lead, do: publish claim}]",
+}
+_STEP = {"from": "ready", "to": "lead", "do": "publish claim", "if": "not received(claim)"}
+_DELIVERY = {
+    "routing": "filtering",
+    "order": "total",
+    "numbering": "subscriber",
+    "sequencer": "europe",
+    "channels": "ordered",
+    "replicate": "[subscriptions, counters]",
+    "acknowledge": "before-forwarding",
+    "retransmit": "false",
+    "suspect_after_ms": "200",
+    "dead_after_ms": "1000",
+}
+_SIMULATION = {
+    "unit": "s",
+    "links": "{rate_bits: 1000000}",
+    "traffic": "[{topic: prices}]",
+    "pcrt": "{heartbeat: 2}",
+    "ospf": "{hello: 2}",
+    "rrl": "{layers: 4}",
+}
+_TRAFFIC = {"topic": "prices", "packet_bits": "8000", "interval": "0.5", "from": "10"}
+_PCRT = {
+    "heartbeat": "2",
+    "dead_after": "3",
+    "test_packets": "3",
+    "ack_timeout": "1",
+    "wrap": "naive",
+    "adaptive": "true",
+}
+_OSPF = {"hello": "2", "dead_after": "3", "spf_delay": "0.2", "spf_hold": "2", "lsa_delay": "0.1"}
+_LIST = (ITEM,)
+
+#: The name of a model in the JSON Schema → its place and examples. The empty name is the top level. Keys of one name
+#: are explained in this order.
+SECTIONS: Final[Mapping[str, KeyedSection]] = {
+    "": KeyedSection("", "", _TOP_LEVEL),
+    "BrokerEntry": KeyedSection("", "brokers", _BROKER, ("shop-1",)),
+    "LinkEntry": KeyedSection("", "links", _LINK, _LIST),
+    "TopicEntry": KeyedSection("", "topics", _TOPIC, ('"sales/#"',)),
+    "RoutingEntry": KeyedSection("", "routing", _ROUTING),
+    "FailuresEntry": KeyedSection("", "failures", _FAILURES),
+    "TolerateEntry": KeyedSection("FailuresEntry", "tolerate", _TOLERATE),
+    "FilterEntry": KeyedSection("LinkEntry", "topics", _FILTER, _LIST),
+    "GuardEntry": KeyedSection("RoutingEntry", "guard", _GUARD),
+    "ChoiceEntry": KeyedSection("LinkEntry", "choice", _CHOICE),
+    "LatencyBudgetEntry": KeyedSection("TopicEntry", "max_latency_ms", {"normal": "45", "failure": "200"}),
+    "SelectorEntry": KeyedSection("TopicEntry", "subscribers", {**_ATTRIBUTES, "except": "[shop-4]"}, _LIST),
+    "AttributesEntry": KeyedSection("SelectorEntry", "except", _ATTRIBUTES, _LIST),
+    "QueueSubscriberEntry": KeyedSection("TopicEntry", "subscribers", {"broker": "hub", "queue": "billing"}, _LIST),
+    "ClientPublisherEntry": KeyedSection("TopicEntry", "publishers", {"client": "till", "broker": "hub"}, _LIST),
+    "ClientSubscriberEntry": KeyedSection(
+        "TopicEntry", "subscribers", {"client": "billing", "broker": "hub", "queue": "invoices"}, _LIST
+    ),
+    "ClientEndEntry": KeyedSection("TopicEntry", "never", {"client": "analytics"}, _LIST),
+    "InterestEntry": KeyedSection("", "subscriptions", _INTEREST, _LIST),
+    "QueueEntry": KeyedSection("", "queues", {"producers": "[shop-1]", "consumers": "[hub]"}, ("orders",)),
+    "LinksBetweenEntry": KeyedSection("FailuresEntry", "scenarios", {"between": '[hub, "shop-*"]'}, ("red", ITEM)),
+    "SplitTakeoverEntry": KeyedSection(
+        "FailuresEntry", "takeover", {"publishers": "hub-b", "subscribers": "[hub-c, hub-b]"}, ("hub-a",)
+    ),
+    "DomainsEntry": KeyedSection("FailuresEntry", "domains", {"machines": "6", "zones": "3"}),
+    "RecoveryRowEntry": KeyedSection("FailuresEntry", "recovery", _RECOVERY_ROW, ("hub", ITEM)),
+    "RecoveryFileEntry": KeyedSection("FailuresEntry", "recovery", {"file": "tables.csv"}),
+    "PlannedEntry": KeyedSection("FailuresEntry", "planned", {"network": "3f2a9c1e", "added": "[red]"}),
+    "SpecEntry": KeyedSection("", "specs", _SPECIFICATION, _LIST),
+    "DeploymentEntry": KeyedSection("", "deployment", {"path": "deploy", "name": "prod"}),
+    "ChangesEntry": KeyedSection("", "changes", {"discard": "[old-orders]"}),
+    "IgnoreEntry": KeyedSection("", "ignore", {"code": "MOM801", "file": "hub.json", "about": "orders"}, _LIST),
+    "FindingEntry": KeyedSection("", "findings", _FINDING, _LIST),
+    "PubsubEntry": KeyedSection("", "pubsub", _PUBSUB),
+    "MessageEntry": KeyedSection("PubsubEntry", "messages", {"topic": "lock", "retained": "true"}, ("claim",)),
+    "PubsubBrokerEntry": KeyedSection("PubsubEntry", "broker", _PUBSUB_BROKER),
+    "ClientsEntry": KeyedSection("PubsubEntry", "clients", _ROLE, ("candidate",)),
+    "StepEntry": KeyedSection("ClientsEntry", "steps", _STEP, _LIST),
+    "PropertyEntry": KeyedSection("PubsubEntry", "properties", {"name": "one leader", "never": "[lead, lead]"}, _LIST),
+    "SiteEntry": KeyedSection(
+        "", "sites", {"parent": "world", "brokers": "[hub-a, hub-b]", "latency_ms": "20"}, ("europe",)
+    ),
+    "DeliveryEntry": KeyedSection("", "delivery", _DELIVERY),
+    "ClientEntry": KeyedSection(
+        "", "clients", {"site": "europe", "publishes": "[sales]", "subscribes": "[prices]"}, ("till",)
+    ),
+    "SimulationEntry": KeyedSection("", "simulation", _SIMULATION),
+    "CablesEntry": KeyedSection("SimulationEntry", "links", {"rate_bits": "1000000", "buffer": "50", "loss": "0.01"}),
+    "TrafficEntry": KeyedSection("SimulationEntry", "traffic", _TRAFFIC, _LIST),
+    "PcrtEntry": KeyedSection("SimulationEntry", "pcrt", _PCRT),
+    "OspfEntry": KeyedSection("SimulationEntry", "ospf", _OSPF),
+    "RrlEntry": KeyedSection("SimulationEntry", "rrl", {"layers": "4"}),
+}
+
+#: (Model, key) → the lines that the key needs beside it, apart from the required keys.
+COMPANIONS: Final[Mapping[tuple[str, str], Mapping[str, str]]] = {
+    ("BrokerEntry", "except"): {"for_each": "{n: 1..9}"},
+    ("BrokerEntry", "rack"): {"cluster": "east"},
+    ("BrokerEntry", "roles"): {"cluster": "east"},
+    ("BrokerEntry", "kind"): {"config": "shop/mosquitto.conf"},
+    ("BrokerEntry", "hosts"): {"config": "shop/mosquitto.conf"},
+    ("BrokerEntry", "assumed"): {"transit": "false"},
+    ("LinkEntry", "for_each"): {"between": '["{hub}", "{shop}"]'},
+    ("LinkEntry", "counter"): {"max_hops": "1"},
+    ("LinkEntry", "per_subscription"): {"demand_hops": "2"},
+    ("LinkEntry", "alternatives"): {"from": "shop-1", "to": "hub-a"},
+    ("LinkEntry", "returns"): {"from": "shop-1", "to": "hub-a", "alternatives": "{hub-a: [hub-b]}"},
+    ("TopicEntry", "for_each"): {"publishers": '["shop-{n}"]', "subscribers": "[hub]"},
+    ("TopicEntry", "except"): {"for_each": '"shop-{n}"', "publishers": '["shop-{n}"]', "subscribers": "[hub]"},
+    ("TopicEntry", "min_matches"): {"publishers": '["shop-*"]', "subscribers": "[hub]"},
+    ("TopicEntry", "never"): {"publishers": "[hub]"},
+    ("TopicEntry", "never_others"): {"publishers": "[shop-1]", "subscribers": "[hub]"},
+    ("TopicEntry", "arrives_as"): {"publishers": "[shop-1]", "subscribers": "[hub]"},
+    ("TopicEntry", "durable"): {"publishers": "[shop-1]", "subscribers": "[hub]"},
+    ("TopicEntry", "duplicates"): {"publishers": "[shop-1]", "subscribers": "[hub]"},
+    ("TopicEntry", "min_insync_replicas"): {"replicas": "3"},
+    ("TolerateEntry", "among"): {"brokers": "1"},
+    ("FilterEntry", "to_syntax"): {"to": "archive.sales"},
+}
+#: (Model, key) → the steps to its mapping, where the key needs others than `KeyedSection.entry`.
+ENTRIES: Final[Mapping[tuple[str, str], tuple[str, ...]]] = {
+    ("BrokerEntry", "for_each"): ('"shop-{n}"',),
+    ("BrokerEntry", "except"): ('"shop-{n}"',),
+    ("BrokerEntry", "cluster"): ("east-1",),
+    ("BrokerEntry", "rack"): ("east-1",),
+    ("BrokerEntry", "roles"): ("east-1",),
+    ("TopicEntry", "replicas"): ("orders",),
+    ("TopicEntry", "min_insync_replicas"): ("orders",),
+    ("TopicEntry", "message"): ("orders",),
+    ("TopicEntry", "topic"): ("sales-reach-the-hub",),
+}
