@@ -142,7 +142,6 @@ nav:
   - Design:
       - Architecture: design/architecture.md
       - What Proved means: design/proofs.md
-      - Divided checks: design/divided-checks.md
       - Broker models: design/broker-models.md
       - Dependencies: design/dependencies.md
   - Source papers: sources.md

@@ -5,7 +5,8 @@ that the file already has. `compare` runs only momlint on such a file. It exits 
 false proof outside a named assumption. `run` does both for a deployment that you wrote.
 
 `spring` and `dotnet` edit a client. For them, `compare` exits with 1 for a false error or a client that disappears.
-`kubernetes` edits manifests, and runs a control plane instead of brokers.
+Both need namespaces and `docker-compose`, and `dotnet` also needs the .NET 8 SDK with ASP.NET Core.
+`kubernetes` edits manifests, and runs a control plane instead of brokers. It needs etcd and kubernetes-server.
 """
 
 from __future__ import annotations

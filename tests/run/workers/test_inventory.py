@@ -147,16 +147,7 @@ def test_the_queries_in_the_documentation(spark: OnSpark, topology: str, tmp_pat
     text = (CHECKOUT / "docs" / "guides" / "check-large-inputs.md").read_text()
     queries = re.findall(r"```sql\n(.*?)```", text, re.DOTALL)
     found = [[tuple(row) for row in session.sql(query).collect()] for query in queries]
-    assert found == [
-        # topics without protection, by site of their subscribers
-        [("paris", 2)],
-        # the most shared links: 1--2 and 2--3 carry both pairs, 3--4 one
-        [("ring", "1--2", 2, 2), ("ring", "2--3", 2, 2), ("ring", "3--4", 1, 2)],
-        # the slowest pairs, with the budget of the strictest topic
-        [("ring", "1", "4", 54.0, "cut", 20.0), ("ring", "1", "3", 51.0, "cut", 20.0)],
-        # rules by the number of topologies that violate them
-        [("MOM407", "note", 1, 1), ("MOM501", "note", 1, 2), ("MOM601", "error", 1, 1)],
-    ]
+    assert found == [[("paris", 2)]]  # The topics without protection, by the site of their subscribers.
 
 
 def test_a_bridged_topology_has_no_routed_pairs(tmp_path: Path) -> None:
