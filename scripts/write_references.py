@@ -171,7 +171,8 @@ def _section(heading: str, model: dict[str, Any], core_keys: Collection[str] = (
     lines = [f"## {heading}\n"]
     if core_keys:
         lines.append("These add to the [core keys](#core-keys).\n")
-    else:
+    elif ". " in model["description"] or "`" in model["description"]:
+        # A shorter description only repeats the heading, and the row that links to it.
         lines.append(f"{model['description']}\n")
     keys = [key for key in model["properties"] if key not in core_keys]
     bridged_keys = [key for key in keys if model["properties"][key].get("description", "").startswith(_BRIDGED)]

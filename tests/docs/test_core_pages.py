@@ -12,7 +12,14 @@ from tests.support.paths import CHECKOUT
 
 pytestmark = pytest.mark.slow
 
-PAGES = ("topology-files", "bridged-topologies", "failures", "clusters", "products-in-designs", "nats-and-kafka-designs")
+PAGES = (
+    "topology-files",
+    "bridged-topologies",
+    "failures",
+    "clusters",
+    "products-in-designs",
+    "nats-and-kafka-designs",
+)
 #: The page and line of each complete topology → its text.
 EXAMPLES = {
     f"{page}:{step.line}": step.body

@@ -1,4 +1,4 @@
-"""Defines what a topology file means, and compares momlint with that definition. See CONTRIBUTING.md.
+"""Defines what a topology file means, and compares momlint with that definition. See README.md here.
 
 The manual leaves the rare cases below to these programs.
 
