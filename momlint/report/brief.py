@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.base.phrasing import counted, joined, listed
+from momlint.base.phrasing import counted, fields_of, joined, listed, phrases_in, reason_of
 from momlint.findings.masking import mask
 
 if TYPE_CHECKING:
@@ -20,6 +21,9 @@ _GAPS = ("MOM815", "MOM816")
 _MAX_SEPARATE = 2
 #: A folded finding lists this many failures, brokers or lines. Of more, it names only the first.
 _MAX_LISTED = 6
+#: A block names this many unknown keys.
+_MAX_KEYS = 20
+_INVALID_TOPOLOGY = "MOM102"
 
 
 class Folded(NamedTuple):
@@ -95,6 +99,58 @@ def by_advice(findings: Sequence[Folded]) -> list[Folded]:
         return (*_fault_of(finding), finding.help, finding.concerns, related) if is_repeatable else None
 
     return _folded(findings, key, _MAX_SEPARATE)
+
+
+def by_misunderstanding(findings: Sequence[Folded]) -> list[Folded]:
+    """Fold the input errors of a file that one advice corrects, such as all uses of an unknown key."""
+    about_keys = {(entry.finding.file, entry.finding.help) for entry in findings if _unknown_key(entry.finding)}
+    new_names = {(entry.finding.file, _new_name(entry.finding)) for entry in findings}
+    renamed = Counter(file for file, name in new_names if name)
+
+    def key(folded: Folded) -> Hashable | None:
+        finding = folded.finding
+        if finding.code != _INVALID_TOPOLOGY:
+            return None
+        if _new_name(finding) and renamed[finding.file] > _MAX_SEPARATE:
+            return finding.file
+        if (finding.file, finding.help) in about_keys:
+            return finding.file, finding.help
+        if takes := _field_of(finding, "wrong-type", "takes"):
+            return *_fault_of(finding), finding.help, takes
+        return (*_fault_of(finding), finding.help) if finding.reason == "missing-fields" else None
+
+    return [_with_all_keys(folded) for folded in _folded(findings, key, most_separate=1)]
+
+
+def _field_of(finding: Finding, reason: str, name: str) -> str:
+    """Return a field of the part of a message that has this reason, or an empty string. Masking removes fields."""
+    for part in phrases_in(finding.phrase):
+        if reason_of(part) == reason:
+            return str(fields_of(part).get(name, ""))
+    return ""
+
+
+def _unknown_key(finding: Finding) -> str:
+    return _field_of(finding, "unknown-field", "key")
+
+
+def _new_name(finding: Finding) -> str:
+    return _field_of(finding, "with-suggestion", "near") if _unknown_key(finding) else ""
+
+
+def _with_all_keys(folded: Folded) -> Folded:
+    """Name each unknown key of a block in its heading, and each new name in its help."""
+    if not _unknown_key(folded.finding):
+        return folded
+    findings = [finding for finding in (folded.finding, *folded.others) if _unknown_key(finding)]
+    keys = [*dict.fromkeys(map(_unknown_key, findings))]
+    renamings = [*dict.fromkeys(f"`{_new_name(finding)}` for `{_unknown_key(finding)}`" for finding in findings)]
+    shown = folded.finding
+    if len(keys) > 1:
+        shown = replace(shown, message=mask(f"unknown fields {listed(keys, _MAX_KEYS)}"))
+    if _new_name(folded.finding) and len(renamings) > 1:
+        shown = replace(shown, help=mask(f"write {listed(renamings, _MAX_KEYS, plain=True)}"))
+    return Folded(shown, folded.others)
 
 
 def _fault_of(finding: Finding) -> tuple[Hashable, ...]:

@@ -76,7 +76,7 @@ def render(
     `verbose` adds every claim, assumption and deployment to the verdict. The lines of `advice` follow the verdict.
     """
     painter = _Painter(colour)
-    findings = brief.by_advice(brief.by_entry(by_cause(by_severity(report))))
+    findings = brief.by_misunderstanding(brief.by_advice(brief.by_entry(by_cause(by_severity(report)))))
     brief_notes = {id(entry.finding): entry for entry in findings if entry.finding.severity is Severity.NOTE}
     # A single note has room for its source lines, unless it cites several other places.
     is_long = len(brief_notes) > 1 or any(len(entry.finding.related) > 1 for entry in brief_notes.values())

@@ -316,6 +316,10 @@ class Loader:
             from momlint.model.topology.validation.valid_keys import explain_unknown_keys
 
             explain_unknown_keys(self.checked, has_files=self.is_manifest())
+        if any(checked.drafts or "clients" in checked.order for checked in self.checked):
+            from momlint.model.topology.validation.mistaken_sections import explain_mistaken_sections
+
+            explain_mistaken_sections(self.checked, has_files=self.is_manifest())
         self.loaded.sources += self.messages.sources.values()
         self.loaded.problems += self.messages.problems
         return self

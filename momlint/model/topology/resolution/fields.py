@@ -10,9 +10,9 @@ from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.forwarding import FORWARDING, is_router
 from momlint.model.topology.requirements.client_entries import is_client
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
-from momlint.model.topology.resolution.idle import QUEUES_AS_TOPICS
 from momlint.model.topology.sections.failures_model import tolerated_cases
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, COPY_KEYS, MEMBER_KEYS, ROUTED_KEYS
+from momlint.model.topology.validation.guessed_keys import QUEUES_AS_TOPICS
 from momlint.model.topology.validation.validate import Path
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def reject_bridged_fields(context: ResolutionContext, *, has_routers: bool) -> N
     """Report bridged-only fields in a routed topology, where they would be silently ignored."""
     for field_name, places in _bridged_fields(context, has_routers=has_routers).items():
         instead = _alternative(context, field_name, has_routers=has_routers)
-        _reject_field(context, field_name, phrase("bridged-only"), f"remove the field, {instead}", places)
+        _reject_field(context, field_name, phrase("bridged-only"), instead, places)
 
 
 def _bridged_fields(context: ResolutionContext, *, has_routers: bool) -> dict[str, list[Place]]:
@@ -112,17 +112,17 @@ def _has_zones(context: ResolutionContext) -> bool:
 
 
 def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bool) -> str:
-    """Return what a routed topology can use in place of a bridged-only field."""
+    """Return the help for a bridged-only field in a routed topology."""
     if field_name in ("never of topics", "never_others of topics"):
-        advice = "and keep the topic away from these brokers with the custom rule `stays-within`"
+        advice = "remove the field, and keep the topic away from these brokers with the custom rule `stays-within`"
         is_routed = has_routers or _states(context, "product") or _routed_fields(context)
         return advice if is_routed else f"{advice}; or set `routing: {{protocol: relay}}`"
     if field_name == "duplicates of topics":
-        return "because routers send each subscriber one copy, over one path"
+        return "remove the field, because routers send each subscriber one copy, over one path"
     if has_routers:
-        return "and declare the routers' clients under `topics`"
+        return "remove the field, and declare the routers' clients under `topics`"
     if field_name in _NEED_FILES:
-        return f"and {_NEED_FILES[field_name]}"
+        return f"remove the field, and {_NEED_FILES[field_name]}"
     if _states(context, "product"):
         change = "name a `product` that relays messages"
     elif field_name == "config of brokers":
@@ -134,7 +134,11 @@ def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bo
         by_product = f"`routing: {{product: mosquitto}}` (or {', '.join(others)})"
         change = f"set {by_product}, or `routing: {{protocol: relay}}` with a `guard`"
     conflicting = [name.partition(" ")[0] for name in _routed_fields(context)]
-    return f"or remove {listed(conflicting)} and {change}" if conflicting else f"or {change}"
+    if conflicting:
+        return f"remove the field, or remove {listed(conflicting)} and {change}"
+    if _states(context, "product") or _states(context, "protocol"):
+        return f"remove the field, or {change}"
+    return f"{change}; if the brokers compute routes, remove the field"
 
 
 def _bridged_keys_of_tolerate(number: int, model: TopologyFile) -> Iterator[tuple[str, Place]]:

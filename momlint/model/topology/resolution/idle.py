@@ -10,8 +10,13 @@ from collections.abc import Iterator
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
+from momlint.model.topology.validation.guessed_keys import QUEUES_IN_DESIGN
 
-QUEUES_AS_TOPICS = "list each queue under `topics`, with its producers as `publishers` and consumers as `subscribers`"
+#: The help for an idle key, if its author must do more than remove it.
+_HELPS = {
+    "queues": QUEUES_IN_DESIGN,
+    "kind": "remove `kind`; a design names its product as in `routing: {product: mosquitto}`",
+}
 
 
 def report_idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: bool) -> None:
@@ -22,7 +27,7 @@ def report_idle_keys(context: ResolutionContext, *, is_bridged: bool, has_router
     for (key, why), places in uses.items():
         related = [RelatedDraft(place, "also used here") for place in places[1 : MAX_RELATED + 1]]
         message = phrase("idle-key", key=key, why=why)
-        help_ = f"remove `queues`, and {QUEUES_AS_TOPICS}" if key == "queues" else f"remove `{key}`"
+        help_ = _HELPS.get(key, f"remove `{key}`")
         context.drafts.append(Draft("MOM102", places[0], message, help_, related=related, warned=True))
 
 

@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 from typing import Any, Final, TypeGuard
 
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.topology.validation.quick import is_null
 from momlint.model.topology.validation.single_items import items_of
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
@@ -29,6 +30,8 @@ def corrected(plain: dict[Any, Any], path: Sequence[str | int], node: Node, erro
     match path:
         case (str(section),) if section in _NAMED and isinstance(node, SequenceNode):
             return _mapping(section, node)
+        case ("routing",) if isinstance(node, ScalarNode) and node.text in FORWARDING:
+            return f"routing: {{product: {node.text}}}"
         case ("brokers", str(name)) if isinstance(node, SequenceNode):
             return f"{_quoted(name)}: {{neighbours: {_flow(node)}}}"
         case ("failures", "colours" | "colors" | "scenarios", _, int()) | ("groups", _, int()) if isinstance(
@@ -75,7 +78,7 @@ def _entry(item: Node) -> str | None:
         return None if is_null(item) else f"{_flow(item)}: {{}}"
     if isinstance(item, SequenceNode):
         return None
-    name = item.get("id") or item.get("name")
+    name = item.get("id") or item.get("name") or item.get("topic") or item.get("subject")
     if name is not None and isinstance(name.value, ScalarNode):
         others = (entry for entry in item.entries if entry.key.text != name.key.text)
         attributes = ", ".join(f"{_flow(entry.key)}: {_flow(entry.value)}" for entry in others)

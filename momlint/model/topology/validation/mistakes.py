@@ -13,12 +13,13 @@ from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.sections.forms import LARGEST_COUNT, MAX_DIGITS
 from momlint.model.topology.validation.corrected import corrected, is_unquoted_variable
 from momlint.model.topology.validation.examples import value_help
+from momlint.model.topology.validation.guessed_keys import MeantKey
 from momlint.model.topology.validation.nearest import did_you_mean
 from momlint.model.topology.validation.other_words import advice_for_word
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape
 from momlint.model.topology.validation.single_items import means_nothing
 from momlint.model.topology.validation.slots import home_of, known_fields, slot
-from momlint.model.topology.validation.unknown_keys import MeantKey, UnknownKey, meant_key
+from momlint.model.topology.validation.unknown_keys import UnknownKey, meant_key
 from momlint.source import MappingEntry, MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
@@ -32,6 +33,8 @@ _MAX_RELATED = 20
 #: The types of error that may have a corrected line. Those that have one are merged from the first repeat.
 _WRONG_SHAPES = ("dict_type", "list_type", "model_type", "string_type", "momlint_number", "momlint_flag")
 _CORRECTED = "corrected"
+#: The sections whose names and keys are common words, which a design uses in another sense.
+_RARE_SECTIONS = ("pubsub", "delivery", "simulation", "changes", "name", "sites", "clients", "groups", "queues")
 
 #: The reason and help text for each kind of number that cannot be represented.
 _NUMBERS = {
@@ -75,6 +78,8 @@ class Mistakes:
         self.drafts: list[Draft] = []
         #: See `ValidatedDocument.unknown_keys`.
         self.unknown_keys: dict[Place, UnknownKey] = {}
+        #: The path of each key that a finding has suggested.
+        self.suggested: set[Path] = set()
         self.indices: dict[int, dict[str, MappingEntry]] = {}
 
     def draft(self, place: Place, message: str, help_: str, related: Sequence[RelatedDraft] = ()) -> None:
@@ -276,13 +281,26 @@ class Mistakes:
             help_ = "a topic cannot require an availability; `momlint check --report availability` computes it"
             return Place(self.document, place_path, "key"), message, help_
         place = Place(self.document, place_path, "key")
-        if meant is None and home is not None and home != path[0]:
+        if meant is None and home is not None and home != path[0] and self.may_mean_section(home, key):
             where = f"under `{home}`" if home else "at the top level"
             return place, message, f"`{key}` belongs {where}"
-        self.unknown_keys[place] = UnknownKey(list(known), meant)
         if meant is not None and not meant.advice:
-            message = phrase("with-suggestion", message=message, near=meant.key)
+            if self.is_taken(path[:-1], meant.key):
+                meant = meant._replace(advice=f"there can be only one `{meant.key}`, so merge the keys or remove this")
+            else:
+                message = phrase("with-suggestion", message=message, near=meant.key)
+                self.suggested.add((*path[:-1], meant.key))
+        self.unknown_keys[place] = UnknownKey(list(known), meant)
         return place, message, ""
+
+    def may_mean_section(self, home: str, key: str) -> bool:
+        """Return whether a key may be meant for its `home`. A rare section counts only if the document has it."""
+        section = home or key
+        return section not in _RARE_SECTIONS or (bool(home) and self.root.get(section) is not None)
+
+    def is_taken(self, parent: Path, key: str) -> bool:
+        """Return whether a mapping has a key, or will have it once an earlier unknown key is renamed."""
+        return self.child(self.node_at(parent), key) is not None or (*parent, key) in self.suggested
 
     def label(self, path: Path) -> str:
         """Describe the node at `path` for a message, such as "`cost` of link 2"."""

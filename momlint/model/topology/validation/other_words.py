@@ -28,6 +28,7 @@ _KIND_ADVICE: Final = {
     "write `leaf`, and name the leaf node first": "leafnode leafnodes remote",
     "remove `kind`: with `product: kafka`, a link is a flow that adds the name of its source": "default mirror mm2 "
     "mirrormaker prefix defaultreplicationpolicy",
+    "remove `kind`: with `product: mosquitto`, a link is a bridge": "bridge mqtt",
     "write `identity`": "identityreplicationpolicy",
     "write `federation`, from the upstream to the downstream": "upstream downstream federated federate",
     "write `shovel`, from the source to the destination": "dynamicshovel staticshovel",
@@ -36,7 +37,7 @@ _KIND_ADVICE: Final = {
 _TOLERATE_ADVICE: Final = {
     "write `{zones: 1}`; in a design, also give the brokers a `zone`": "zone az availabilityzone rack",
     "write `{sites: 1}`, and give the brokers a `site`": "site region datacenter datacentre dc cluster",
-    "write `single-broker`, which also counts a member of a cluster": "node member server",
+    "write `single-broker`, which also counts a member of a cluster": "node member server broker",
 }
 
 
@@ -53,6 +54,8 @@ def advice_for_word(path: tuple[str | int, ...], word: str, *, is_misspelt: bool
     if path[0] == "topics" and path[2:] == ("duplicates",):
         return _DUPLICATES
     if "tolerate" in path[-2:]:
+        if plain.isdigit():
+            return f"say what may fail, as in `{{brokers: {plain}}}` or `{{links: {plain}}}`"
         noun = plain.removeprefix("single").removeprefix("one").removeprefix("any").removesuffix("s")
         return next((advice for advice, nouns in _TOLERATE_ADVICE.items() if noun in nouns.split()), None)
     return None

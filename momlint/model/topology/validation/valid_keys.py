@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence, Set
+from collections.abc import Sequence
 from dataclasses import replace
+from string import Template
+from typing import Final, NamedTuple
 
 from momlint.base.phrasing import fields_of, reason_of
 from momlint.findings import Draft
@@ -13,41 +15,78 @@ from momlint.model.topology.validation.validate import Path, ValidatedDocument
 
 #: If more keys are valid, the help names only the core keys.
 _MOST_LISTED = 12
+#: Syntax → the values of the variables in an advice.
+_EXAMPLES: Final = {
+    "mqtt": {"filter": "sales/#", "prefix": "eu/", "everything": "#"},
+    "amqp": {"filter": "sales.#", "prefix": "eu.", "everything": "#"},
+    "nats": {"filter": "sales.>", "prefix": "eu.", "everything": ">"},
+    "jms": {"filter": "sales.>", "prefix": "eu.", "everything": ">"},
+    "kafka": {"filter": "sales*", "prefix": "eu.", "everything": "*"},
+}
+_NAME_PRODUCT: Final = "name the product, as in `routing: {product: mosquitto}` (or kafka, nats, rabbitmq)"
+
+
+class _Routing(NamedTuple):
+    """What the documents say about routing. If it `is_open`, broker files or an unreadable key decide the protocol."""
+
+    protocol: str | None
+    product: str | None
+    syntax: str
+    is_open: bool
+    has_files: bool
 
 
 def explain_unknown_keys(documents: Sequence[ValidatedDocument], *, has_files: bool) -> None:
     """Add the help to each finding about an unknown key. Broker files decide the protocol if no document does."""
-    protocol = None
-    for checked in documents:
-        if checked.model and checked.model.routing and "routing.protocol" in checked.order:
-            protocol = checked.model.routing.protocol
-    is_open = (has_files and protocol is None) or any("routing.protocol" in checked.incomplete for checked in documents)
+    routing = _routing_of(documents, has_files=has_files)
     for checked in documents:
         for index, draft in enumerate(checked.drafts):
             unknown = checked.unknown_keys.get(draft.place)
-            if unknown is None or draft.help:
-                continue
-            if unknown.meant is not None and unknown.meant.if_designed and not has_files:
-                checked.drafts[index] = _without_suggestion(draft, unknown.meant.if_designed)
-            else:
-                omitted = set() if is_open else _inapplicable(draft.place.path[:-1], protocol)
-                checked.drafts[index] = _explained(draft, unknown, omitted, is_bridged=protocol == "relay")
+            if unknown is not None and not draft.help:
+                checked.drafts[index] = _explained(draft, unknown, routing)
 
 
-def _explained(draft: Draft, unknown: UnknownKey, omitted: Set[str], *, is_bridged: bool) -> Draft:
-    """Return a finding with its help. It leads to none of the `omitted` keys, which the next run would refuse."""
+def _routing_of(documents: Sequence[ValidatedDocument], *, has_files: bool) -> _Routing:
+    written: dict[str, str] = {}
+    for checked in documents:
+        for key in ("protocol", "product", "syntax"):
+            if checked.model and checked.model.routing and f"routing.{key}" in checked.order:
+                written[key] = getattr(checked.model.routing, key)
+    is_unread = any("routing.protocol" in checked.incomplete for checked in documents)
+    return _Routing(
+        protocol=written.get("protocol"),
+        product=written.get("product"),
+        syntax=written.get("syntax", "mqtt"),
+        is_open=is_unread or (has_files and "protocol" not in written),
+        has_files=has_files,
+    )
+
+
+def _explained(draft: Draft, unknown: UnknownKey, routing: _Routing) -> Draft:
+    """Return a finding with its help. It leads to no key that the next run would refuse."""
     meant = unknown.meant
-    if meant is None or meant.key not in omitted:
-        if meant is not None and meant.advice:
-            return replace(draft, help=meant.advice)
-        valid_keys = [key for key in unknown.known if key not in omitted]
-        return replace(draft, help=_listing(valid_keys, _section_of(draft.place.path[:-1])))
-    kind = "routed" if is_bridged else "bridged"
+    parent = draft.place.path[:-1]
+    omitted = set() if routing.is_open else _inapplicable(parent, routing.protocol)
+    if meant is None:
+        listing = _listing([key for key in unknown.known if key not in omitted], _section_of(parent))
+        return replace(draft, help=f"{listing}; if none fits, momlint does not model this, so remove it")
+    if meant.if_designed and not routing.has_files:
+        return without_suggestion(draft, meant.if_designed)
+    template = dict(meant.if_product).get(routing.product or "", meant.advice)
+    advice = Template(template).safe_substitute(_EXAMPLES[routing.syntax]) or f"write `{meant.key}`"
+    if meant.key not in omitted:
+        return replace(draft, help=advice)
+    if routing.protocol is None:
+        # A file without `routing` is routed only by default, and its author probably has bridges.
+        otherwise = f"; otherwise {meant.if_routed}" if meant.if_routed else ""
+        return without_suggestion(draft, f"if the brokers bridge, {_NAME_PRODUCT}, and then {advice}{otherwise}")
+    kind = "routed" if routing.protocol == "relay" else "bridged"
     help_ = meant.if_routed or f"remove the field, because `{meant.key}` applies only to {kind} topologies"
-    return _without_suggestion(draft, help_)
+    return without_suggestion(draft, help_)
 
 
-def _without_suggestion(draft: Draft, help_: str) -> Draft:
+def without_suggestion(draft: Draft, help_: str) -> Draft:
+    """Return a finding with another help, and without its "did you mean"."""
     is_suggested = reason_of(draft.message) == "with-suggestion"
     return replace(draft, message=fields_of(draft.message)["message"] if is_suggested else draft.message, help=help_)
 

@@ -20,6 +20,7 @@ from momlint.findings import Draft, Place
 from momlint.model.topology.model import TopologyFile
 from momlint.model.topology.sections.forms import LANGUAGE_VERSION
 from momlint.model.topology.spellings import SCENARIO_PATHS, SECTION_OF_BROKER_KEY, section_name
+from momlint.model.topology.validation.guessed_keys import MISPLACED_PRODUCT, MeantKey
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape, to_plain
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.nodes import GeneratedMapping
@@ -350,6 +351,8 @@ class _Check:
 
     def lose_misspelt(self, path: Path) -> None:
         """Mark a section as unreadable if an unknown key is a misspelling of its name."""
+        if path in (("product",), ("protocol",)) or _guess(path) in MISPLACED_PRODUCT:
+            self.lose("routing.protocol")
         if len(path) > 2:
             return
         meant = _meant(path)
@@ -538,11 +541,15 @@ def _cache_entries(root: MappingNode) -> list[_CacheEntry]:
 
 def _meant(path: Path) -> str | None:
     """Return the valid key that the key at `path` is or stands for."""
+    guess = _guess(path)
+    return guess.key if guess is not None and guess.key else None
+
+
+def _guess(path: Path) -> MeantKey | None:
     from momlint.model.topology.validation.slots import known_fields
     from momlint.model.topology.validation.unknown_keys import meant_key
 
-    meant = meant_key(path, known_fields(path[:-1]))
-    return None if meant is None else meant.key
+    return meant_key(path, known_fields(path[:-1]))
 
 
 def _is_extension(key: Any) -> bool:
