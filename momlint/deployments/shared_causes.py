@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from momlint.model.opened import Opened
     from momlint.source.origin import EmbeddedPiece, Sourced
 
+_DIFFERS_FROM_DESIGN: Final = "MOM855"
 _QUOTED: Final = re.compile(r"`([^`]+)`")
 _HOSTS: Final = re.compile(r"\0(?:[-_./]\0)+")
 
@@ -47,9 +48,12 @@ def trace_causes(result: FileResult, opened: Opened, options: Options, services:
         # The report and its baseline have one finding for all copies, so they must stay equal.
         findings = [result.findings[index] for index in indices]
         cause, variables = fleet.traced(findings)
+        suspects = [] if variables else fleet.suspects(findings[0])
+        places = [Related(suspect.file, suspect.span, "the template inserts this value") for suspect in suspects]
         for index, finding in zip(indices, findings, strict=True):
-            result.findings[index] = _with_cause(finding, cause, variables)
-        for variable in variables:
+            with_suspects = replace(finding, related=(*places, *finding.related))
+            result.findings[index] = _with_cause(with_suspects, cause, variables)
+        for variable in (*variables, *suspects):
             fleet.show(result, variable)
     return result
 
@@ -105,6 +109,13 @@ class _Fleet:
         )
         is_fleet = len(self._uses.get(place[0], ())) > 1
         return cause, [*variables.values()] if is_fleet else []
+
+    def suspects(self, finding: Finding) -> list[Sourced]:
+        """Return the variables at a difference from the design. Any of them may be wrong, or else the design."""
+        if finding.code != _DIFFERS_FROM_DESIGN:
+            return []
+        inserted = filter(None, (part.definition for part in self._parts(finding)))
+        return [*{_place(variable): variable for variable in inserted}.values()]
 
     def show(self, result: FileResult, variable: Sourced) -> None:
         """Add a variable's file to the sources. Its values are masked if a generated text has them as secrets."""

@@ -58,16 +58,17 @@ def cause_from(estate: Estate, repairs: Sequence[Repaired], findings: Sequence[F
         suspects.append(_labelled(repair.relaxation, label))
     advice = _advice(relaxation, instruction, after)
     if relaxation.tier.accuses:
-        advice, decision = f"no single line stands out; {advice}", "other edits may repair it too"
+        decision = "other edits may repair it too"
+        advice = f"{advice}; {decision}"
         return RootCause(None, advice, edits, instruction, decision, tuple(suspects), stranded, extent=extent)
-    # The edit only silences the findings if the mistake is elsewhere, so the cut and the missing link come first.
+    # The edit only silences the findings if the mistake is elsewhere, so the untried advice follows it.
     if stranded:
-        advice = f"{link_advice(estate, findings, stranded, extent)}; or {advice}"
+        advice += f"; if the mistake is elsewhere, {link_advice(estate, findings, stranded, extent)}"
         suspects += cut_suspects(estate, findings, stranded)
     elif relaxation.tier is Tier.ADDITION or not lead.help:
-        advice = f"no single line stands out; {advice}"
+        advice += "; the mistake may also be elsewhere"
     else:
-        advice = f"{lead.help}; or {advice}"
+        advice += f"; if the mistake is elsewhere, {lead.help}"
     decision = "nothing shows that this line is wrong"
     return RootCause(None, advice, edits, instruction, decision, tuple(suspects), stranded, extent=extent)
 

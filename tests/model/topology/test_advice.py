@@ -14,6 +14,7 @@ from tests.support.commands import Run
 BROKERS = "momlint: 1\nbrokers: [hub, us-1, eu-1, QM1, QM2]\n"
 TOPICS = "topics: {sales/x: {publishers: [us-1, eu-1], subscribers: [hub]}}\n"
 STAR = 'links: [["*", hub]]\n'
+ROUTERS = "routing: {protocol: shortest-path}\n"
 MOSQUITTO = "routing: {product: mosquitto}\n"
 
 
@@ -209,10 +210,10 @@ def test_a_pattern_of_links_leads_to_all_of_them(entry):
 @pytest.mark.parametrize(
     ("routing", "link", "refused"),
     [
-        ("", "backup: true", "alternatives"),
-        ("", "guaranteed: true", "durable:"),
-        ("", "durabel: true", "did you mean"),
-        ("", "filter: sales/x", "topics:"),
+        (ROUTERS, "backup: true", "alternatives"),
+        (ROUTERS, "guaranteed: true", "durable:"),
+        (ROUTERS, "durabel: true", "did you mean"),
+        (ROUTERS, "filter: sales/x", "topics:"),
         (MOSQUITTO, "weight: 2", "did you mean"),
     ],
 )

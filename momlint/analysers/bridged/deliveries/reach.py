@@ -10,9 +10,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from momlint.analysers.bridged.deliveries.new_names import name_on_arrival, renaming_help
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange
 from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage
-from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.finding_limits import within_limit
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -255,8 +255,8 @@ def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Delivery
                 return reason, f"{first.selector.advice}{further}", first.selector.reason
             return reason, f"remove or narrow the entry that denies the topic{further}", "denied here"
         case "renamed":
-            reason = phrase("topic-remapped", topic=relay.language.text(_as_it_arrives(changes)))
-            return reason, "subscribe to the remapped topic, or remove the remapping", "subscribed here"
+            reason = phrase("topic-remapped", topic=relay.language.text(name_on_arrival(changes)))
+            return reason, renaming_help(relay, cause.missing), "subscribed here"
         case "transit":
             return (
                 phrase("no-transit", tail=tail),
@@ -303,10 +303,6 @@ def _no_path_help(relay: Relay, message: UndeliveredMessage) -> str:
                     f"to `{first}` and declare a `takeover`; otherwise add a link"
                 )
     return "add a link, or remove the subscription"
-
-
-def _as_it_arrives(changes: Sequence[DeliveryChange]) -> Tokens:
-    return [change.topic for change in changes if change.kind == "renamed"][-1]
 
 
 def _further_changes(relay: Relay, changes: Sequence[DeliveryChange]) -> str:

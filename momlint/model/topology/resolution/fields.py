@@ -7,12 +7,11 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.facts.forwarding import FORWARDING, is_router
 from momlint.model.topology.requirements.client_entries import is_client
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.sections.failures_model import tolerated_cases
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, COPY_KEYS, MEMBER_KEYS, ROUTED_KEYS
-from momlint.model.topology.validation.guessed_keys import QUEUES_AS_TOPICS
+from momlint.model.topology.validation.guessed_keys import BRIDGING_PRODUCT, QUEUES_AS_TOPICS
 from momlint.model.topology.validation.validate import Path
 
 if TYPE_CHECKING:
@@ -130,9 +129,7 @@ def _alternative(context: ResolutionContext, field_name: str, *, has_routers: bo
     elif _states(context, "protocol"):
         change = "replace `protocol` with `product: mosquitto`, or set `routing: {protocol: relay}` with a `guard`"
     else:
-        others = [product for product in FORWARDING if not is_router(product) and product != "mosquitto"]
-        by_product = f"`routing: {{product: mosquitto}}` (or {', '.join(others)})"
-        change = f"set {by_product}, or `routing: {{protocol: relay}}` with a `guard`"
+        change = f"set {BRIDGING_PRODUCT}, or `routing: {{protocol: relay}}` with a `guard`"
     conflicting = [name.partition(" ")[0] for name in _routed_fields(context)]
     if conflicting:
         return f"remove the field, or remove {listed(conflicting)} and {change}"

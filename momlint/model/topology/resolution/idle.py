@@ -10,13 +10,10 @@ from collections.abc import Iterator
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
-from momlint.model.topology.validation.guessed_keys import QUEUES_IN_DESIGN
+from momlint.model.topology.validation.guessed_keys import KIND_WITHOUT_CONFIG, QUEUES_IN_DESIGN
 
 #: The help for an idle key, if its author must do more than remove it.
-_HELPS = {
-    "queues": QUEUES_IN_DESIGN,
-    "kind": "remove `kind`; a design names its product as in `routing: {product: mosquitto}`",
-}
+_HELPS = {"queues": QUEUES_IN_DESIGN, "kind": KIND_WITHOUT_CONFIG}
 
 
 def report_idle_keys(context: ResolutionContext, *, is_bridged: bool, has_routers: bool) -> None:

@@ -111,7 +111,7 @@ class KindCheck:
         if product is None and self._deployed:
             return _Mistake("MOM206", phrase("product-not-deployed", product=kind.product), "correct or remove `kind`")
         if product is None:
-            help_ = f"write `routing: {{product: {kind.product}}}`"
+            help_ = f"write `routing: {{product: {kind.product}}}`; in a file with several products, remove `kind`"
             return _Mistake("MOM206", phrase("kind-needs-product", product=kind.product), help_)
         own_kinds = [name for name, other in LINK_KINDS.items() if other.product == product]
         help_ = f"remove `kind`, or write `routing: {{product: {kind.product}}}`"

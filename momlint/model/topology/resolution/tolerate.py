@@ -186,7 +186,15 @@ def _broker_limit(
         help_ = "add `brokers: 1` beside it, or remove `among`"
         if entry.links:
             help_ += "; it selects no links, so list a broker that a link may cut off under `failures.unprotected`"
+        counts_places = entry.sites or entry.zones
+        if counts_places:
+            help_ = (
+                "remove `among`, which selects no sites or zones; list the brokers and clusters that may be lost "
+                "with theirs under `failures.unprotected`"
+            )
         context.drafts.append(Draft("MOM102", place, message, help_))
+        if counts_places:
+            return FailureLimit("broker")  # Its names are probably not those of brokers.
     if isinstance(entry.among, str):
         found = [brokers.look_up(entry.among, place.document, place.path, "value")]
     else:

@@ -131,6 +131,7 @@ class UnknownNames:
                 help_ = "this key takes no selector, so write an entry for each broker"
             elif _accepts_selector(places[0]) or places[0].section == "links":
                 if selector := self._brokers.selectable.selector_for_value(name):
+                    message = phrase("undeclared-broker", name=name, hint="")
                     help_ = f"write `{selector}` to select these brokers"
                 elif with_hint and (advice := self._brokers.selectable.advice_for_syntax(name, {})):
                     message, help_ = phrase("undeclared-broker", name=name, hint=""), advice

@@ -50,6 +50,8 @@ MAX_BROKERS = 100_000
 _LIMITS = {"brokers": MAX_BROKERS, "links": MAX_ENTRIES, "topics": MAX_NAMED_ENTRIES}
 #: An empty cell in one of these keys skips a link.
 _ENDS = frozenset({"between", "from", "to", "neighbours"})
+#: An empty cell omits one of these keys. They have no word for their default, which is the stricter requirement.
+_WAIVERS = frozenset({"duplicates"})
 _MAX_SHOWN_CHARACTERS = 40
 
 
@@ -155,7 +157,7 @@ class _RowReader:
         required = [use for use in empty if "except" in use.path]
         if not required and self._lacks_end(values):
             return None
-        required += [use for use in empty if not use.path or use.path[0] not in LABEL_KEYS | _ENDS]
+        required += [use for use in empty if not use.path or use.path[0] not in LABEL_KEYS | _ENDS | _WAIVERS]
         if required:
             use = required[0]
             needer = f"`{use.path[0] if use.path else self._entry.place.path[-1]}`"
@@ -206,6 +208,9 @@ class _RowReader:
 
     def _validated(self, cells: Sequence[str]) -> Any:
         for typed, cell in zip(self._typed, cells, strict=True):
+            if cell == "" and typed.path[2] in _WAIVERS:
+                typed.parent.pop(typed.path[-1], None)
+                continue
             scalar = self._entry.table.as_scalar(cell)
             if scalar is None:
                 help_ = f"write `{cell[:-4]}{cell[-3:]}` for thousands, or `{cell}0` for decimals"
@@ -228,6 +233,8 @@ class _RowReader:
         help_ = "correct the cell"
         if detail["type"] == "momlint_number":
             help_ = "write a plain number, without a unit or a thousands separator"
+        elif typed.path[2] in _WAIVERS:
+            help_ = "write `allow`, or leave the cell empty"
         elif detail["type"] == "momlint_digits":
             help_ = "round the number, because it has too many digits"
         return _Mistake(Use(typed.path[2:], typed.name), message, help_)

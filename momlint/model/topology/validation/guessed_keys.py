@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.phrasing import joined
 from momlint.model.facts.designed_stores import CLUSTERING
+from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS, is_router
 
 
 class MeantKey(NamedTuple):
@@ -28,7 +29,7 @@ class MeantKey(NamedTuple):
     if_product: tuple[tuple[str, str], ...] = ()
 
 
-# -- sections that design files do not use -------------------------------------------------------------------
+# -- sections and keys that designs do not use ----------------------------------------------------------------
 
 CLIENTS_AS_BROKERS: Final = (
     "a design names no clients, so remove them and write each one's broker or cluster under `publishers` or "
@@ -40,6 +41,12 @@ QUEUES_AS_TOPICS: Final = (
 QUEUES_IN_DESIGN: Final = f"remove `queues`, and {QUEUES_AS_TOPICS}; write `replicas: 3` for a quorum queue"
 SITES_ON_BROKERS: Final = (
     "remove `sites`, which describes event ordering, and give each broker its site, as in `hub: {site: east}`"
+)
+_OTHER_BRIDGING = [product for product in FORWARDING if not is_router(product) and product != "mosquitto"]
+BRIDGING_PRODUCT: Final = f"`routing: {{product: mosquitto}}` (or {', '.join(_OTHER_BRIDGING)})"
+KIND_WITHOUT_CONFIG: Final = (
+    "remove `kind`, which describes a broker's `config`; a design names its product as in "
+    "`routing: {product: mosquitto}`, and keeps labels in `tags`"
 )
 
 # -- what momlint does not model -----------------------------------------------------------------------------
@@ -98,7 +105,7 @@ _MIRRORS = MeantKey(
 _SHOVELS = MeantKey(
     "links",
     "list them under `links`, as in `{from: a, to: b, kind: shovel}` or `{from: a, to: b, kind: federation}`, with "
-    "`routing: {product: rabbitmq}`",
+    f"`routing: {{product: {LINK_KINDS['shovel'].product}}}`",
 )
 _NATS_LINKS = MeantKey(
     "links",
@@ -265,7 +272,7 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         MeantKey("filter", "write a link for each direction, with `from` and `to`"): "direction",
     },
     "brokers": {
-        _LABEL: _LABEL_WORDS,
+        _LABEL: f"{_LABEL_WORDS} name",
         _ROWS: _ROW_WORDS,
         _ROLE: "role",
         _PRODUCT: "product type vendor software technology protocol engine",

@@ -148,7 +148,7 @@ class Mistakes:
             located.append((detail, path, at_key))
         return located
 
-    def wrong_word(self, path: Path, words: Sequence[str]) -> Draft:
+    def wrong_word(self, path: Path, words: Sequence[str], help_: str) -> Draft:
         """Return the finding for a scalar that is not one of `words`."""
         node = self.node_at(path)
         assert isinstance(node, ScalarNode)
@@ -159,9 +159,7 @@ class Mistakes:
             found=shape(node),
             hint=did_you_mean(node.text, words),
         )
-        return Draft(
-            "MOM102", Place(self.document, self.as_written(path), "value"), message, "write one of these words"
-        )
+        return Draft("MOM102", Place(self.document, self.as_written(path), "value"), message, help_)
 
     def is_misspelt(self, missing: tuple[str | int, ...], extras: Iterable[str]) -> bool:
         """Return whether one of the unknown fields is a misspelling of the missing field."""

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 from momlint.base.phrasing import fields_of, reason_of
 from momlint.findings import Draft
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, CORE_KEYS, ROUTED_KEYS
+from momlint.model.topology.validation.guessed_keys import BRIDGING_PRODUCT
 from momlint.model.topology.validation.unknown_keys import UnknownKey
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 
@@ -23,7 +24,6 @@ _EXAMPLES: Final = {
     "jms": {"filter": "sales.>", "prefix": "eu.", "everything": ">"},
     "kafka": {"filter": "sales*", "prefix": "eu.", "everything": "*"},
 }
-_NAME_PRODUCT: Final = "name the product, as in `routing: {product: mosquitto}` (or kafka, nats, rabbitmq)"
 
 
 class _Routing(NamedTuple):
@@ -79,7 +79,7 @@ def _explained(draft: Draft, unknown: UnknownKey, routing: _Routing) -> Draft:
     if routing.protocol is None:
         # A file without `routing` is routed only by default, and its author probably has bridges.
         otherwise = f"; otherwise {meant.if_routed}" if meant.if_routed else ""
-        return without_suggestion(draft, f"if the brokers bridge, {_NAME_PRODUCT}, and then {advice}{otherwise}")
+        return without_suggestion(draft, f"if the brokers bridge, set {BRIDGING_PRODUCT}; then {advice}{otherwise}")
     kind = "routed" if routing.protocol == "relay" else "bridged"
     help_ = meant.if_routed or f"remove the field, because `{meant.key}` applies only to {kind} topologies"
     return without_suggestion(draft, help_)

@@ -20,7 +20,7 @@ from momlint.findings import Draft, Place
 from momlint.model.topology.model import TopologyFile
 from momlint.model.topology.sections.forms import LANGUAGE_VERSION
 from momlint.model.topology.spellings import SCENARIO_PATHS, SECTION_OF_BROKER_KEY, section_name
-from momlint.model.topology.validation.guessed_keys import MISPLACED_PRODUCT, MeantKey
+from momlint.model.topology.validation.guessed_keys import KIND_WITHOUT_CONFIG, MISPLACED_PRODUCT, MeantKey
 from momlint.model.topology.validation.quick import NULL_KEY, NULL_SEGMENT, is_null, shape, to_plain
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.nodes import GeneratedMapping
@@ -165,7 +165,10 @@ def check_kinds(checked: ValidatedDocument, root: Node | None, document: int, ki
             from momlint.model.topology.validation.mistakes import Mistakes
 
             assert isinstance(root, MappingNode)
-            checked.drafts.append(Mistakes(root, document).wrong_word(("brokers", name, "kind"), sorted(kinds)))
+            help_ = "write one of these words"
+            if not (broker.config or (checked.model and checked.model.deployment)):
+                help_ = KIND_WITHOUT_CONFIG
+            checked.drafts.append(Mistakes(root, document).wrong_word(("brokers", name, "kind"), sorted(kinds), help_))
             checked.incomplete.add("brokers")
             broker.kind = None
 

@@ -29,6 +29,6 @@ def link_design(product: str, links: Sequence[DesignedLink], documents: Sequence
             resolutions[broker.id, address.host, address.port] = Resolution("found", (address.host,))
     names = {broker.id: broker.id for broker in brokers}
     settings = settings_of(documents, others=(), prefixes={})
-    # The lowered documents must state the product's own loop prevention.
-    settings = settings._replace(routing=frozenset())
+    # The lowered documents must state the product's own loop prevention. Only broker files have queues.
+    settings = settings._replace(routing=frozenset(), queues=())
     return lower(link(brokers, resolutions, names, settings), in_manifest=True)

@@ -128,7 +128,9 @@ class _Design:
     def _add_user(self, link: DesignedLink, hubs: Sequence[str]) -> str:
         """Give the clusters of some hubs a user who may exchange only the topics of a link, and return its name."""
         allowed = tuple(Token(subject, link.at) for subject in link.allowed or ())
-        rule = SubjectRule(allowed, tuple(Token(subject, link.at) for subject in link.denied))
+        denied = tuple(Token(subject, link.at) for subject in link.denied)
+        # A user with only a `deny` list may use all other subjects.
+        rule = SubjectRule(None if denied and not allowed else allowed, denied)
         name = f"leaf-{link.number}"
         for server in (server for hub in hubs for server in self._members[self._clusters.root(hub)]):
             users = server_of(self.servers[server]).users

@@ -139,19 +139,29 @@ def _own_denials(linked: _LinkedFlow, required_topics: Sequence[str]) -> LinkSel
     denied = {entry.pattern for entry in linked.route.filters if entry.denied} - written
     has_wildcard = any("*" in topic for topic in required_topics)
     if not has_wildcard:
-        denied -= {*EXCLUDED_BY_DEFAULT}
+        # A `topics.exclude` may repeat a default. The user can then edit that entry.
+        denied -= {entry.pattern for entry in flow.route.filters if _repeats_default(entry, flow)}
     if not required_topics or not denied:
         return None
     skipped = "an internal topic"
     if flow.separator is not None:
         skipped += f", or one that has the target's alias `{flow.target}` before a `{flow.separator}`"
     advice = f"rename the topic, because no filter makes MirrorMaker copy {skipped}"
-    if has_wildcard:
+    if "*.replica" in denied and any(topic.endswith(".replica") for topic in required_topics):
+        advice = (
+            "rename the topic, or replace the default of `topics.exclude`, which has `*.replica`; in a design, any "
+            f"filter with `deny` replaces it; MirrorMaker never copies {skipped}"
+        )
+    elif has_wildcard:
         advice = (
             "if only a wildcard requires this name, list the real topics instead; otherwise rename the topic, "
             f"because MirrorMaker skips `*.replica` by default, and always skips {skipped}"
         )
     return LinkSelector("MirrorMaker skips this topic", advice, None, frozenset(denied))
+
+
+def _repeats_default(entry: Filter, flow: MirrorFlow) -> bool:
+    return entry.pattern in EXCLUDED_BY_DEFAULT and entry.at != flow.route.at
 
 
 def _required_topics(linker: Linker) -> list[str]:
