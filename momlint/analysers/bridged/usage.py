@@ -23,9 +23,21 @@ from momlint.analysers.bridged.model.form import Arc, ArcFilter, Need
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.classes import Rewritten, TopicClass
+from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.analysers.bridged.search.states import Spot
 from momlint.analysers.bridged.search.topic_class import Passed
 from momlint.base.word_index import WordIndex
+
+
+#: The search from the single topics ends after this many steps for each filter and publication.
+STEPS_PER_FILTER = 2
+
+
+class _Taken(NamedTuple):
+    """The (arc, position) of some filters that forward a message. If it `is_complete`, no other filter does."""
+
+    filters: set[tuple[int, int]]
+    is_complete: bool
 
 
 class _Arrival(NamedTuple):
@@ -128,13 +140,60 @@ class FilterUsage:
                 used.update(step[:2] for step in outgoing)
         return used
 
+    @cached_property
+    def _taken(self) -> _Taken:
+        """Follow the publications of single topics by name, which needs no classes.
+
+        That decides all filters of a catalogue. In a fleet, each topic may reach every broker, so the search ends early.
+        """
+        relay = self._relay
+        scope = FilterIndex(relay)
+        forwarding = sum(not entry.deny for entry in scope.entries())
+        steps_left = STEPS_PER_FILTER * (forwarding + len(relay.published))
+        taken: set[tuple[int, int]] = set()
+        is_complete = True
+        for need in relay.published:
+            if need.pattern is None or not need.pattern.is_topic:
+                is_complete = False
+            elif self._sets.is_valid(need.pattern.prefix):
+                for step in self._steps_of_topic(scope, need.broker, need.pattern.prefix):
+                    taken.add(step)
+                    steps_left -= 1
+                    if len(taken) == forwarding or steps_left < 0:
+                        return _Taken(taken, is_complete=len(taken) == forwarding)
+        return _Taken(taken, is_complete)
+
+    def _steps_of_topic(self, scope: FilterIndex, origin: int, topic: Tokens) -> Iterator[tuple[int, int]]:
+        """Yield the (arc, position) of each filter that forwards a topic. A loop that renames it makes them endless."""
+        relay = self._relay
+        copies = [(origin, topic, 0)]
+        seen = set(copies)
+        for broker, name, hops in copies:
+            for number in scope.arcs(broker, name, is_topic=True):
+                arc = relay.arcs[number]
+                position = scope.first_match(number, name, self._sets)
+                if position is None or arc.entries[position].deny or not relay.is_within_limit(arc, hops):
+                    continue
+                yield number, position
+                renamed = arc.entries[position].renamed(name, glued=relay.language.glued)
+                copy = arc.head, renamed, self._hops_after(arc, hops)
+                if relay.guards[arc.head].passes_on and copy not in seen:
+                    seen.add(copy)
+                    copies.append(copy)
+
     def unused(self, arc: int) -> list[int]:
         """Return the filters of an arc that forward nothing. Deny entries may be among them."""
         if self._is_open:
             return [*self.shadows(arc)]
-        unused = [
-            position for position in range(len(self._relay.arcs[arc].entries)) if (arc, position) not in self._used
-        ]
+        entries = self._relay.arcs[arc].entries
+        unused = [*range(len(entries))]
+        if self._outcomes.reduction is not None:
+            taken, is_complete = self._taken
+            unused = [position for position in unused if (arc, position) not in taken]
+            # The demand of a subscription can make a step count that a hop limit blocks.
+            if (is_complete and not self._relay.asks) or all(entries[position].deny for position in unused):
+                return unused
+        unused = [position for position in unused if (arc, position) not in self._used]
         if unused and self._is_unfollowed(arc):
             return [
                 position for position in unused if position in self.shadows(arc) or not self._may_take(arc, position)

@@ -5,8 +5,7 @@ A topic is a sequence of tokens. Tokens are topic levels, or characters if a pre
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable
 from functools import lru_cache
 from itertools import pairwise
 from typing import Literal, NamedTuple, TypeAlias
@@ -14,6 +13,8 @@ from typing import Literal, NamedTuple, TypeAlias
 Tokens: TypeAlias = tuple[str, ...]
 #: A filter is floating if it has a literal after a wildcard. Up to this many, all their combinations can be listed.
 FEW_FLOATING = 8
+#: The most compiled filters that a cache keeps. A check reads all of them in turn, so a smaller cache would not help.
+MAX_PATTERNS = 500_000
 
 
 class Item(NamedTuple):
@@ -37,24 +38,42 @@ class Item(NamedTuple):
     moves: tuple[tuple[str, int], ...] = ()
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+#: The initial positions of a pattern that cannot skip its first item.
+_AT_FIRST_ITEM = frozenset({0})
+
+
 class Pattern:
     """A filter as an automaton whose states are positions in `items`. `ends` holds the accepting positions.
 
-    Patterns are cached and compared by identity, because they are hashed very often.
+    Patterns never change. They are cached and compared by identity, because they are hashed very often.
     """
 
-    items: tuple[Item, ...]
-    ends: frozenset[int]
+    __slots__ = ("_start", "ends", "is_topic", "items", "prefix")
 
-    @property
-    def is_topic(self) -> bool:
-        """Return whether the pattern matches exactly one topic."""
-        return self.ends == {len(self.items)} and all(item.kind == "is" for item in self.items)
+    def __init__(self, items: tuple[Item, ...], ends: frozenset[int]) -> None:
+        self.items = items
+        self.ends = ends
+        tokens = []
+        # A topic may end at an accepting position, so later tokens are optional.
+        for item in items[: min(ends, default=None)]:
+            if item.kind != "is":
+                break
+            tokens.append(item.token)
+        #: The tokens with which every matching topic begins.
+        self.prefix: Tokens = tuple(tokens)
+        #: Whether `prefix` is the only matching topic.
+        self.is_topic = len(tokens) == len(items) and len(ends) == 1
+        self._start = _AT_FIRST_ITEM if tokens else self._closed({0})
+
+    def __repr__(self) -> str:
+        return f"Pattern({self.items}, {self.ends})"
+
+    def __reduce__(self) -> tuple[Callable[..., Pattern], tuple[object, ...]]:
+        return (exactly, (self.prefix,)) if self.is_topic else (Pattern, (self.items, self.ends))
 
     def start(self) -> frozenset[int]:
         """Return the initial positions of the automaton."""
-        return _start(self)
+        return self._start
 
     def step(self, places: frozenset[int], token: str, separator: str) -> frozenset[int]:
         """Advance the filter automaton from the positions `places` by one topic token."""
@@ -105,17 +124,12 @@ class Pattern:
         return not places.isdisjoint(self.ends)
 
 
-@lru_cache(maxsize=100_000)
-def _start(pattern: Pattern) -> frozenset[int]:
-    return pattern._closed({0})
-
-
 def floating(patterns: Iterable[Pattern | None]) -> int:
     """Count the distinct filters that have a literal after a wildcard. Return 0 for `FEW_FLOATING` or fewer.
 
     Such filters overlap in any combination, whereas prefixes are nested or disjoint.
     """
-    count = sum(pattern is not None and _floats(pattern) for pattern in set(patterns))
+    count = sum(pattern is not None and not pattern.is_topic and _floats(pattern) for pattern in set(patterns))
     return count if count > FEW_FLOATING else 0
 
 
@@ -124,10 +138,16 @@ def _floats(pattern: Pattern) -> bool:
     return any(first.kind != "is" and second.kind == "is" for first, second in pairwise(pattern.items))
 
 
-@lru_cache(maxsize=100_000)
+@lru_cache(maxsize=4096)
+def literal(token: str) -> Item:
+    """Return the item that matches one token. Names that are compared by character share a few dozen of these."""
+    return Item("is", token)
+
+
+@lru_cache(maxsize=MAX_PATTERNS)
 def exactly(tokens: Tokens) -> Pattern:
     """Return the pattern that matches only the topic `tokens`."""
-    return Pattern(tuple(Item("is", token) for token in tokens), frozenset({len(tokens)}))
+    return Pattern(tuple(map(literal, tokens)), frozenset({len(tokens)}))
 
 
 @lru_cache(maxsize=100_000)

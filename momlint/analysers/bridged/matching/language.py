@@ -9,7 +9,7 @@ from __future__ import annotations
 from functools import lru_cache
 from typing import Final
 
-from momlint.analysers.bridged.matching.automata import Item, Pattern, Tokens, exactly
+from momlint.analysers.bridged.matching.automata import MAX_PATTERNS, Item, Pattern, Tokens, exactly, literal
 from momlint.base.regex import ALPHABET, PRINTABLE, expression_in
 from momlint.model.topology.syntaxes import SEPARATORS, Syntax
 
@@ -18,6 +18,9 @@ from momlint.model.topology.syntaxes import SEPARATORS, Syntax
 _WITHIN_LEVEL: Final = "\ue000"
 #: The wildcards that also match their parent, each with a filter for the topics below it.
 _WITHOUT_PARENT: Final = {("mqtt", "#"): "+/#", ("amqp", "#"): "*.#", ("jms", ">"): "*.>"}
+_KAFKA_WILDCARDS: Final = {"*": Item("rest"), "?": Item("any")}
+#: The levels that are a wildcard in any other syntax.
+_WILDCARDS: Final = frozenset("+#*>")
 
 
 class Language:
@@ -100,16 +103,19 @@ class SearchLanguage(Language):
         return self._patterns[text]
 
 
-@lru_cache(maxsize=100_000)
+@lru_cache(maxsize=MAX_PATTERNS)
 def _pattern(syntax: Syntax, separator: str, glued: bool, has_empty_levels: bool, text: str) -> Pattern:
     """Compile a filter that is written in `syntax`, for a topology whose levels end with `separator`."""
     if syntax == "kafka":
         if (expression := expression_in(text)) is not None:
             return _regular_expression(expression)
-        signs = {"*": Item("rest"), "?": Item("any")}
-        by_sign = tuple(signs.get(sign) or Item("is", sign) for sign in text)
+        if _KAFKA_WILDCARDS.keys().isdisjoint(text):
+            return exactly(tuple(text))
+        by_sign = tuple(_KAFKA_WILDCARDS.get(sign) or literal(sign) for sign in text)
         return Pattern(by_sign, frozenset({len(by_sign)}))
     words = text.split(SEPARATORS[syntax])
+    if not glued and _WILDCARDS.isdisjoint(words):
+        return exactly(tuple(words))
     if syntax == "amqp":
         # `#.#` is equivalent to `#`.
         words = [word for number, word in enumerate(words) if word != "#" or words[number - 1 : number] != ["#"]]

@@ -39,9 +39,16 @@ class Constraint(NamedTuple):
     places: frozenset[int]
 
 
-@lru_cache(maxsize=200_000)
 def beginning(constraint: Constraint) -> Tokens:
     """Return the prefix shared by all topics that match `constraint`."""
+    pattern, strip, places = constraint
+    if places is pattern.start() and not strip:
+        return pattern.prefix
+    return _beginning_after_rewrite(constraint)
+
+
+@lru_cache(maxsize=200_000)
+def _beginning_after_rewrite(constraint: Constraint) -> Tokens:
     place = next(iter(constraint.places)) if len(constraint.places) == 1 else len(constraint.pattern.items)
     tokens = list(constraint.strip)
     for number in range(place, len(constraint.pattern.items)):
@@ -67,6 +74,11 @@ def subtree(constraint: Constraint) -> Tokens | None:
         len(constraint.places) == 1 and first < len(items) and all(item.kind == "is" for item in items[first:-1])
     )
     return beginning(constraint) if is_literal else None
+
+
+def is_single(constraint: Constraint) -> bool:
+    """Return whether a constraint matches only the topic that `beginning` returns."""
+    return constraint.pattern.is_topic and len(constraint.places) == 1
 
 
 class Constrained(NamedTuple):
@@ -117,6 +129,17 @@ class _Automaton:
         if target is None:
             target = self.moves[state][token] = self._number(self._after(self._places[state], token))
         return target
+
+    def accepts(self, topic: Tokens) -> bool:
+        """Return whether a topic matches."""
+        moves = self.moves
+        state = 0
+        for token in topic:
+            target = moves[state].get(token)
+            state = self.step(state, token) if target is None else target
+            if state < 0:
+                return False
+        return self.accepting[state]
 
     def _after(self, place: tuple[int, frozenset[int]], token: str) -> tuple[int, frozenset[int]]:
         number, places = place
@@ -175,6 +198,8 @@ class TopicSets:
         self.language = language
         self._examples: dict[Constrained, Tokens | None] = {}
         self._automata: dict[Constraint, _Automaton] = {}
+        self._latest_topic: Tokens = ()
+        self._latest_matches: dict[Pattern, bool] = {}
 
     def example(self, topics: Constrained) -> Tokens | None:
         """Return the first shortest topic in a set, or None if the set is empty. Raises `TooLarge`."""
@@ -185,21 +210,39 @@ class TopicSets:
     def matches(self, constraint: Constraint, topic: Tokens) -> bool:
         """Return whether `topic` matches `constraint`."""
         prefix = beginning(constraint)
+        if is_single(constraint):
+            return topic == prefix
         if topic[: len(prefix)] != prefix:
             return False
         if subtree(constraint) is not None:
             return True
-        automaton = self._automaton(constraint)
-        state = 0
-        for token in topic:
-            state = automaton.step(state, token)
-        return state >= 0 and automaton.accepting[state]
+        return self._automaton(constraint).accepts(topic)
+
+    def selects(self, pattern: Pattern | None, topic: Tokens) -> bool:
+        """Return whether a filter matches a topic. None matches all topics."""
+        if pattern is None:
+            return True
+        if pattern.is_topic:
+            return topic == pattern.prefix
+        # Each link of a path asks about the same topic, and many links have the same filters.
+        if topic != self._latest_topic:
+            self._latest_topic = topic
+            self._latest_matches = {}
+        if pattern not in self._latest_matches:
+            self._latest_matches[pattern] = self.matches(whole(pattern), topic)
+        return self._latest_matches[pattern]
 
     def contains(self, topics: Constrained, topic: Tokens) -> bool:
         """Return whether a set contains `topic`."""
         if not all(self.matches(constraint, topic) for constraint in topics.inside):
             return False
         return not any(self.matches(constraint, topic) for constraint in topics.outside)
+
+    def is_valid(self, topic: Tokens) -> bool:
+        """Return whether a client can publish a topic. It must not be empty, and may need text in each level."""
+        if topic and "" not in topic and (self.language.has_empty_levels or not self.language.glued):
+            return True
+        return self.example(Constrained((whole(exactly(topic)),), ())) is not None
 
     def covers(self, wide: Pattern, narrow: Pattern) -> bool:
         """Return whether a filter matches every topic of another. Raises `TooLarge`."""
@@ -226,8 +269,11 @@ class TopicSets:
         if self.language.glued and not self.language.has_empty_levels:
             topics = Constrained(topics.inside, (*topics.outside, *_with_empty_level(self.language.separator)))
         prefix = max(map(beginning, topics.inside), key=len, default=())
-        if prefix and "" not in prefix and self.contains(topics, prefix):
-            return prefix
+        if prefix and "" not in prefix:
+            if self.contains(topics, prefix):
+                return prefix
+            if any(map(is_single, topics.inside)):
+                return None
         constraints = (*topics.inside, *topics.outside)
         automata = [self._automaton(constraint) for constraint in constraints]
         inside = len(topics.inside)
@@ -374,6 +420,7 @@ __all__ = [
     "beginning",
     "begins",
     "exactly",
+    "is_single",
     "subtree",
     "whole",
 ]

@@ -23,8 +23,9 @@ from momlint.analysers.bridged.model.arc_filters import ArcFilter as ArcFilter  
 from momlint.analysers.bridged.model.arc_filters import entries_of
 from momlint.analysers.bridged.model.forks import Forks
 from momlint.analysers.bridged.model.needs import Need as Need  # noqa: PLC0414 - a part of each `Relay`
-from momlint.analysers.bridged.model.needs import by_broker, declared_topics, entry_subscribers, needs_of
+from momlint.analysers.bridged.model.needs import NeedIndex, by_broker, declared_topics, entry_subscribers, needs_of
 from momlint.analysers.bridged.model.partial_losses import PartialLosses, partial_losses
+from momlint.analysers.bridged.model.prefixes import FilterLists
 from momlint.analysers.bridged.model.wide_subscriptions import joined_prefixes
 from momlint.findings import Place
 from momlint.model.facts.choices import Choice
@@ -158,6 +159,7 @@ class Relay:
     variants: Mapping[int, Mapping[int | None, _Varying]] = field(default_factory=dict)
     entry_subscribers: tuple[Need, ...] = ()
     joined_prefixes: tuple[tuple[int, Tokens], ...] = ()
+    filter_lists: FilterLists = field(default_factory=FilterLists, compare=False, repr=False)
 
     def with_arcs(self, arcs: Sequence[Arc]) -> Relay:
         """Return the same brokers with other arcs, all of which work."""
@@ -317,6 +319,16 @@ class Relay:
     def wanted_at(self) -> dict[int, list[Need]]:
         """Return the subscriptions of each broker that has any."""
         return by_broker(self.wanted)
+
+    @cached_property
+    def published_index(self) -> NeedIndex:
+        """Return the publications, by broker and prefix."""
+        return NeedIndex(self.published_at)
+
+    @cached_property
+    def wanted_index(self) -> NeedIndex:
+        """Return the subscriptions, by broker and prefix."""
+        return NeedIndex(self.wanted_at)
 
     @cached_property
     def entry_subscribers_at(self) -> dict[int, list[Need]]:

@@ -26,7 +26,7 @@ from momlint.analysers.bridged.model.ports import (
     may_follow,
     topic_channels,
 )
-from momlint.analysers.bridged.model.prefixes import overlap, prefix_after, prefix_of
+from momlint.analysers.bridged.model.prefixes import prefix_after, prefix_of
 from momlint.analysers.bridged.model.traits import arc_traits, broker_traits, choice_traits, filter_traits, need_traits
 
 #: A broker with more arcs than this counts as no edge, because the test compares its arcs in pairs.
@@ -55,9 +55,10 @@ def may_pass_on(relay: Relay, first: Arc, second: Arc) -> bool:
     """Return False if no message can cross `second` directly after `first`."""
     if not may_follow(relay, first, second):
         return False
-    arriving = {prefix_after(entry) for entry in first.entries if not entry.deny}
-    leaving = {prefix_of(entry.pattern) for entry in second.entries if not entry.deny}
-    return any(overlap(received, sent) for received in arriving for sent in leaving)
+    for received in {prefix_after(entry) for entry in first.entries if not entry.deny}:
+        if not all(second.entries[position].deny for position in relay.filter_lists.along(second.entries, received)):
+            return True
+    return False
 
 
 def may_forward(relay: Relay, broker: int, arcs: Sequence[Arc]) -> bool:
@@ -72,6 +73,7 @@ class Leaves:
 
     def __init__(self, relay: Relay) -> None:
         self._relay = relay
+        self._is_edge: dict[int, bool] = {}
 
     @cached_property
     def arcs_at(self) -> dict[int, list[int]]:
@@ -94,10 +96,11 @@ class Leaves:
 
     def is_edge(self, broker: int) -> bool:
         """Return whether a broker is an edge. An internal step is none, and neither is its owner."""
-        relay, arcs = self._relay, self.arcs_of(broker)
-        if len(arcs) > _MAX_ARCS or broker in self._compound:
-            return False
-        return not may_forward(relay, broker, arcs)
+        if broker not in self._is_edge:
+            arcs = self.arcs_of(broker)
+            is_simple = len(arcs) <= _MAX_ARCS and broker not in self._compound
+            self._is_edge[broker] = is_simple and not may_forward(self._relay, broker, arcs)
+        return self._is_edge[broker]
 
     @cached_property
     def _compound(self) -> set[int]:
@@ -272,7 +275,7 @@ class Leaves:
         for broker in brokers:
             key: Hashable = broker
             if broker in self.passive:
-                relevant = _meeting(broker, prefix_at(broker), publishing=publishing)
+                relevant = _meeting(self._relay, broker, prefix_at(broker), publishing=publishing)
                 role = self.role(broker, relevant, is_anonymous=True)
                 key = role, broker in self._relay.topology.unprotected, is_timed and self.times(broker)
             groups[key].append(broker)
@@ -297,16 +300,18 @@ class Leaves:
         return {connection: len(brokers) for connection, brokers in ends.items()}
 
 
-def _meeting(leaf: int, prefix: Tokens, *, publishing: bool) -> Relevant:
+def _meeting(relay: Relay, leaf: int, prefix: Tokens, *, publishing: bool) -> Relevant:
     """Select the filters that decide how a leaf sends, or receives, the topics with a prefix."""
 
     def relevant(arc: Arc) -> Iterable[ArcFilter]:
         if (arc.tail == leaf) != publishing:
             return ()
+        lists = relay.filter_lists
         prefixes = [prefix]
         if not publishing:
-            prefixes = [prefix_of(entry.pattern) for entry in arc.entries if overlap(prefix_after(entry), prefix)]
-        return [entry for entry in arc.entries if any(overlap(prefix_of(entry.pattern), other) for other in prefixes)]
+            prefixes = [prefix_of(arc.entries[position].pattern) for position in lists.giving(arc.entries, prefix)]
+        positions = set[int]().union(*(lists.along(arc.entries, other) for other in prefixes))
+        return [arc.entries[position] for position in sorted(positions)]
 
     return relevant
 

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from momlint.analysers.bridged.matching.patterns import Language, Pattern, TopicSets
+from momlint.analysers.bridged.matching.patterns import Language, Pattern, Tokens, TopicSets
 from momlint.analysers.bridged.matching.tokenising import unshared
+from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.findings import Place
 from momlint.model.topology.resolved import QueueSubscriber, Topic, Topology
 from momlint.model.topology.resolved_clients import ClientEnd
+
+#: This many publications or subscriptions of a broker are scanned without an index.
+FEW_NEEDS = 4
 
 
 class Need(NamedTuple):
@@ -78,6 +82,34 @@ def by_broker(needs: Sequence[Need]) -> dict[int, list[Need]]:
     for need in needs:
         grouped.setdefault(need.broker, []).append(need)
     return grouped
+
+
+class NeedIndex:
+    """Finds the publications or subscriptions of a broker by their prefixes."""
+
+    def __init__(self, needs_at: Mapping[int, list[Need]]) -> None:
+        self._needs_at = needs_at
+        self._indexes: dict[int, PrefixIndex] = {}
+
+    def along(self, broker: int, prefix: Tokens) -> list[Need]:
+        """Return, in order, the needs at a broker that may match a topic with a prefix."""
+        needs = self._needs_at.get(broker, [])
+        if len(needs) <= FEW_NEEDS:
+            return needs
+        return [needs[number] for number in self._index(broker).along(prefix)]
+
+    def along_any(self, broker: int, prefixes: Iterable[Tokens]) -> list[Need]:
+        """Like `along`, for the topics with any of some prefixes."""
+        needs = self._needs_at.get(broker, [])
+        if len(needs) <= FEW_NEEDS:
+            return needs
+        numbers = set[int]().union(*map(self._index(broker).along, prefixes))
+        return [needs[number] for number in sorted(numbers)]
+
+    def _index(self, broker: int) -> PrefixIndex:
+        if broker not in self._indexes:
+            self._indexes[broker] = PrefixIndex(prefix_of(need.pattern) for need in self._needs_at[broker])
+        return self._indexes[broker]
 
 
 def declared_topics(topology: Topology) -> Sequence[Topic]:

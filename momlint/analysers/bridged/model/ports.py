@@ -13,13 +13,14 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import Arc, Relay
-from momlint.analysers.bridged.model.prefixes import prefix_after, prefix_of
+from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_after, prefix_of
 
 
 class Channel(NamedTuple):
     """The filters `entries` of an arc, which forward from the port `tail` to the port `head`.
 
-    `rivals` holds all filters of the arc at `tail`. They matter because only the first matching filter applies.
+    `rivals` holds all filters of the arc at `tail`, and the exclusions that overlap those. They matter because only the
+    first matching filter applies.
     """
 
     arc: int
@@ -71,20 +72,37 @@ def topic_channels(relay: Relay) -> list[Channel]:
         rivals: dict[int, list[int]] = {}
         entries: dict[tuple[int, int], list[int]] = {}
         for index, entry in enumerate(arc.entries):
-            tail = ports[arc.tail][prefix_of(entry.pattern)]
-            rivals.setdefault(tail, []).append(index)
             if not entry.deny:
+                tail = ports[arc.tail][prefix_of(entry.pattern)]
+                rivals.setdefault(tail, []).append(index)
                 entries.setdefault((tail, ports[arc.head][prefix_after(entry)]), []).append(index)
+        if any(entry.deny for entry in arc.entries):
+            _add_exclusions(arc, rivals)
         channels += [Channel(number, tail, head, indices, rivals[tail]) for (tail, head), indices in entries.items()]
     return channels
 
 
+def _add_exclusions(arc: Arc, rivals: dict[int, list[int]]) -> None:
+    """Add to the filters of each port the exclusions of the arc that may take some of their topics."""
+    exclusions = PrefixIndex()
+    for index, entry in enumerate(arc.entries):
+        if entry.deny:
+            exclusions.add(prefix_of(entry.pattern), index)
+    for port, indices in rivals.items():
+        overlapping = [exclusions.along(prefix_of(arc.entries[index].pattern)) for index in indices]
+        rivals[port] = sorted(set(indices).union(*overlapping))
+
+
 def _ports(relay: Relay) -> list[dict[Tokens, int]]:
-    """Map the filter prefixes at each broker to ports. A prefix shares the port of any shorter one that it extends."""
+    """Map the filter prefixes at each broker to ports. A prefix shares the port of any shorter one that it extends.
+
+    An exclusion forwards nothing, so it joins no ports. MirrorMaker's ``*.replica`` would join them all.
+    """
     ports: list[dict[Tokens, int]] = [{} for _ in relay.outs]
     for _, arc in _live_arcs(relay):
         for entry in arc.entries:
-            ports[arc.tail][prefix_of(entry.pattern)] = ports[arc.head][prefix_after(entry)] = 0
+            if not entry.deny:
+                ports[arc.tail][prefix_of(entry.pattern)] = ports[arc.head][prefix_after(entry)] = 0
     for broker, prefix in relay.joined_prefixes:
         ports[broker][prefix] = 0
     count = 0

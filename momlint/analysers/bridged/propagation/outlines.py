@@ -8,6 +8,9 @@ connections and prefixes in the order in which they appear, and keeps of each fi
 Requirements with equal outlines have corresponding violations if the same numbered brokers and connections fail, and
 their links pick the same numbered brokers.
 
+A requirement for a single topic needs less. Its outline has only the filter that forwards the topic over each link, and
+numbers the topic's names. The topics of a catalogue thus share a few outlines, however long its lists are.
+
 Unless the requirement has ``never``, its outline omits the *dead ends*: the links to brokers that neither serve one of
 its subscribers nor forward its topics. A command for one station then has a small outline, although every station
 receives it.
@@ -20,7 +23,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable
 from functools import cached_property
 from typing import NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TooLarge
+from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TooLarge, TopicSets
 from momlint.analysers.bridged.model.delays import processing_time
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, Relay
 from momlint.analysers.bridged.model.leaves import Numbering
@@ -56,7 +59,8 @@ class Outlines:
         self._leaves = leaves
         self._by_key: dict[str, Outline | None] = {}
         self._numbers: dict[Hashable, int] = {}
-        self._filters_at: dict[tuple[int, bool], tuple[_Filters, PrefixIndex]] = {}
+        self._arc_indexes: dict[tuple[int, bool], PrefixIndex] = {}
+        self._sets = TopicSets(relay.language)
 
     def groups(
         self,
@@ -90,7 +94,7 @@ class Outlines:
 
     def _is_plain(self, requirement: Requirement) -> bool:
         relay, topic = self._relay, requirement.topic
-        if relay.language.glued or relay.has_choices or relay.has_demand_links or relay.membership.floating:
+        if relay.has_choices or relay.has_demand_links or relay.membership.floating:
             return False
         if topic.clients or topic.queues or topic.never_hosted or requirement.part is not None:
             return False
@@ -101,12 +105,13 @@ class Outlines:
         relay = self._relay
         published = requirement.published(relay, requirement.publishers[0])
         arriving = requirement.arriving(relay, requirement.publishers[0])
-        start, separator = prefix_of(published), relay.language.separator
-        if not start or "" in start:
+        start = prefix_of(published)
+        is_single = published.is_topic
+        if not start or "" in start or (relay.language.glued and not (is_single and self._sets.is_valid(start))):
             raise TooLarge
         parts, prefixes, others = Numbering[int | str](), Numbering[Tokens](), Numbering[Hashable]()
         choices = Numbering[str]()
-        rows: list[Hashable] = [_rest(published, start, separator), requirement.topic.max_hops]
+        rows: list[Hashable] = [is_single, self._rest(published, start, is_single), requirement.topic.max_hops]
         has_times = requirement.topic.has_latency_budget
         rows.append((requirement.topic.max_latency_ms, requirement.topic.normal_latency_ms))
         places: list[tuple[int, Tokens]] = []
@@ -129,24 +134,29 @@ class Outlines:
         seen, filters = set(places), 0
         for broker, prefix in places:
             # The first prefix is the published one, so its number shows whether a topic arrives unchanged.
-            rows.append((parts[broker], prefixes[prefix], arriving and _rest(arriving, prefix, separator)))
+            rows.append((parts[broker], prefixes[prefix], arriving and self._rest(arriving, prefix, is_single)))
             if requirement.never:
-                candidates = self._filters_along(broker, prefix, with_leaves=True)
+                arcs = self._arcs_along(broker, prefix, is_single, with_leaves=True)
             else:
-                candidates = self._filters_towards(receivers, broker, prefix)
-                candidates = [pair for pair in candidates if not self._is_dead_end(pair[0], prefix, receivers)]
+                arcs = self._arcs_towards(receivers, broker, prefix, is_single)
+                arcs = [number for number in arcs if not self._is_dead_end(number, prefix, is_single, receivers)]
+            candidates = self._filters(arcs, prefix, is_single)
             filters += len(candidates)
             # The filters of a link with variants depend on where it is.
-            if filters > MAX_FILTERS or any(relay.arcs[number].link in relay.variants for number, _ in candidates):
+            if filters > MAX_FILTERS or any(relay.arcs[number].link in relay.variants for number in arcs):
                 raise TooLarge
             for number, entry in candidates:
                 if has_times:
                     rows.append(relay.arcs[number].latency_ms)
-                rest = entry.pattern and _rest(entry.pattern, prefix, separator)
+                rest = entry.pattern and (is_single or _rest(entry.pattern, prefix, relay.language.separator))
                 if rest == ():
                     continue
                 arc, (tails, heads, settings) = relay.arcs[number], self._arcs[number]
-                renamed = _renamed(entry, prefix) if entry.strip or entry.add or entry.whole else prefix
+                renamed = prefix
+                if entry.strip or entry.add or entry.whole:
+                    renamed = (
+                        entry.renamed(prefix, glued=relay.language.glued) if is_single else _renamed(entry, prefix)
+                    )
                 ends = [parts[arc.connection], *(parts[end] for end in (*tails, *heads))]
                 forwarding = rest, filter_traits(entry), prefixes[renamed]
                 rows.append((settings, others[arc.link, arc.tail], others[arc.link], forwarding, *ends))
@@ -166,6 +176,12 @@ class Outlines:
                     rows.append(processing_time(relay, part))
         return Outline(self._numbers.setdefault(tuple(rows), len(self._numbers)), tuple(parts), tuple(choices))
 
+    def _rest(self, pattern: Pattern, prefix: Tokens, is_single: bool) -> Hashable:
+        """Return what a filter asks of the topics with a prefix. If that `is_single`, it is the whole topic."""
+        if is_single:
+            return self._sets.selects(pattern, prefix)
+        return _rest(pattern, prefix, self._relay.language.separator)
+
     def _broker_row(self, broker: int, requirement: Requirement, identities: Numbering[Hashable]) -> Hashable:
         """Return what decides how a broker treats the topics. Raises `TooLarge` for an internal step or a prefix."""
         relay = self._relay
@@ -176,14 +192,15 @@ class Outlines:
         return broker_traits(relay, broker), mark, broker in requirement.never
 
     @cached_property
-    def _arcs(self) -> list[tuple[list[int], list[int], Hashable]]:
-        """Return, for each arc, the brokers that its tail and its head try in order, and its settings."""
+    def _arcs(self) -> list[tuple[list[int], list[int], int]]:
+        """Return, for each arc, the brokers that its tail and its head try in order, and the number of its settings."""
         relay = self._relay
-        arcs: list[tuple[list[int], list[int], Hashable]] = []
+        settings = Numbering[Hashable]()
+        arcs = []
         for arc in relay.arcs:
             link = relay.topology.links[arc.link]
             tails, heads = preferred(relay, link, arc.tail, {}), preferred(relay, link, arc.head, {})
-            arcs.append((tails, heads, (len(tails), arc_traits(relay, arc))))
+            arcs.append((tails, heads, settings[len(tails), arc_traits(relay, arc)]))
         return arcs
 
     @cached_property
@@ -196,38 +213,53 @@ class Outlines:
         return arcs_from
 
     @cached_property
-    def _filters_to_leaves(self) -> dict[tuple[int, int], _Filters]:
-        """Return the filters of `_arcs_from` that lead to a leaf, by their broker and that leaf."""
-        filters: dict[tuple[int, int], _Filters] = {}
+    def _arcs_to_leaves(self) -> dict[tuple[int, int], list[int]]:
+        """Return those of `_arcs_from` that lead to a leaf, by their broker and that leaf."""
+        arcs: dict[tuple[int, int], list[int]] = {}
         for broker, numbers in self._arcs_from.items():
             for number in numbers:
-                arc = self._relay.arcs[number]
-                if arc.head in self._leaves:
-                    filters.setdefault((broker, arc.head), []).extend((number, entry) for entry in arc.entries)
-        return filters
+                head = self._relay.arcs[number].head
+                if head in self._leaves:
+                    arcs.setdefault((broker, head), []).append(number)
+        return arcs
 
-    def _filters_along(self, broker: int, prefix: Tokens, *, with_leaves: bool) -> _Filters:
-        """Return the filters of `_arcs_from` that may match a topic with a prefix."""
-        if (broker, with_leaves) not in self._filters_at:
-            arcs, filters = self._relay.arcs, []
+    def _arcs_along(self, broker: int, prefix: Tokens, is_single: bool, *, with_leaves: bool) -> list[int]:
+        """Return those of `_arcs_from` that may forward a topic with a prefix."""
+        if (broker, with_leaves) not in self._arc_indexes:
+            index = PrefixIndex()
             for number in self._arcs_from[broker]:
-                if with_leaves or arcs[number].head not in self._leaves:
-                    filters += [(number, entry) for entry in arcs[number].entries]
-            index = PrefixIndex(prefix_of(entry.pattern) for _, entry in filters)
-            self._filters_at[broker, with_leaves] = filters, index
-        filters, index = self._filters_at[broker, with_leaves]
-        return [*map(filters.__getitem__, index.along(prefix))]
+                arc = self._relay.arcs[number]
+                if with_leaves or arc.head not in self._leaves:
+                    for entry in arc.entries:
+                        # An exclusion may be a forwarding filter in another variant of the link.
+                        if not entry.deny or arc.link in self._relay.variants:
+                            index.add_filter(entry.pattern, number)
+            self._arc_indexes[broker, with_leaves] = index
+        index = self._arc_indexes[broker, with_leaves]
+        return index.of_topic(prefix) if is_single else index.along(prefix)
 
-    def _filters_towards(self, receivers: Iterable[int], broker: int, prefix: Tokens) -> _Filters:
-        """Like `_filters_along`, without the filters that lead to other leaves than the `receivers`."""
-        filters = self._filters_along(broker, prefix, with_leaves=False)
+    def _arcs_towards(self, receivers: Iterable[int], broker: int, prefix: Tokens, is_single: bool) -> list[int]:
+        """Like `_arcs_along`, with all arcs to the `receivers` that are leaves, and none to other leaves."""
+        arcs = self._arcs_along(broker, prefix, is_single, with_leaves=False)
         for receiver in receivers:
-            for number, entry in self._filters_to_leaves.get((broker, receiver), ()):
-                if overlap(prefix_of(entry.pattern), prefix):
-                    filters.append((number, entry))
+            arcs += self._arcs_to_leaves.get((broker, receiver), ())
+        return arcs
+
+    def _filters(self, arcs: Iterable[int], prefix: Tokens, is_single: bool) -> _Filters:
+        """Return the filters that may match a topic with a prefix. For a single topic, return those that forward it."""
+        lists = self._relay.filter_lists
+        filters: _Filters = []
+        for number in arcs:
+            entries = self._relay.arcs[number].entries
+            if not is_single:
+                filters += [(number, entries[position]) for position in lists.along(entries, prefix)]
+                continue
+            position = lists.first_match(entries, prefix, self._sets)
+            if position is not None and not entries[position].deny:
+                filters.append((number, entries[position]))
         return filters
 
-    def _is_dead_end(self, number: int, prefix: Tokens, receivers: Collection[int]) -> bool:
+    def _is_dead_end(self, number: int, prefix: Tokens, is_single: bool, receivers: Collection[int]) -> bool:
         """Return whether the topics with a prefix stop after an arc in every failure, and miss the `receivers`."""
         relay = self._relay
         # Even a copy that stops at a deduplicating broker can displace another.
@@ -235,7 +267,9 @@ class Outlines:
             return False
         _, heads, _ = self._arcs[number]
         for head in heads:
-            if head in receivers or relay.owners[head] != head or self._filters_towards(receivers, head, prefix):
+            if head in receivers or relay.owners[head] != head:
+                return False
+            if self._arcs_towards(receivers, head, prefix, is_single):
                 return False
         return True
 

@@ -10,7 +10,7 @@ from collections import Counter, defaultdict
 from collections.abc import Hashable, Sequence
 
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.model.leaves import Leaves
+from momlint.analysers.bridged.model.leaves import Leaves, Numbering
 from momlint.analysers.bridged.propagation.probing import OriginProbe
 from momlint.analysers.bridged.propagation.reduction import SuspectRegion
 from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult, ShardSpread
@@ -38,9 +38,11 @@ def _run_unless_twins(
 ) -> dict[Shard, ShardResult]:
     """Search some shards. Skip those from the twins of an origin whose messages have no fault in the family."""
     leaves = Leaves(searcher.relay)
+    numbers = Numbering[Hashable]()
+    roles = {origin: numbers[leaves.role_with_clients(origin)] for origin in {shard.origin for shard in shards}}
     twins: dict[Hashable, list[Shard]] = defaultdict(list)
     for shard in shards:
-        twins[shard.family, leaves.role_with_clients(shard.origin)].append(shard)
+        twins[shard.family, roles[shard.origin]].append(shard)
     firsts = [group[0] for group in twins.values()]
     results = dict(zip(firsts, searcher.run_all(firsts, spread), strict=True))
     others = []

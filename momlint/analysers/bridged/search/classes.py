@@ -30,7 +30,7 @@ from momlint.analysers.bridged.matching.patterns import (
     whole,
 )
 from momlint.analysers.bridged.model.form import ArcFilter, Need, Relay
-from momlint.analysers.bridged.model.prefixes import PrefixIndex, is_subtree, prefix_of
+from momlint.analysers.bridged.model.prefixes import is_subtree, prefix_of
 from momlint.analysers.bridged.search.demand import (
     SubscriptionCounter,
     keep_demanded,
@@ -58,8 +58,6 @@ _MAX_A_TURN, _MAX_NAMES_A_TURN = 6, 20
 _MAX_A_LAST_TURN = 100
 #: A new class inherits cached filter results only below this count, because few of them are relevant to it.
 _MAX_INHERITED = 300
-#: This many subscriptions of a broker are scanned without an index.
-_FEW = 4
 
 
 class TooManyRounds(TooLarge):
@@ -114,7 +112,6 @@ class Classes:
         self.sets = sets or TopicSets(relay.language)
         self._waiting: list[tuple[Constrained, dict[Constraint, bool]]] = []
         self._loops: set[tuple[tuple[int, int], ...]] = set()
-        self._subscriptions: dict[int, PrefixIndex] = {}
         #: The number of classes of the latest `split` that only a loop tells apart.
         self.looped = 0
 
@@ -139,8 +136,8 @@ class Classes:
         return filterfalse(self._is_empty_topic, self.split(origin, self.published(origin)))
 
     def published(self, origin: int) -> Iterator[Constrained]:
-        """Yield the `published_topics` of a broker."""
-        return published_topics(self.relay.published_at.get(origin, ()))
+        """Yield the `published_topics` of a broker, as far as they concern the scope."""
+        return published_topics(self.scope.publications(origin))
 
     def split(
         self, origin: int, sets: Iterable[Constrained], sources: Callable[[Tokens], Iterable[int]] | None = None
@@ -206,12 +203,7 @@ class Classes:
 
     def subscriptions_along(self, broker: int, prefix: Tokens) -> list[Need]:
         """Return the subscriptions at `broker` that may match a topic with this prefix."""
-        needs = self.relay.wanted_at.get(broker, [])
-        if len(needs) <= _FEW:
-            return needs
-        if broker not in self._subscriptions:
-            self._subscriptions[broker] = PrefixIndex(prefix_of(need.pattern) for need in needs)
-        return [needs[number] for number in self._subscriptions[broker].along(prefix)]
+        return self.relay.wanted_index.along(broker, prefix)
 
     def is_subscribed(self, found: TopicClass, broker: int, topic: Rewritten) -> bool:
         """Return whether `broker` subscribes to the topic. Assume that it does if its subscriptions are undeclared."""
@@ -228,8 +220,8 @@ class Classes:
         """Return True if a filter matches all topics of a class after remapping, None if some, and False if none."""
         if pattern is None:
             return True
-        if topic.is_fixed:
-            return self.sets.matches(whole(pattern), topic.add)
+        if topic.is_fixed or found.topics.is_single:
+            return self.sets.selects(pattern, found.called(topic))
         decided = _by_prefix(found.prefix(topic), pattern)
         return self._decided(found, self.carried(pattern, topic, found)) if decided is None else decided
 
@@ -304,7 +296,7 @@ class Classes:
                 raise TooManyRounds
             before.append(hops)
             passed = []
-            for number in self.scope.arcs(broker, topic_class.prefix(topic)):
+            for number in self.scope.arcs(broker, topic_class.prefix(topic), is_topic=topic_class.topics.is_single):
                 arc = self.relay.arcs[number]
                 # An earlier arrival with different hop counters may be within this arc's limit.
                 in_time = [count for count in before if self.relay.is_within_limit(arc, count)]
@@ -381,7 +373,7 @@ class Classes:
             if place in steps:
                 continue
             passed = []
-            for number in self.scope.arcs(broker, topic_class.prefix(topic)):
+            for number in self.scope.arcs(broker, topic_class.prefix(topic), is_topic=topic_class.topics.is_single):
                 forwarded = self._forward(topic_class, number, topic)
                 if forwarded is not None and not topic_class.exceeds(forwarded[1], longest):
                     passed.append(Passed(number, *forwarded))
@@ -393,20 +385,30 @@ class Classes:
     def _forward(self, topic_class: TopicClass, arc: int, topic: Rewritten) -> tuple[int, Rewritten] | None:
         """Return the link filter that forwards a set of topics and the rewritten topic, or None if they are blocked."""
         add_steps(4)
+        number = self._first_match(topic_class, arc, topic)
+        if number is None:
+            return None
+        entry = self.relay.arcs[arc].entries[number]
+        if entry.deny or (arc, number) in self.scope.blocked:
+            return None
+        return number, self._rewrite(topic_class, entry, topic)
+
+    def _first_match(self, topic_class: TopicClass, arc: int, topic: Rewritten) -> int | None:
+        """Return the filter of an arc that applies to a class after a rewrite, or None if none matches."""
+        if topic_class.topics.is_single:
+            return self.scope.first_match(arc, topic_class.called(topic), self.sets)
         entries = self.relay.arcs[arc].entries
         for number in self.scope.filters(arc, topic_class.prefix(topic)):
-            entry = entries[number]
-            if self._matches(topic_class, topic, entry.pattern):
-                is_blocked = entry.deny or (arc, number) in self.scope.blocked
-                return None if is_blocked else (number, self._rewrite(topic_class, entry, topic))
+            if self._matches(topic_class, topic, entries[number].pattern):
+                return number
         return None
 
     def _matches(self, topic_class: TopicClass, topic: Rewritten, pattern: Pattern | None) -> bool:
         """Return whether a filter matches a class after a rewrite. If it matches a part, split that part off."""
         if pattern is None:
             return True
-        if topic.is_fixed:
-            return self.sets.matches(whole(pattern), topic.add)
+        if topic.is_fixed or topic_class.topics.is_single:
+            return self.sets.selects(pattern, topic_class.called(topic))
         decided = _by_prefix(topic_class.prefix(topic), pattern)
         return (
             self._match_or_split(topic_class, self.carried(pattern, topic, topic_class)) if decided is None else decided
@@ -494,6 +496,8 @@ class Classes:
         topics = topic_class.topics
         if constraint in topics.inside:
             return True
+        if topics.is_single:
+            return self.sets.matches(constraint, topic_class.example)
         if self.sets.matches(constraint, topic_class.example):
             return True if self.sets.example(topics.rest(constraint)) is None else None
         if any(self.sets.apart(constraint, inside) for inside in topics.inside):
@@ -501,7 +505,7 @@ class Classes:
         return False if self.sets.example(topics.part(constraint)) is None else None
 
     def _split_by_subscriptions(self, topic_class: TopicClass, broker: int, topic: Rewritten) -> None:
-        if self.merges and not self.relay.asks:
+        if topic_class.topics.is_single or (self.merges and not self.relay.asks):
             return
         for need in self.subscriptions(topic_class, broker, topic):
             if self._matches(topic_class, topic, need.pattern) and self.merges:
@@ -513,7 +517,7 @@ def _by_prefix(prefix: Tokens, pattern: Pattern) -> bool | None:
     literal = prefix_of(pattern)
     if prefix[: len(literal)] != literal[: len(prefix)]:
         return False
-    return True if len(prefix) >= len(literal) and is_subtree(pattern) else None
+    return True if len(prefix) >= len(literal) and not pattern.is_topic and is_subtree(pattern) else None
 
 
 __all__ = ["MAX_CLASSES", "Classes", "NarrowingSet", "Passed", "Rewritten", "SubscriptionCounter", "TopicClass"]

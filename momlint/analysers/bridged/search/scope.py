@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Container, Iterator, Sequence
 from typing import Self
 
-from momlint.analysers.bridged.matching.patterns import Tokens, TopicSets, whole
-from momlint.analysers.bridged.model.form import ArcFilter, Relay
+from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TopicSets
+from momlint.analysers.bridged.model.form import ArcFilter, Need, Relay
 from momlint.analysers.bridged.model.ports import Channel, may_follow
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
 
@@ -61,8 +61,8 @@ class FilterIndex:
             return (entry for arc in arcs for entry in arc.entries)
         return (arcs[arc].entries[index] for arc, filters in self._filters.items() for index in filters)
 
-    def arcs(self, broker: int, prefix: Tokens) -> Sequence[int]:
-        """Return, in order, the outgoing arcs of a broker that may forward a topic with this prefix."""
+    def arcs(self, broker: int, prefix: Tokens, *, is_topic: bool = False) -> Sequence[int]:
+        """Return, in order, the outgoing arcs of a broker that may forward a topic with a prefix, or that one topic."""
         outs = self._outs_of(broker)
         if len(outs) <= FEW:
             return outs
@@ -72,11 +72,22 @@ class FilterIndex:
                 self.shortened.update(hubs)
             index = PrefixIndex()
             for arc in outs:
-                prefixes = self._continued(arc) if arc in self.shortened else self._forwarded_prefixes(arc)
-                for forwarded in prefixes:
-                    index.add(forwarded, arc)
+                if arc in self.shortened:
+                    for continued in self._continued(arc):
+                        index.add(continued, arc)
+                else:
+                    for pattern in self._forwarding(arc):
+                        index.add_filter(pattern, arc)
             self._arc_index[broker] = index
-        return self._arc_index[broker].along(prefix)
+        index = self._arc_index[broker]
+        return index.of_topic(prefix) if is_topic else index.along(prefix)
+
+    def publications(self, broker: int) -> Sequence[Need]:
+        """Return the publications of a broker. A scope of channels omits those that none of its filters can forward."""
+        if self._outs is None:
+            return self._relay.published_at.get(broker, ())
+        prefixes = {prefix_of(pattern) for arc in self._outs_of(broker) for pattern in self._forwarding(arc)}
+        return self._relay.published_index.along_any(broker, prefixes)
 
     def skip_dead_ends(self, arcs: Container[int]) -> None:
         """Allow the search to omit these arcs for topics that the receiver neither forwards nor subscribes to.
@@ -114,16 +125,21 @@ class FilterIndex:
 
     def first_match(self, arc: int, topic: Tokens, sets: TopicSets) -> int | None:
         """Return the filter of an arc that applies to a topic, or None if none matches."""
-        patterns = ((index, self._relay.arcs[arc].entries[index].pattern) for index in self.filters(arc, topic))
-        return next(
-            (index for index, pattern in patterns if pattern is None or sets.matches(whole(pattern), topic)), None
-        )
+        entries = self._relay.arcs[arc].entries
+        if arc not in self._filters:
+            return self._relay.filter_lists.first_match(entries, topic, sets)
+        for index in self.filters(arc, topic):
+            if sets.selects(entries[index].pattern, topic):
+                return index
+        return None
 
     def filters(self, arc: int, prefix: Tokens) -> Sequence[int]:
         """Return, in order, the filters of an arc that may match a topic with this prefix."""
         filters = self._all_filters(arc)
         if len(filters) <= FEW:
             return filters
+        if arc not in self._filters:
+            return self._relay.filter_lists.along(self._relay.arcs[arc].entries, prefix)
         if arc not in self._filter_index:
             self._filter_index[arc] = PrefixIndex(self._prefixes(arc))
         return [filters[position] for position in self._filter_index[arc].along(prefix)]
@@ -134,10 +150,10 @@ class FilterIndex:
     def _all_filters(self, arc: int) -> Sequence[int]:
         return self._filters.get(arc) or range(len(self._relay.arcs[arc].entries))
 
-    def _forwarded_prefixes(self, arc: int) -> list[Tokens]:
-        """Return the prefixes of an arc's filters without its exclusions. A final one often matches every topic."""
+    def _forwarding(self, arc: int) -> list[Pattern | None]:
+        """Return the filters of an arc without its exclusions. A final one often matches every topic."""
         entries = self._relay.arcs[arc].entries
-        return [prefix_of(entries[index].pattern) for index in self._all_filters(arc) if not entries[index].deny]
+        return [entries[index].pattern for index in self._all_filters(arc) if not entries[index].deny]
 
     def _prefixes(self, arc: int) -> list[Tokens]:
         entries = self._relay.arcs[arc].entries

@@ -16,6 +16,7 @@ from momlint.analysers.bridged.matching.patterns import (
     Constraint,
     Tokens,
     beginning,
+    is_single,
 )
 from momlint.analysers.bridged.model.prefixes import PrefixIndex
 
@@ -97,6 +98,8 @@ class NarrowingSet:
         self.outside: list[Constraint] = []
         #: The prefix that all topics of the class share.
         self.beginning: Tokens = max((beginning(constraint) for constraint in inside), key=len, default=())
+        #: Whether it has no other topic than `beginning`. No filter can then split it.
+        self.is_single = any(map(is_single, inside))
         self._index = PrefixIndex()
         for constraint in outside:
             self.exclude(constraint)
