@@ -12,7 +12,6 @@ from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import (
     Constrained,
-    Constraint,
     Pattern,
     Tokens,
     beginning,
@@ -28,9 +27,8 @@ from momlint.analysers.bridged.search.states import Spot
 from momlint.analysers.bridged.search.topic_class import Passed
 from momlint.base.word_index import WordIndex
 
-
-#: The search from the single topics ends after this many steps for each filter and publication.
-STEPS_PER_FILTER = 2
+#: The search from the single topics ends after this many steps for each filter, and for each of those topics.
+STEPS_PER_FILTER, STEPS_PER_TOPIC = 2, 16
 
 
 class _Taken(NamedTuple):
@@ -144,12 +142,13 @@ class FilterUsage:
     def _taken(self) -> _Taken:
         """Follow the publications of single topics by name, which needs no classes.
 
-        That decides all filters of a catalogue. In a fleet, each topic may reach every broker, so the search ends early.
+        That decides all filters of a catalogue. It ends early in a fleet, where each topic may reach every broker.
         """
         relay = self._relay
         scope = FilterIndex(relay)
         forwarding = sum(not entry.deny for entry in scope.entries())
-        steps_left = STEPS_PER_FILTER * (forwarding + len(relay.published))
+        topics = {need.pattern for need in relay.published}
+        steps_left = STEPS_PER_FILTER * forwarding + STEPS_PER_TOPIC * len(topics)
         taken: set[tuple[int, int]] = set()
         is_complete = True
         for need in relay.published:
@@ -169,7 +168,7 @@ class FilterUsage:
         copies = [(origin, topic, 0)]
         seen = set(copies)
         for broker, name, hops in copies:
-            for number in scope.arcs(broker, name, is_topic=True):
+            for number in scope.arcs(broker, name):
                 arc = relay.arcs[number]
                 position = scope.first_match(number, name, self._sets)
                 if position is None or arc.entries[position].deny or not relay.is_within_limit(arc, hops):
@@ -288,11 +287,12 @@ class FilterUsage:
         """Map each filter that earlier ones cover completely to the first of them."""
         patterns = tuple([entry.pattern for entry in self._relay.arcs[arc].entries])
         if patterns not in self._shadows:
-            self._shadows[patterns] = self._find_shadows([pattern for pattern in patterns if pattern is not None])
+            self._shadows[patterns] = self._find_shadows(self._relay.arcs[arc].entries)
         return self._shadows[patterns]
 
-    def _find_shadows(self, patterns: list[Pattern]) -> dict[int, int]:
+    def _find_shadows(self, entries: Sequence[ArcFilter]) -> dict[int, int]:
         """Compute `shadows`. Two indexes select the earlier filters that could cover each one."""
+        patterns = [entry.pattern for entry in entries if entry.pattern is not None]
         prefixes = sorted(map(prefix_of, patterns))
         if not any(map(overlap, prefixes, prefixes[1:])):
             return {}
@@ -301,23 +301,20 @@ class FilterUsage:
         glued = self._relay.language.glued
         for position, pattern in enumerate(patterns):
             levels = [item.token for item in pattern.items if item.kind == "is"]
-            covering = by_prefix.along(prefix_of(pattern)) if glued else by_levels.within(levels)
-            if covering and self._is_covered(whole(pattern), tuple(whole(patterns[other]) for other in covering)):
-                for other in by_prefix.along(prefix_of(pattern)):
-                    if self._sets.example(Constrained((whole(pattern), whole(patterns[other])), ())) is not None:
-                        shadows[position] = other
-                        break
+            # One topic usually shows that a filter is not covered, and costs less than the exact search.
+            topic = tuple([item.token or "x" for item in pattern.items])
+            if not topic or self._relay.filter_lists.first_match(entries, topic, self._sets) != position:
+                covering = by_prefix.along(prefix_of(pattern)) if glued else by_levels.within(levels)
+                uncovered = Constrained((whole(pattern),), tuple(whole(patterns[other]) for other in covering))
+                if covering and self._sets.example(uncovered) is None:
+                    for other in by_prefix.along(prefix_of(pattern)):
+                        if self._sets.overlap(pattern, patterns[other]):
+                            shadows[position] = other
+                            break
             by_prefix.add(prefix_of(pattern), position)
             # A `$` level is no fresh level, because leading wildcards reject it.
             by_levels.add([] if glued else [level for level in levels if not level.startswith("$")], position)
         return shadows
-
-    def _is_covered(self, constraint: Constraint, others: tuple[Constraint, ...]) -> bool:
-        # One topic usually shows that a filter is not covered, and costs less than the exact search.
-        topic = tuple(item.token or "x" for item in constraint.pattern.items)
-        if topic and self._sets.contains(Constrained((constraint,), others), topic):
-            return False
-        return self._sets.example(Constrained((constraint,), others)) is None
 
     @cached_property
     def _stripped(self) -> dict[tuple[int, int, Tokens], list[TopicClass]]:

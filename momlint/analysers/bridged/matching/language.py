@@ -107,12 +107,7 @@ class SearchLanguage(Language):
 def _pattern(syntax: Syntax, separator: str, glued: bool, has_empty_levels: bool, text: str) -> Pattern:
     """Compile a filter that is written in `syntax`, for a topology whose levels end with `separator`."""
     if syntax == "kafka":
-        if (expression := expression_in(text)) is not None:
-            return _regular_expression(expression)
-        if _KAFKA_WILDCARDS.keys().isdisjoint(text):
-            return exactly(tuple(text))
-        by_sign = tuple(_KAFKA_WILDCARDS.get(sign) or literal(sign) for sign in text)
-        return Pattern(by_sign, frozenset({len(by_sign)}))
+        return _kafka_pattern(text)
     words = text.split(SEPARATORS[syntax])
     if not glued and _WILDCARDS.isdisjoint(words):
         return exactly(tuple(words))
@@ -159,6 +154,16 @@ def _pattern(syntax: Syntax, separator: str, glued: bool, has_empty_levels: bool
             items.append(Item("is", word))
     ends.add(len(items))
     return Pattern(tuple(items), frozenset(ends))
+
+
+def _kafka_pattern(text: str) -> Pattern:
+    """Compile a name, a glob, or a regular expression between slashes."""
+    if (expression := expression_in(text)) is not None:
+        return _regular_expression(expression)
+    if _KAFKA_WILDCARDS.keys().isdisjoint(text):
+        return exactly(tuple(text))
+    items = tuple(_KAFKA_WILDCARDS.get(sign) or literal(sign) for sign in text)
+    return Pattern(items, frozenset({len(items)}))
 
 
 def _regular_expression(expression: str, *, searches: bool = False) -> Pattern:

@@ -224,6 +224,11 @@ class TopicSets:
             return True
         if pattern.is_topic:
             return topic == pattern.prefix
+        if len(topic) == len(pattern.items) and _has_fixed_length(pattern):
+            # An `arrives_as` such as ``hub-?.orders`` meets one topic, so its automaton would never pay off.
+            return all(
+                item.kind == "any" or item.token == token for item, token in zip(pattern.items, topic, strict=True)
+            )
         # Each link of a path asks about the same topic, and many links have the same filters.
         if topic != self._latest_topic:
             self._latest_topic = topic
@@ -367,6 +372,14 @@ class TopicSets:
     def _fresh(self, named: dict[str, None]) -> str:
         candidates = iter(f"xyzuvw{ALPHABET}~\0") if self.language.glued else _words()
         return next(word for word in candidates if word not in named)
+
+
+@lru_cache(maxsize=100_000)
+def _has_fixed_length(pattern: Pattern) -> bool:
+    """Return whether each item of a filter takes one token, which is either a given one or any."""
+    return pattern.ends == {len(pattern.items)} and all(
+        item.kind in ("is", "any") and not item.first for item in pattern.items
+    )
 
 
 @lru_cache

@@ -77,20 +77,28 @@ def topic_channels(relay: Relay) -> list[Channel]:
                 rivals.setdefault(tail, []).append(index)
                 entries.setdefault((tail, ports[arc.head][prefix_after(entry)]), []).append(index)
         if any(entry.deny for entry in arc.entries):
-            _add_exclusions(arc, rivals)
+            _add_exclusions(relay, arc, rivals)
         channels += [Channel(number, tail, head, indices, rivals[tail]) for (tail, head), indices in entries.items()]
     return channels
 
 
-def _add_exclusions(arc: Arc, rivals: dict[int, list[int]]) -> None:
+def _add_exclusions(relay: Relay, arc: Arc, rivals: dict[int, list[int]]) -> None:
     """Add to the filters of each port the exclusions of the arc that may take some of their topics."""
+    entries = arc.entries
     exclusions = PrefixIndex()
-    for index, entry in enumerate(arc.entries):
+    for index, entry in enumerate(entries):
         if entry.deny:
             exclusions.add(prefix_of(entry.pattern), index)
     for port, indices in rivals.items():
-        overlapping = [exclusions.along(prefix_of(arc.entries[index].pattern)) for index in indices]
-        rivals[port] = sorted(set(indices).union(*overlapping))
+        together = set(indices)
+        for index in indices:
+            pattern = entries[index].pattern
+            if pattern is not None and pattern.is_topic:
+                candidates = relay.filter_lists.candidates(entries, pattern.prefix)
+                together.update(other for other in candidates if entries[other].deny)
+            else:
+                together.update(exclusions.along(prefix_of(pattern)))
+        rivals[port] = sorted(together)
 
 
 def _ports(relay: Relay) -> list[dict[Tokens, int]]:

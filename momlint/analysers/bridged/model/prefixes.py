@@ -1,10 +1,15 @@
-"""Indexes filters by their literal prefix. A filter without one has the empty prefix and is always a candidate."""
+"""Indexes filters by their literal parts.
+
+A `PrefixIndex` serves a set of topics, of which only a prefix is known. A filter without a literal prefix is then
+always a candidate. A `TopicIndex` serves one topic, so it can also use the end of a filter such as ``*.replica``.
+"""
 
 from __future__ import annotations
 
 from bisect import bisect_right, insort
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
+from itertools import takewhile
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TopicSets, subtree, whole
 from momlint.analysers.bridged.model.arc_filters import ArcFilter
@@ -48,53 +53,34 @@ class PrefixIndex:
     each character of a Kafka name.
     """
 
-    __slots__ = ("_lengths", "_numbers", "_open_lengths", "_sorted", "_unsorted")
+    __slots__ = ("_lengths", "_numbers", "_sorted", "_unsorted")
 
     def __init__(self, prefixes: Iterable[Tokens] = ()) -> None:
         self._numbers: dict[Tokens, list[int]] = {}
         self._lengths: list[int] = []
-        #: The lengths of the prefixes that stand for longer topics too.
-        self._open_lengths: list[int] = []
         self._sorted: list[Tokens] = []
         self._unsorted: list[Tokens] = []
         for number, prefix in enumerate(prefixes):
             self.add(prefix, number)
 
-    def add(self, prefix: Tokens, number: int, *, is_topic: bool = False) -> None:
-        """Store a number under a prefix. If that `is_topic`, `of_topic` need not find it for a longer one."""
-        numbers = self._numbers.get(prefix)
-        if numbers is None:
-            self._numbers[prefix] = [number]
-            self._unsorted.append(prefix)
-            if len(prefix) not in self._lengths:
-                insort(self._lengths, len(prefix))
-        else:
-            numbers.append(number)
-        if not is_topic and len(prefix) not in self._open_lengths:
-            insort(self._open_lengths, len(prefix))
-
-    def add_filter(self, pattern: Pattern | None, number: int) -> None:
-        """Store a number under the prefix of a filter."""
-        self.add(prefix_of(pattern), number, is_topic=pattern is not None and pattern.is_topic)
-
-    def of_topic(self, topic: Tokens) -> list[int]:
-        """Return the sorted numbers whose filter may match one topic."""
-        numbers = self._leading(topic, self._open_lengths)
-        return sorted(set(numbers)) if len(numbers) > 1 else numbers
-
-    def _leading(self, tokens: Tokens, lengths: list[int]) -> list[int]:
-        """Return the numbers of some tokens, and of their prefixes with some lengths."""
-        numbers = [*self._numbers.get(tokens, ())]
-        for length in lengths:
-            if length >= len(tokens):
-                break
-            numbers += self._numbers.get(tokens[:length], ())
-        return numbers
+    def add(self, prefix: Tokens, number: int) -> None:
+        """Store a number under a prefix."""
+        if prefix in self._numbers:
+            self._numbers[prefix].append(number)
+            return
+        self._numbers[prefix] = [number]
+        self._unsorted.append(prefix)
+        if len(prefix) not in self._lengths:
+            insort(self._lengths, len(prefix))
 
     def along(self, prefix: Tokens) -> list[int]:
         """Return the sorted numbers whose prefix is compatible with a topic that begins with `prefix`."""
-        numbers = self._leading(prefix, self._lengths)
+        numbers: list[int] = []
         length = len(prefix)
+        for shorter in self._lengths:
+            if shorter > length:
+                break
+            numbers += self._numbers.get(prefix[:shorter], ())
         if self._lengths and self._lengths[-1] > length:
             if self._unsorted:
                 self._sort()
@@ -114,12 +100,55 @@ class PrefixIndex:
         self._unsorted = []
 
 
+class TopicIndex:
+    """Maps filters to numbers, and finds those that may match one topic. A filter of None matches all topics."""
+
+    __slots__ = ("_by_end", "_by_name", "_by_start")
+
+    def __init__(self, filters: Iterable[tuple[int, Pattern | None]]) -> None:
+        self._by_name: dict[Tokens, list[int]] = {}
+        # These hold a dictionary for each length of a literal part.
+        self._by_start: dict[int, dict[Tokens, list[int]]] = {}
+        self._by_end: dict[int, dict[Tokens, list[int]]] = {}
+        for number, pattern in filters:
+            start = prefix_of(pattern)
+            if pattern is not None and pattern.is_topic:
+                self._by_name.setdefault(start, []).append(number)
+                continue
+            end = _suffix_of(pattern)
+            if len(end) > len(start):
+                self._by_end.setdefault(len(end), {}).setdefault(end, []).append(number)
+            else:
+                self._by_start.setdefault(len(start), {}).setdefault(start, []).append(number)
+
+    def candidates(self, topic: Tokens) -> list[int]:
+        """Return the sorted numbers of the filters whose literal part a topic has."""
+        numbers = [*self._by_name.get(topic, ())]
+        for length, starts in self._by_start.items():
+            numbers += starts.get(topic[:length], ())
+        for length, ends in self._by_end.items():
+            numbers += ends.get(topic[-length:], ())
+        return sorted(set(numbers)) if len(numbers) > 1 else numbers
+
+
+@lru_cache(maxsize=100_000)
+def _suffix_of(pattern: Pattern | None) -> Tokens:
+    """Return some tokens with which every topic of a filter ends."""
+    if pattern is None or pattern.ends != {len(pattern.items)}:
+        return ()
+    if any(item.kind in ("maybe", "table") for item in pattern.items):
+        return ()  # A match may skip some items.
+    literals = takewhile(lambda item: item.kind == "is", reversed(pattern.items))
+    return tuple([item.token for item in literals])[::-1]
+
+
 class FilterLists:
     """Indexes the filters of links. The variants of a topology share one, because they share those lists."""
 
     def __init__(self) -> None:
         # Each key is the identity of a list, which the value keeps alive. Hashing a list would read all its filters.
         self._before: dict[int, tuple[Sequence[ArcFilter], PrefixIndex]] = {}
+        self._by_topic: dict[int, tuple[Sequence[ArcFilter], TopicIndex]] = {}
         self._after: dict[int, tuple[Sequence[ArcFilter], PrefixIndex]] = {}
 
     def __reduce__(self) -> tuple[type[FilterLists], tuple[()]]:
@@ -129,7 +158,9 @@ class FilterLists:
         """Return, in order, the positions of the filters that may match a topic with a prefix."""
         if len(entries) <= FEW_FILTERS:
             return [position for position, entry in enumerate(entries) if overlap(prefix_of(entry.pattern), prefix)]
-        return self._index(entries).along(prefix)
+        if id(entries) not in self._before:
+            self._before[id(entries)] = entries, PrefixIndex(prefix_of(entry.pattern) for entry in entries)
+        return self._before[id(entries)][1].along(prefix)
 
     def giving(self, entries: Sequence[ArcFilter], prefix: Tokens) -> list[int]:
         """Like `along`, for the name that a topic has after the filter."""
@@ -139,18 +170,17 @@ class FilterLists:
             self._after[id(entries)] = entries, PrefixIndex(map(prefix_after, entries))
         return self._after[id(entries)][1].along(prefix)
 
+    def candidates(self, entries: Sequence[ArcFilter], topic: Tokens) -> Sequence[int]:
+        """Return, in order, the positions of the filters that may match one topic."""
+        if len(entries) <= FEW_FILTERS:
+            return range(len(entries))
+        if id(entries) not in self._by_topic:
+            self._by_topic[id(entries)] = entries, TopicIndex(enumerate(entry.pattern for entry in entries))
+        return self._by_topic[id(entries)][1].candidates(topic)
+
     def first_match(self, entries: Sequence[ArcFilter], topic: Tokens, sets: TopicSets) -> int | None:
         """Return the position of the filter that applies to a topic, or None if none matches."""
-        positions = range(len(entries)) if len(entries) <= FEW_FILTERS else self._index(entries).of_topic(topic)
-        for position in positions:
+        for position in self.candidates(entries, topic):
             if sets.selects(entries[position].pattern, topic):
                 return position
         return None
-
-    def _index(self, entries: Sequence[ArcFilter]) -> PrefixIndex:
-        known = self._before.get(id(entries))
-        if known is None:
-            known = self._before[id(entries)] = entries, PrefixIndex()
-            for position, entry in enumerate(entries):
-                known[1].add_filter(entry.pattern, position)
-        return known[1]

@@ -19,7 +19,7 @@ receives it.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterable
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from functools import cached_property
 from typing import NamedTuple, TypeAlias
 
@@ -28,7 +28,7 @@ from momlint.analysers.bridged.model.delays import processing_time
 from momlint.analysers.bridged.model.form import Arc, ArcFilter, Relay
 from momlint.analysers.bridged.model.leaves import Numbering
 from momlint.analysers.bridged.model.picks import preferred
-from momlint.analysers.bridged.model.prefixes import PrefixIndex, is_subtree, overlap, prefix_of
+from momlint.analysers.bridged.model.prefixes import PrefixIndex, TopicIndex, is_subtree, overlap, prefix_of
 from momlint.analysers.bridged.model.requirements import Binding, Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario, failover_targets_of
 from momlint.analysers.bridged.model.traits import arc_traits, broker_traits, filter_traits
@@ -59,7 +59,8 @@ class Outlines:
         self._leaves = leaves
         self._by_key: dict[str, Outline | None] = {}
         self._numbers: dict[Hashable, int] = {}
-        self._arc_indexes: dict[tuple[int, bool], PrefixIndex] = {}
+        self._by_prefix: dict[tuple[int, bool], PrefixIndex] = {}
+        self._by_topic: dict[tuple[int, bool], TopicIndex] = {}
         self._sets = TopicSets(relay.language)
 
     def groups(
@@ -152,11 +153,7 @@ class Outlines:
                 if rest == ():
                     continue
                 arc, (tails, heads, settings) = relay.arcs[number], self._arcs[number]
-                renamed = prefix
-                if entry.strip or entry.add or entry.whole:
-                    renamed = (
-                        entry.renamed(prefix, glued=relay.language.glued) if is_single else _renamed(entry, prefix)
-                    )
+                renamed = _renamed(entry, prefix, is_single, glued=relay.language.glued)
                 ends = [parts[arc.connection], *(parts[end] for end in (*tails, *heads))]
                 forwarding = rest, filter_traits(entry), prefixes[renamed]
                 rows.append((settings, others[arc.link, arc.tail], others[arc.link], forwarding, *ends))
@@ -225,18 +222,27 @@ class Outlines:
 
     def _arcs_along(self, broker: int, prefix: Tokens, is_single: bool, *, with_leaves: bool) -> list[int]:
         """Return those of `_arcs_from` that may forward a topic with a prefix."""
-        if (broker, with_leaves) not in self._arc_indexes:
+        key = broker, with_leaves
+        if is_single:
+            if key not in self._by_topic:
+                self._by_topic[key] = TopicIndex(self._forwarding(*key))
+            return self._by_topic[key].candidates(prefix)
+        if key not in self._by_prefix:
             index = PrefixIndex()
-            for number in self._arcs_from[broker]:
-                arc = self._relay.arcs[number]
-                if with_leaves or arc.head not in self._leaves:
-                    for entry in arc.entries:
-                        # An exclusion may be a forwarding filter in another variant of the link.
-                        if not entry.deny or arc.link in self._relay.variants:
-                            index.add_filter(entry.pattern, number)
-            self._arc_indexes[broker, with_leaves] = index
-        index = self._arc_indexes[broker, with_leaves]
-        return index.of_topic(prefix) if is_single else index.along(prefix)
+            for number, pattern in self._forwarding(*key):
+                index.add(prefix_of(pattern), number)
+            self._by_prefix[key] = index
+        return self._by_prefix[key].along(prefix)
+
+    def _forwarding(self, broker: int, with_leaves: bool) -> Iterator[tuple[int, Pattern | None]]:
+        """Yield each of `_arcs_from` with each filter that may forward a topic."""
+        for number in self._arcs_from[broker]:
+            arc = self._relay.arcs[number]
+            if with_leaves or arc.head not in self._leaves:
+                for entry in arc.entries:
+                    # An exclusion may be a forwarding filter in another variant of the link.
+                    if not entry.deny or arc.link in self._relay.variants:
+                        yield number, entry.pattern
 
     def _arcs_towards(self, receivers: Iterable[int], broker: int, prefix: Tokens, is_single: bool) -> list[int]:
         """Like `_arcs_along`, with all arcs to the `receivers` that are leaves, and none to other leaves."""
@@ -311,8 +317,12 @@ def _rest(pattern: Pattern, prefix: Tokens, separator: str) -> Hashable:
     return pattern.items[first:], frozenset(place - first for place in places), ends
 
 
-def _renamed(entry: ArcFilter, prefix: Tokens) -> Tokens:
+def _renamed(entry: ArcFilter, prefix: Tokens, is_single: bool, *, glued: bool) -> Tokens:
     """Return a prefix after a filter has renamed its topics. Raises `TooLarge` if that changes more than the prefix."""
+    if not (entry.strip or entry.add or entry.whole):
+        return prefix
+    if is_single:
+        return entry.renamed(prefix, glued=glued)
     if entry.whole or "" in entry.add or (len(entry.strip) >= len(prefix) and overlap(entry.strip, prefix)):
         raise TooLarge
     return entry.renamed(prefix, glued=False)

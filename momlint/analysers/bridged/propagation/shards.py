@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import time
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Hashable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from itertools import chain
 from typing import NamedTuple, Protocol
@@ -113,7 +113,7 @@ class Searcher:
                 stops = result.stopped_at_loops
                 classes = Classes(self.relay, stops_at_loops=True, may_merge=True) if stops else self.classes
                 for topic_class in classes.of(shard.origin):
-                    result.analysed.append(self._analyse(topic_class, classes))
+                    result.analysed.append(self._analyse(topic_class, classes, {}))
                     yield
             else:
                 yield from self._find_faults(shard.origin, shard.family, result)
@@ -124,11 +124,20 @@ class Searcher:
             else:
                 result.unfinished = TOO_MANY
 
-    def _analyse(self, topic_class: TopicClass, classes: Classes) -> AnalysedClass:
-        outcome = compute_outcome(self.relay, topic_class, Guards(), MAX_STATES + len(self.relay.arcs))
-        self._cross_check.outcome(self.relay, topic_class, outcome)
+    def _analyse(self, topic_class: TopicClass, classes: Classes, known: dict[Hashable, ClassOutcome]) -> AnalysedClass:
+        """Compute and confirm the outcome of a class. `known` has those of its origin's earlier classes, by steps."""
+        steps = *topic_class.steps.items(), frozenset(topic_class.deep), topic_class.loop
+        outcome = known.get(steps)
+        if outcome is None:
+            outcome = compute_outcome(self.relay, topic_class, Guards(), MAX_STATES + len(self.relay.arcs))
+            unconfirmed = len(self._cross_check.queries.left_out)
+            self._cross_check.outcome(self.relay, topic_class, outcome)
+            # The report names each class that the solver has not confirmed.
+            if len(self._cross_check.queries.left_out) == unconfirmed:
+                known[steps] = outcome
         if self.relay.joined_prefixes:
-            outcome.renamed_copies = [*renamed_copies(classes, topic_class, outcome, self._cross_check)]
+            renamed = renamed_copies(classes, topic_class, outcome, self._cross_check)
+            outcome = replace(outcome, renamed_copies=[*renamed])
         return AnalysedClass(topic_class, outcome)
 
     def _find_faults(self, origin: int, family: int, result: ShardResult) -> Iterator[None]:
@@ -136,14 +145,15 @@ class Searcher:
         if key not in self._current:
             self._current = {key: _FamilySearch(self.relay, self.families[family], result.stopped_at_loops)}
         search = self._current[key]
+        outcomes: dict[Hashable, ClassOutcome] = {}
         for topic_class in search.narrow.of(origin):
             if not topic_class.steps[origin, Rewritten()]:
                 continue
-            analysed = [self._analyse(topic_class, search.narrow)]
+            analysed = [self._analyse(topic_class, search.narrow, outcomes)]
             if search.may_duplicate_in_trees(analysed[0]):
                 result.widened += 1
                 parts = search.wide.split(origin, [topic_class.topics.rest()])
-                analysed = [self._analyse(part, search.wide) for part in parts]
+                analysed = [self._analyse(part, search.wide, outcomes) for part in parts]
             result.analysed += filter(_has_fault, analysed)
             yield
 

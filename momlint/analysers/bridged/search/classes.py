@@ -296,7 +296,7 @@ class Classes:
                 raise TooManyRounds
             before.append(hops)
             passed = []
-            for number in self.scope.arcs(broker, topic_class.prefix(topic), is_topic=topic_class.topics.is_single):
+            for number in self.scope.arcs(broker, topic_class.prefix(topic)):
                 arc = self.relay.arcs[number]
                 # An earlier arrival with different hop counters may be within this arc's limit.
                 in_time = [count for count in before if self.relay.is_within_limit(arc, count)]
@@ -373,7 +373,7 @@ class Classes:
             if place in steps:
                 continue
             passed = []
-            for number in self.scope.arcs(broker, topic_class.prefix(topic), is_topic=topic_class.topics.is_single):
+            for number in self.scope.arcs(broker, topic_class.prefix(topic)):
                 forwarded = self._forward(topic_class, number, topic)
                 if forwarded is not None and not topic_class.exceeds(forwarded[1], longest):
                     passed.append(Passed(number, *forwarded))

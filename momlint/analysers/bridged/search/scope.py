@@ -61,8 +61,8 @@ class FilterIndex:
             return (entry for arc in arcs for entry in arc.entries)
         return (arcs[arc].entries[index] for arc, filters in self._filters.items() for index in filters)
 
-    def arcs(self, broker: int, prefix: Tokens, *, is_topic: bool = False) -> Sequence[int]:
-        """Return, in order, the outgoing arcs of a broker that may forward a topic with a prefix, or that one topic."""
+    def arcs(self, broker: int, prefix: Tokens) -> Sequence[int]:
+        """Return, in order, the outgoing arcs of a broker that may forward a topic with this prefix."""
         outs = self._outs_of(broker)
         if len(outs) <= FEW:
             return outs
@@ -72,15 +72,11 @@ class FilterIndex:
                 self.shortened.update(hubs)
             index = PrefixIndex()
             for arc in outs:
-                if arc in self.shortened:
-                    for continued in self._continued(arc):
-                        index.add(continued, arc)
-                else:
-                    for pattern in self._forwarding(arc):
-                        index.add_filter(pattern, arc)
+                prefixes = self._continued(arc) if arc in self.shortened else map(prefix_of, self._forwarding(arc))
+                for forwarded in prefixes:
+                    index.add(forwarded, arc)
             self._arc_index[broker] = index
-        index = self._arc_index[broker]
-        return index.of_topic(prefix) if is_topic else index.along(prefix)
+        return self._arc_index[broker].along(prefix)
 
     def publications(self, broker: int) -> Sequence[Need]:
         """Return the publications of a broker. A scope of channels omits those that none of its filters can forward."""

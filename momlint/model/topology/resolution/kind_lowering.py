@@ -259,7 +259,7 @@ class KindLowering:
             return
         link = replace(
             link,
-            filters=link.filters and tuple(_located(entry, written) for entry in link.filters),
+            filters=link.filters and _located(link.filters, written),
             choice=choice,
             address_choices=tuple(pick._replace(cause=self._cause(pick.cause)) for pick in link.address_choices),
         )
@@ -310,16 +310,19 @@ class KindLowering:
         return faults
 
 
-def _located(entry: LinkFilter, written: Link) -> LinkFilter:
-    """Move a lowered filter to the written one. The directions of a two-way link share the whole list."""
+def _located(filters: Sequence[LinkFilter], written: Link) -> tuple[LinkFilter, ...]:
+    """Move the lowered filters to the written ones. The directions of a two-way link share the whole list."""
     if written.filters is None:
-        return entry._replace(place=written.place)
+        return tuple([entry._replace(place=written.place) for entry in filters])
+    whole_list = written.place.below("topics")
     if not written.one_way:
-        return entry._replace(place=written.place.below("topics"))
-    for own in written.filters:
-        if (own.filter, own.deny) == (entry.filter, entry.deny):
-            return entry._replace(place=own.place)
-    return entry._replace(place=written.place if entry.deny else written.place.below("topics"))
+        return tuple([entry._replace(place=whole_list) for entry in filters])
+    places = {(own.filter, own.deny): own.place for own in reversed(written.filters)}
+    located = []
+    for entry in filters:
+        place = places.get((entry.filter, entry.deny), written.place if entry.deny else whole_list)
+        located.append(entry._replace(place=place))
+    return tuple(located)
 
 
 def _has_measures(link: Link) -> bool:

@@ -153,7 +153,15 @@ def _rule(entry: ConfigEntry | None, *, has_groups: bool) -> SubjectRule | None:
 def reachable(filters: Iterable[Filter]) -> list[Filter]:
     """Drop each filter that an earlier one covers. Order does not matter to the server, so overlap is not a fault."""
     kept: list[Filter] = []
+    # Only the first filters are compared, and a subject without a wildcard covers only itself.
+    subjects: set[str] = set()
+    wildcards: list[str] = []
     for entry in filters:
-        if not any(covers(earlier.pattern, entry.pattern) for earlier in kept[:MAX_SUBJECTS]):
-            kept.append(entry)
+        if entry.pattern in subjects or any(covers(earlier, entry.pattern) for earlier in wildcards):
+            continue
+        if len(kept) < MAX_SUBJECTS:
+            subjects.add(entry.pattern)
+            if "*" in entry.pattern or ">" in entry.pattern:
+                wildcards.append(entry.pattern)
+        kept.append(entry)
     return kept

@@ -123,10 +123,10 @@ def _skipped_topics(flow: MirrorFlow, separator: str, required_topics: Sequence[
     """
 
     def is_skipped(glob: str) -> bool:
-        return set(glob) <= {*ALPHABET, *"*?"} and flow.target in glob.split(separator)[:-1]
+        return flow.target in glob.split(separator)[:-1] and set(glob) <= {*ALPHABET, *"*?"}
 
     patterns = [entry.pattern for entry in flow.route.filters if not entry.denied and is_skipped(entry.pattern)]
-    for topic in filter(is_skipped, required_topics):
+    for topic in filter(is_skipped, [topic for topic in required_topics if flow.target in topic]):
         patterns += [topic, f"*{separator}{topic}"]  # Earlier flows add their prefixes.
     for pattern in dict.fromkeys(patterns):
         yield Filter(pattern, "", "", flow.route.at, denied=True)
@@ -177,7 +177,8 @@ def _with_required_heartbeats(flow: MirrorFlow, required_topics: Sequence[str]) 
     if not flow.heartbeats:
         return route
     add, separator = flow.heartbeats
-    names = [topic for topic in required_topics if topic.rpartition(separator)[2] == "heartbeats"]
+    names = [topic for topic in required_topics if "heartbeats" in topic]
+    names = [topic for topic in names if topic.rpartition(separator)[2] == "heartbeats"]
     if not names:
         return route
     heartbeats = (Filter(name, "", add, route.at, is_built_in=True) for name in names)
