@@ -6,6 +6,8 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.propagation.shards import Searcher
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.run.workers.spread import Parts
 from momlint.run.workers.work import Runner
@@ -15,6 +17,8 @@ from momlint.run.workers.work import Runner
 FIRST_QUERIES = 2
 #: A small query about an overlay with more required pairs and next hops is not worth sending that overlay.
 _LARGE_OVERLAY = 500_000
+#: The same holds for a bridged topology with more filters, publications and subscriptions.
+_LARGE_RELAY = 50_000
 
 
 class EagerParts:
@@ -30,7 +34,7 @@ class EagerParts:
             raise AttributeError(kind)
 
         def query(*arguments: Any, **named: Any) -> Any:
-            is_eager = self._distributed[kind] < FIRST_QUERIES and not any(map(_is_large_overlay, arguments))
+            is_eager = self._distributed[kind] < FIRST_QUERIES and not any(map(_is_large, arguments))
             parts = self._every if is_eager else self._large
             result = getattr(parts, kind)(*arguments, **named)
             self._distributed[kind] += result is not None
@@ -39,7 +43,10 @@ class EagerParts:
         return query
 
 
-def _is_large_overlay(argument: object) -> bool:
+def _is_large(argument: object) -> bool:
+    relay = argument.relay if isinstance(argument, Searcher) else argument
+    if isinstance(relay, Relay):
+        return relay.item_count > _LARGE_RELAY
     if not isinstance(argument, Overlay):
         return False
     return argument.pair_source.size + argument.base_entries + argument.delta_key.size > _LARGE_OVERLAY

@@ -7,8 +7,9 @@ routed topology as arrays.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
+from itertools import pairwise
 from typing import TYPE_CHECKING, TypeVar
 
 import numpy as np
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.fault_tolerance.failures import Failures
     from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
     from momlint.analysers.bridged.matching.patterns import Constrained
+    from momlint.analysers.bridged.model.form import Relay
     from momlint.analysers.bridged.propagation.coverage import CoveragePart, PublicationCoverage
     from momlint.analysers.bridged.propagation.shards import Searcher, Shard, ShardResult
     from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
@@ -79,6 +81,8 @@ SWEEP_ENTRY = 0.6e-6
 _BLOCKS_PER_WORKER = 4
 #: Copying the topology and merging the topic classes cost so much that fewer workers save no time.
 _WORKERS_FOR_PUBLICATIONS = 4
+#: CPU seconds to pack a bridged topology and to load it on a worker, for each filter, publication and subscription.
+SENT_ITEM = 40e-6
 
 
 class Parts:
@@ -104,9 +108,29 @@ class Parts:
         """Search the topic classes of a bridged topology in parallel."""
         from momlint.run.workers.topics import search_shards
 
-        if seconds < self._least or len(shards) < 2:
+        if len(shards) < 2 or not self._repays_sending(searcher.relay, seconds):
             return None
         return search_shards(self._runner, searcher, shards, seconds)
+
+    def topics(
+        self, relay: Relay, task: Callable[[range], R], positions: range, seconds: float
+    ) -> Sequence[tuple[range, R | None]] | None:
+        """Run a task on blocks of the requirements of a bridged topology."""
+        from momlint.run.workers.topics import CheckTopics
+
+        if len(positions) < 2 or not self._repays_sending(relay, seconds):
+            return None
+        blocks = [positions[begin:end] for begin, end in pairwise(self._bounds(len(positions), seconds))]
+        return [*zip(blocks, self._run(CheckTopics(task, blocks), seconds), strict=True)]
+
+    def _repays_sending(self, relay: Relay, seconds: float) -> bool:
+        """Return whether workers save more of a query's `seconds` than it costs to send them a bridged topology."""
+        if not self._least:
+            return True
+        sending = relay.item_count * SENT_ITEM
+        if seconds < max(self._least, sending):
+            return False
+        return seconds * (1 - 1 / self._least_parts(seconds)) > sending
 
     def publications(
         self, coverage: PublicationCoverage, topics: Sequence[Constrained], seconds: float

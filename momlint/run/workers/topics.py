@@ -1,15 +1,16 @@
 """Distribute the work on one bridged topology over a runner.
 
-The jobs search shards of topic patterns, follow the declared publications, screen the tolerated failures with the
-solver, check colours and tolerated failures, and check the failures that stop a store (*trials*).
+The jobs search shards of topic patterns, check blocks of requirements, follow the declared publications, screen the
+tolerated failures with the solver, check colours and tolerated failures, and check the failures that stop a store
+(*trials*).
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
-from typing import ClassVar
+from typing import ClassVar, TypeVar
 
 from momlint.analysers.bridged.context import SECONDS
 from momlint.analysers.bridged.failure_search.screening import Risks, Screening, ScreeningTask
@@ -23,6 +24,7 @@ from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.run.workers.work import Runner, UnitFault, Work
 
+R = TypeVar("R")
 #: The maximum number of work units per worker.
 _UNITS_PER_WORKER = 32
 
@@ -63,6 +65,28 @@ class SearchTopics(Work[Searched]):
     def undecided(self, unit: int, fault: UnitFault) -> Searched:
         """Return the fault's reason."""
         return Searched(undecided=fault.reason)
+
+
+@dataclass(frozen=True, slots=True)
+class CheckTopics(Work[R | None]):
+    """Runs a task of `in_blocks`. Unit i handles the topics at the positions ``blocks[i]``."""
+
+    task: Callable[[range], R]
+    blocks: Sequence[range]
+    sharded_by: ClassVar[str] = "topic"
+
+    @property
+    def units(self) -> int:
+        """Return the number of blocks."""
+        return len(self.blocks)
+
+    def run(self, unit: int) -> R | None:
+        """Handle one block."""
+        return self.task(self.blocks[unit])
+
+    def undecided(self, unit: int, fault: UnitFault) -> R | None:
+        """Leave the block to the caller."""
+        return None
 
 
 @dataclass(frozen=True, slots=True)

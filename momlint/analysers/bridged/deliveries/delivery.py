@@ -30,7 +30,7 @@ differ, which is a bug in momlint.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from typing import NamedTuple
 
@@ -47,10 +47,10 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.moves import NO_MOVES, Moves
 from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
 from momlint.analysers.bridged.model.time_limits import RequirementLimits
+from momlint.analysers.bridged.propagation.topic_blocks import TopicSpread, in_blocks
 from momlint.analysers.bridged.search.following import Follower, with_demand
-from momlint.analysers.bridged.solver.cross_check import CrossCheck
+from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
 from momlint.base.errors import ReplayError
-from momlint.base.progress import counting_in_step
 
 __all__ = ["DeliveryVerdict", "Lost", "Trip", "check_requirements"]
 
@@ -67,6 +67,7 @@ def check_requirements(
     into: DeliveryVerdict | None = None,
     with_filters: bool = True,
     limits: RequirementLimits | None = None,
+    spread: TopicSpread | None = None,
 ) -> DeliveryVerdict:
     """Check delivery, the budgets and ``never``. Raises `TooLarge` or `ReplayError`.
 
@@ -80,6 +81,7 @@ def check_requirements(
     - `into` is an empty verdict to fill, so that the caller keeps the violations found before a time limit.
     - `with_filters` lets the solver also check the link filters that keep a topic from a forbidden broker.
     - `limits` gives each requirement its own time limit. It records the overdue ones, and later calls skip them.
+    - `spread` lets workers find the requirements that hold. This process checks the others again, for the examples.
     """
     chosen = requirements_of(relay) if requirements is None else requirements
     chosen = _after_takeover(chosen, moved)
@@ -92,42 +94,120 @@ def check_requirements(
 
     verdict = into or DeliveryVerdict(relay)
     verdict.relay = with_demand(relay, demanding)
-    # Above `FEW_PUBLISHERS`, the solver gets only two of each set of twins as publishers. Two are needed, because a
-    # subscriber may be one of them. The graph search still follows all publishers.
-    share = SolverShare(relay, cross_check, with_filters=with_filters)
     limits = limits or RequirementLimits()
+    judge = _Judge(relay, verdict.relay, chosen, cross_check, connected, limits, with_filters, follower)
+    engines = None if cross_check is None else cross_check.engines
+    task = partial(_holding_runs, relay, verdict.relay, chosen, engines, connected, limits, with_filters)
+    for positions, runs in in_blocks(relay, task, len(chosen), spread):
+        position = positions.start
+        while position < positions.stop:
+            run = runs and runs.get(position)
+            if run:
+                verdict.routes += run.routes
+                verdict.disconnected += run.disconnected
+                if cross_check is not None:
+                    cross_check.queries.add(run.queries)
+                position += run.length
+                continue
+            try:
+                judge.add(chosen[position], verdict)
+            except TooLarge:
+                if undecided is None:
+                    raise
+                undecided.append(chosen[position].topic.name)
+            position += 1
+    return verdict
 
-    def searches_with(follower: Follower) -> _Searches:
-        never_follower = follower
-        if relay.topology.partial_topics and follower.relay.asks:
-            # Links forward on demand, but the subscriptions are not all known. A client of a forbidden broker may
-            # ask for any topic. Without any subscription, the search assumes demand everywhere.
-            never_follower = Follower(replace(relay, wanted=()), chosen)
-        return _Searches(follower, never_follower, _ClientRoutes(verdict.relay, chosen, cross_check, connected))
 
-    def judge(requirement: Requirement, searches: _Searches) -> bool:
-        check = _Check(requirement, verdict, cross_check, share, connected)
+@dataclass
+class _Judge:
+    """Checks one of the `requirements` at a time. `demanded` is the topology with their subscribers as demand."""
+
+    relay: Relay
+    demanded: Relay
+    requirements: Sequence[Requirement]
+    cross_check: CrossCheck | None
+    connected: Callable[[str, int], int] | None
+    limits: RequirementLimits
+    with_filters: bool
+    follower: Follower | None = None
+
+    def __post_init__(self) -> None:
+        # Of many twins, the solver gets only two as publishers. One of them differs from any given subscriber.
+        self._share = SolverShare(self.relay, self.cross_check, with_filters=self.with_filters)
+        self._searches = self._searches_with(self.follower or Follower(self.demanded, self.requirements))
+
+    def add(self, requirement: Requirement, verdict: DeliveryVerdict) -> None:
+        """Add the results for a requirement to a verdict, unless it is overdue. Raises `TooLarge`."""
+        key = requirement.topic.name
+        if key not in self.limits.overdue and not self.limits.attempt(partial(self._run, requirement, verdict), key):
+            # The timeout may have left their caches half filled.
+            self._searches = self._searches_with(Follower(self.demanded, self.requirements))
+
+    def _run(self, requirement: Requirement, verdict: DeliveryVerdict) -> bool:
+        check = _Check(requirement, verdict, self.cross_check, self._share, self.connected)
         if requirement.has_clients:
-            check.run_with_clients(searches)
+            check.run_with_clients(self._searches)
         else:
-            check.run(searches.follower, searches.never_follower)
+            check.run(self._searches.follower, self._searches.never_follower)
         return True
 
-    searches = searches_with(follower or Follower(verdict.relay, chosen))
-    for requirement in counting_in_step("topic", chosen):
-        key = requirement.topic.name
-        if key in limits.overdue:
-            continue
+    def _searches_with(self, follower: Follower) -> _Searches:
+        never_follower = follower
+        if self.relay.topology.partial_topics and follower.relay.asks:
+            # Links forward on demand, but the subscriptions are not all known. A client of a forbidden broker may
+            # ask for any topic. Without any subscription, the search assumes demand everywhere.
+            never_follower = Follower(replace(self.relay, wanted=()), self.requirements)
+        client_routes = _ClientRoutes(self.demanded, self.requirements, self.cross_check, self.connected)
+        return _Searches(follower, never_follower, client_routes)
+
+
+@dataclass
+class _HoldingRun:
+    """The number of some consecutive requirements that hold, with their routes and their queries."""
+
+    length: int = 0
+    routes: int = 0
+    disconnected: int = 0
+    queries: Queries = field(default_factory=Queries)
+
+
+def _holding_runs(
+    relay: Relay,
+    demanded: Relay,
+    requirements: Sequence[Requirement],
+    engines: Engines | None,
+    connected: Callable[[str, int], int] | None,
+    limits: RequirementLimits,
+    with_filters: bool,
+    positions: range,
+) -> dict[int, _HoldingRun]:
+    """Check a block of requirements on a worker. Return the runs of those that hold, by their first positions."""
+    cross_check = CrossCheck(engines or Engines(), Queries())
+    limits = limits.copy()
+    judge = _Judge(relay, demanded, requirements, engines and cross_check, connected, limits, with_filters)
+    runs: dict[int, _HoldingRun] = {}
+    start = positions.start
+    for position in positions:
+        requirement = requirements[position]
+        verdict = DeliveryVerdict(demanded)
+        cross_check.queries = Queries()
+        # The solver reads a limited number of filters for ``never``, so its share depends on the earlier blocks.
+        holds = not (with_filters and requirement.forbids)
         try:
-            has_finished = limits.attempt(partial(judge, requirement, searches), key)
-            if not has_finished:
-                # The timeout may have left their caches half filled.
-                searches = searches_with(Follower(verdict.relay, chosen))
-        except TooLarge:
-            if undecided is None:
-                raise
-            undecided.append(key)
-    return verdict
+            if holds:
+                judge.add(requirement, verdict)
+        except (TooLarge, ReplayError):
+            holds = False  # The caller gets the same error, and reports it.
+        if not holds or verdict.violated or requirement.topic.name in limits.overdue:
+            start = position + 1
+            continue
+        run = runs.setdefault(start, _HoldingRun())
+        run.length += 1
+        run.routes += verdict.routes
+        run.disconnected += verdict.disconnected
+        run.queries.add(cross_check.queries)
+    return runs
 
 
 def _after_takeover(requirements: Sequence[Requirement], moved: Moves) -> Sequence[Requirement]:

@@ -101,6 +101,8 @@ class Survival:
         """
         intact, remaining, routes = Scenario(self._relay, ()), [], 0
         cross_check, limits = self._outcomes.cross_check, self._outcomes.limits
+        if self.prunes:
+            self._outcomes.outlines.trace_all(self.requirements, self._outcomes.spread)
         groups = self._outcomes.outlines.groups(self.requirements, intact) if self.prunes else []
         groups = [group for group in groups if len(group) > 1]
         represented = self._represented(groups)
@@ -128,6 +130,7 @@ class Survival:
             undecided=self.undecided,
             into=into,
             limits=limits,
+            spread=self._outcomes.spread,
         )
         self._extend_overdue(groups)
         verdict.routes += routes
@@ -470,6 +473,7 @@ class Survival:
                 undecided=self.undecided,
                 with_filters=not self.prunes,
                 limits=self._outcomes.limits,
+                spread=self._outcomes.spread,
             )
             verdict = _without(verdict, self.normal)
             return verdict if connected is None else _with_cuts_apart(verdict, connected)

@@ -11,7 +11,7 @@ apply:
 from __future__ import annotations
 
 from collections.abc import Container, Mapping, Sequence, Set
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from functools import cached_property
 from operator import le
 from typing import Final, NamedTuple
@@ -161,6 +161,10 @@ class Relay:
     joined_prefixes: tuple[tuple[int, Tokens], ...] = ()
     filter_lists: FilterLists = field(default_factory=FilterLists, compare=False, repr=False)
 
+    def __getstate__(self) -> dict[str, object]:
+        """Omit the cached indexes. A worker builds those that it needs faster than it would load all."""
+        return {each.name: getattr(self, each.name) for each in fields(self)}
+
     def with_arcs(self, arcs: Sequence[Arc]) -> Relay:
         """Return the same brokers with other arcs, all of which work."""
         leaving: dict[int, list[int]] = {}
@@ -214,6 +218,11 @@ class Relay:
     def hops_apart(self, hops: int) -> tuple[int, ...]:
         """Unpack `hops` into one count per hop counter."""
         return tuple(hops // self._base**counter % self._base for counter in range(self.counters))
+
+    @cached_property
+    def item_count(self) -> int:
+        """Return the number of filters, publications and subscriptions."""
+        return sum(len(arc.entries) for arc in self.arcs) + len(self.published) + len(self.wanted)
 
     @cached_property
     def has_once(self) -> bool:

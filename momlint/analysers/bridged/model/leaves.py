@@ -55,8 +55,15 @@ def may_pass_on(relay: Relay, first: Arc, second: Arc) -> bool:
     """Return False if no message can cross `second` directly after `first`."""
     if not may_follow(relay, first, second):
         return False
-    for received in {prefix_after(entry) for entry in first.entries if not entry.deny}:
-        if not all(second.entries[position].deny for position in relay.filter_lists.along(second.entries, received)):
+    # Sorted, the prefixes that extend one follow it. The first of such a run is its root.
+    arriving = {(prefix_after(entry), True) for entry in first.entries if not entry.deny}
+    leaving = {(prefix_of(entry.pattern), False) for entry in second.entries if not entry.deny}
+    root: Tokens | None = None
+    is_root_arriving = False
+    for prefix, is_arriving in sorted(arriving | leaving):
+        if root is None or prefix[: len(root)] != root:
+            root, is_root_arriving = prefix, is_arriving
+        elif is_arriving != is_root_arriving:
             return True
     return False
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import Tokens
@@ -66,6 +67,11 @@ def broker_channels(relay: Relay) -> list[Channel]:
 
 def topic_channels(relay: Relay) -> list[Channel]:
     """Return the channels for as many ports as the filter prefixes allow."""
+    ends = tuple([(number, arc.tail, arc.head, id(arc.entries)) for number, arc in _live_arcs(relay)])
+    return [*relay.filter_lists.latest((ends, relay.joined_prefixes), relay.arcs, partial(_topic_channels, relay))]
+
+
+def _topic_channels(relay: Relay) -> list[Channel]:
     ports = _ports(relay)
     channels: list[Channel] = []
     for number, arc in _live_arcs(relay):

@@ -7,13 +7,15 @@ always a candidate. A `TopicIndex` serves one topic, so it can also use the end 
 from __future__ import annotations
 
 from bisect import bisect_right, insort
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
 from itertools import takewhile
+from typing import Any, TypeVar
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TopicSets, subtree, whole
 from momlint.analysers.bridged.model.arc_filters import ArcFilter
 
+T = TypeVar("T")
 #: This many filters of a link are scanned without an index.
 FEW_FILTERS = 4
 
@@ -150,9 +152,17 @@ class FilterLists:
         self._before: dict[int, tuple[Sequence[ArcFilter], PrefixIndex]] = {}
         self._by_topic: dict[int, tuple[Sequence[ArcFilter], TopicIndex]] = {}
         self._after: dict[int, tuple[Sequence[ArcFilter], PrefixIndex]] = {}
+        self._latest: tuple[object, object, Any] | None = None
 
     def __reduce__(self) -> tuple[type[FilterLists], tuple[()]]:
         return FilterLists, ()
+
+    def latest(self, key: object, lists: object, compute: Callable[[], T]) -> T:
+        """Return a result that reads all filters, and keep it until the `key` changes. That may identify `lists`."""
+        if self._latest is None or self._latest[0] != key:
+            self._latest = key, lists, compute()
+        result: T = self._latest[2]
+        return result
 
     def along(self, entries: Sequence[ArcFilter], prefix: Tokens) -> list[int]:
         """Return, in order, the positions of the filters that may match a topic with a prefix."""

@@ -19,8 +19,8 @@ receives it.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
-from functools import cached_property
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from functools import cached_property, partial
 from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import Pattern, Tokens, TooLarge, TopicSets
@@ -32,6 +32,7 @@ from momlint.analysers.bridged.model.prefixes import PrefixIndex, TopicIndex, is
 from momlint.analysers.bridged.model.requirements import Binding, Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario, failover_targets_of
 from momlint.analysers.bridged.model.traits import arc_traits, broker_traits, filter_traits
+from momlint.analysers.bridged.propagation.topic_blocks import TopicSpread, in_blocks
 from momlint.model.facts.choices import AddressChoice
 
 #: A requirement has no outline if it has more routes than this, or if its topics meet more filters.
@@ -51,6 +52,13 @@ class Outline(NamedTuple):
     choices: tuple[str, ...]
 
 
+class _Block(NamedTuple):
+    """The outlines that a worker has traced. `rows` has the content of each of its own numbers."""
+
+    outlines: list[Outline | None]
+    rows: list[Hashable]
+
+
 class Outlines:
     """The outlines of the requirements of one topology. `leaves` are brokers that forward nothing (see `leaves`)."""
 
@@ -62,6 +70,19 @@ class Outlines:
         self._by_prefix: dict[tuple[int, bool], PrefixIndex] = {}
         self._by_topic: dict[tuple[int, bool], TopicIndex] = {}
         self._sets = TopicSets(relay.language)
+
+    def trace_all(self, requirements: Sequence[Requirement], spread: TopicSpread | None) -> None:
+        """Compute the outlines of some requirements for `of`, on workers if that is worthwhile."""
+        task = partial(_trace_block, self._relay, self._leaves, requirements)
+        for positions, block in in_blocks(self._relay, task, len(requirements), spread):
+            if block is None:
+                for position in positions:
+                    self.of(requirements[position])
+                continue
+            numbers = [self._numbers.setdefault(rows, len(self._numbers)) for rows in block.rows]
+            for position, outline in zip(positions, block.outlines, strict=True):
+                renumbered = outline and outline._replace(number=numbers[outline.number])
+                self._by_key[requirements[position].topic.name] = renumbered
 
     def groups(
         self,
@@ -286,6 +307,13 @@ class Outlines:
             if any(entry.strip or entry.add or entry.whole for entry in arc.entries):
                 renaming.add(number)
         return renaming
+
+
+def _trace_block(
+    relay: Relay, leaves: Collection[int], requirements: Sequence[Requirement], positions: range
+) -> _Block:
+    outlines = Outlines(relay, leaves)
+    return _Block([outlines.of(requirements[position]) for position in positions], [*outlines._numbers])
 
 
 def _positions(relay: Relay, arc: Arc, choice: AddressChoice, ends: list[int]) -> Hashable:

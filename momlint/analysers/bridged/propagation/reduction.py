@@ -10,12 +10,13 @@ for all topics. The other ports are *suspects*, and a family with suspects is a 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import NamedTuple
 
 from momlint.analysers.bridged.model.form import NO_LINK, Relay
+from momlint.analysers.bridged.model.leaves import Numbering
 from momlint.analysers.bridged.model.meshes import without_pendant_meshes
 from momlint.analysers.bridged.model.ports import (
     Channel,
@@ -26,6 +27,7 @@ from momlint.analysers.bridged.model.ports import (
     renames,
     topic_channels,
 )
+from momlint.analysers.bridged.model.traits import arc_traits, broker_traits
 from momlint.analysers.bridged.search.classes import NarrowingSet, Passed, Rewritten, TopicClass
 from momlint.analysers.bridged.search.graph import ClassOutcome, Copy, Guards, sends
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
@@ -55,7 +57,10 @@ class Reduction:
         self._relay = relay
         self._cross_check = cross_check
         self._applied = applied
-        self._suspects: dict[tuple[tuple[int, int, int], ...], list[int]] = {}
+        #: The suspects of each `_outline` of a core, by the numbers of its ports.
+        self._suspects: dict[Hashable, list[int]] = {}
+        self._settings: dict[int, int] = {}
+        self._setting_numbers = Numbering[Hashable]()
 
     @cached_property
     def _by_broker(self) -> list[TopicFamily]:
@@ -98,11 +103,28 @@ class Reduction:
 
     def _suspects_of(self, family: TopicFamily) -> set[int]:
         shape, ports = _shape(family.core)
-        if shape in self._suspects:
+        outline = self._outline(shape)
+        if outline in self._suspects:
             self._applied["equal families"] += 1
         else:
-            self._suspects[shape] = [*self._search(shape)]
-        return {ports[number] for number in self._suspects[shape]}
+            self._suspects[outline] = [*self._search(shape)]
+        return {ports[number] for number in self._suspects[outline]}
+
+    def _outline(self, shape: Sequence[tuple[int, int, int]]) -> Hashable:
+        """Return a core with numbers in place of its brokers, their identities, its connections and its links."""
+        relay = self._relay
+        names = Numbering[Hashable]()
+        rows = []
+        for number, tail, head in shape:
+            arc = relay.arcs[number]
+            if number not in self._settings:
+                ends = [(broker_traits(relay, end), relay.identity[end] is None) for end in (arc.tail, arc.head)]
+                self._settings[number] = self._setting_numbers[arc_traits(relay, arc), arc.choice, *ends]
+            brokers = names[arc.tail], names[arc.head]
+            identities = names["identity", relay.identity[arc.tail]], names["identity", relay.identity[arc.head]]
+            wiring = names["arc", number], names["link", arc.link], names[arc.connection]
+            rows.append((tail, head, self._settings[number], *brokers, *identities, *wiring))
+        return tuple(rows)
 
     @cached_property
     def _unfiltered(self) -> Relay:

@@ -39,10 +39,13 @@ def _run_unless_twins(
     """Search some shards. Skip those from the twins of an origin whose messages have no fault in the family."""
     leaves = Leaves(searcher.relay)
     numbers = Numbering[Hashable]()
-    roles = {origin: numbers[leaves.role_with_clients(origin)] for origin in {shard.origin for shard in shards}}
+    origins_of = Counter(shard.family for shard in shards)
+    # The role of an edge has all its filters. The only origin of a family needs none.
+    origins = {shard.origin for shard in shards if origins_of[shard.family] > 1}
+    roles = {origin: numbers[leaves.role_with_clients(origin)] for origin in origins}
     twins: dict[Hashable, list[Shard]] = defaultdict(list)
     for shard in shards:
-        twins[shard.family, roles[shard.origin]].append(shard)
+        twins[shard.family, roles.get(shard.origin)].append(shard)
     firsts = [group[0] for group in twins.values()]
     results = dict(zip(firsts, searcher.run_all(firsts, spread), strict=True))
     others = []

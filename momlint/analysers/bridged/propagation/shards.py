@@ -19,6 +19,7 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.ports import TopicFamily, renames
 from momlint.analysers.bridged.propagation.coverage import CoverageSpread
 from momlint.analysers.bridged.propagation.renamed_copies import renamed_copies
+from momlint.analysers.bridged.propagation.topic_blocks import TopicSpread
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TooManyRounds, TopicClass
 from momlint.analysers.bridged.search.graph import MAX_STATES, ClassOutcome, Guards, compute_outcome
 from momlint.analysers.bridged.search.scope import FilterIndex
@@ -63,7 +64,7 @@ class ShardResult:
     stopped_at_loops: bool = False
 
 
-class ShardSpread(CoverageSpread, Protocol):
+class ShardSpread(CoverageSpread, TopicSpread, Protocol):
     """Distributes shards over workers."""
 
     def search(self, searcher: Searcher, shards: Sequence[Shard], seconds: float) -> Sequence[ShardResult] | None:

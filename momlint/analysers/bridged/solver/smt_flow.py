@@ -323,18 +323,28 @@ def _barred_after(relay: Relay, arc: Arc) -> object:
 
 def trees_script(relay: Relay, families: Sequence[TopicFamily]) -> str:
     """Return a script that has a model if a pruned channel can take part in a loop or create a duplicate."""
-    core = {port for family in families for channel in family.core for port in (channel.tail, channel.head)}
+    names: list[str] = []
+    ports: list[list[str]] = []
+    # Families share no ports, so those whose trees have the same shape need one encoding.
+    for edge_count, edges_at in dict.fromkeys(_pruned_edges(relay, family) for family in families):
+        own = named("e", range(len(names), len(names) + edge_count))
+        names += own
+        ports += ([own[edge] for edge in edges] for edges in edges_at)
+    return template("smt/relay_trees.smt2.j2").render(edges=names, ports=ports)
+
+
+def _pruned_edges(relay: Relay, family: TopicFamily) -> tuple[int, tuple[tuple[int, ...], ...]]:
+    """Return the number of edges in the trees of a family, and the edges of each port outside its core."""
+    core = {port for channel in family.core for port in (channel.tail, channel.head)}
     edges: dict[frozenset[int], list[Arc]] = defaultdict(list)
-    for family in families:
-        for channel in (*family.inward, *family.outward):
-            edges[frozenset((channel.tail, channel.head))].append(relay.arcs[channel.arc])
-    names = named("e", range(len(edges)))
-    ports: dict[int, list[str]] = defaultdict(list)
-    for name, (ends, arcs) in zip(names, edges.items(), strict=True):
+    for channel in (*family.inward, *family.outward):
+        edges[frozenset((channel.tail, channel.head))].append(relay.arcs[channel.arc])
+    ports: dict[int, list[int]] = defaultdict(list)
+    for number, (ends, arcs) in enumerate(edges.items()):
         # An edge that returns or multiplies messages counts twice, which makes it a cycle.
         for port in ends - core:
-            ports[port] += [name, name] if _is_cycle(relay, arcs) else [name]
-    return template("smt/relay_trees.smt2.j2").render(edges=names, ports=ports.values())
+            ports[port] += [number, number] if _is_cycle(relay, arcs) else [number]
+    return len(edges), tuple(sorted(map(tuple, ports.values())))
 
 
 def _is_cycle(relay: Relay, arcs: Sequence[Arc]) -> bool:

@@ -61,13 +61,15 @@ def without_covered(several: Iterable[str]) -> list[str]:
     # A glob covers only the globs that start with the text before its first wildcard.
     by_prefix: dict[str, list[str]] = {}
     for glob in kept:
-        by_prefix.setdefault(re.split(r"[*?]", glob)[0], []).append(glob)
+        if "*" in glob or "?" in glob:  # A name covers only itself.
+            by_prefix.setdefault(re.split(r"[*?]", glob)[0], []).append(glob)
+    lengths = set(map(len, by_prefix))
 
     def is_covered(glob: str) -> bool:
-        rivals = (other for length in range(len(glob) + 1) for other in by_prefix.get(glob[:length], ()))
+        rivals = (other for length in lengths for other in by_prefix.get(glob[:length], ()))
         return any(other != glob and covers(other, glob) for other in rivals)
 
-    return [glob for glob in kept if not is_covered(glob)]
+    return [glob for glob in kept if not is_covered(glob)] if by_prefix else kept
 
 
 def covers(wide: str, narrow: str) -> bool:

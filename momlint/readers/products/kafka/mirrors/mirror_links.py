@@ -49,8 +49,9 @@ def link_flows(linker: Linker, mirrors: Sequence[Broker]) -> tuple[Names, set[st
     if once:
         _report_merged_connectors(flows)
     required_topics = _required_topics(linker)
+    heartbeat_topics = [topic for topic in required_topics if "heartbeats" in topic]
     for linked in flows:
-        linked.route = _with_required_heartbeats(linked.flow, required_topics)
+        linked.route = _with_required_heartbeats(linked.flow, heartbeat_topics)
     linker.guard = {"once": once, **_loop_prevention(flows, names, required_topics)}
     _skip_local_copies(flows)
     for broker in linker.brokers:
@@ -137,7 +138,7 @@ def _own_denials(linked: _LinkedFlow, required_topics: Sequence[str]) -> LinkSel
     flow = linked.flow
     written = {entry.pattern for entry in flow.route.filters if entry.denied and not entry.is_built_in}
     denied = {entry.pattern for entry in linked.route.filters if entry.denied} - written
-    has_wildcard = any("*" in topic for topic in required_topics)
+    has_wildcard = "*" in "".join(required_topics)
     if not has_wildcard:
         # A `topics.exclude` may repeat a default. The user can then edit that entry.
         denied -= {entry.pattern for entry in flow.route.filters if _repeats_default(entry, flow)}
@@ -177,8 +178,7 @@ def _with_required_heartbeats(flow: MirrorFlow, required_topics: Sequence[str]) 
     if not flow.heartbeats:
         return route
     add, separator = flow.heartbeats
-    names = [topic for topic in required_topics if "heartbeats" in topic]
-    names = [topic for topic in names if topic.rpartition(separator)[2] == "heartbeats"]
+    names = [topic for topic in required_topics if topic.rpartition(separator)[2] == "heartbeats"]
     if not names:
         return route
     heartbeats = (Filter(name, "", add, route.at, is_built_in=True) for name in names)
