@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -17,6 +18,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from bench.topologies import catalogues
 from momlint.lint import Options
 from momlint.run.workers import ShardLimits
 from momlint.run.workers.tables import CheckBlocks
@@ -102,6 +104,19 @@ def test_a_standalone_cluster_gives_the_same_report(cluster: Cluster, many: Path
     assert " by destination and colour" in shards
     assert shards.endswith(" by file")
     assert f" ran {count} shards in " in workers
+
+
+@pytest.mark.parametrize(("edit", "code"), [("none", 0), ("mistake", 1)])
+def test_two_workers_give_the_serial_report_of_a_catalogue(
+    cluster: Cluster, tmp_path: Path, edit: str, code: int
+) -> None:
+    catalogues.write("kafka-lists", catalogues.Size(topics=1000, edit=edit), tmp_path)
+    serial = check(tmp_path, "--no-cache", "--jobs", "1")
+    ran = check(tmp_path, "--no-cache", "--runner", "spark", "--spark", cluster.master)
+    assert ran.stdout == serial.stdout
+    assert ran.returncode == serial.returncode == code
+    # These are the search for loops and duplicates, the outlines, and the requirements in normal operation.
+    assert len(re.findall(r"stage \d+: \d+ shards by topic$", ran.stderr, re.MULTILINE)) >= 3
 
 
 def test_remote_tables_start_spark_on_demand(cluster: Cluster, tmp_path: Path) -> None:

@@ -9,11 +9,13 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from random import Random
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from bench.parallel.large_estate import write_estate, write_ring
+from bench.topologies import catalogues
 from bench.topologies.bench_estates import estate_text
 from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
@@ -26,8 +28,8 @@ from momlint.lint.passes import check_variant
 from momlint.lint.results import FileResult
 from momlint.run.workers import ShardLimits
 from momlint.run.workers.processes import Processes
-from momlint.run.workers.spread import Parts
-from momlint.run.workers.topics import ScreenFailures
+from momlint.run.workers.spread import SENT_ITEM, Parts
+from momlint.run.workers.topics import CheckTopics, ScreenFailures
 from momlint.run.workers.work import Runner, UnitFault, Work
 from momlint.units.opening import open_bytes
 from tests.analysers.bridged.estates import random_estate
@@ -197,6 +199,46 @@ def test_publications_in_blocks_give_the_serial_report_and_agree_with_the_walker
             assert not disagreements(deployment, expected_of(deployment), tmp_path, "graph"), seed
         assert (distributed.findings, distributed.proof) == (serial.findings, serial.proof), seed
     assert len(runner.jobs) > count
+
+
+@pytest.mark.parametrize("edit", ["none", "mistake"])
+@pytest.mark.parametrize(
+    ("shape", "topics", "expected_tasks"),
+    [("kafka-lists", 60, {"_trace_block", "_holding_runs"}), ("mqtt-wildcards", 15, {"_holding_runs"})],
+    ids=["with outlines", "without outlines"],
+)
+def test_the_requirements_of_a_catalogue_in_blocks_give_the_serial_report(
+    tmp_path: Path, shape: str, topics: int, expected_tasks: set[str], edit: str
+) -> None:
+    file, runner = catalogues.write(shape, catalogues.Size(topics=topics, edit=edit), tmp_path), Watching(Copying())
+    distributed, serial = checked(file, runner, "auto"), checked(file, None, "auto")
+    assert (distributed.findings, distributed.proof) == (serial.findings, serial.proof)
+    assert bool(serial.findings) == (edit == "mistake")
+    tasks = {job.task.func.__name__ for job in runner.jobs if isinstance(job, CheckTopics)}
+    assert tasks == expected_tasks
+
+
+def test_the_check_handles_the_topics_of_a_lost_worker(tmp_path: Path) -> None:
+    class Losing(Copying):
+        def run(self, work: Work[Any], seconds: Sequence[float]) -> Iterator[Any]:
+            results = [*super().run(work, seconds)]
+            if isinstance(work, CheckTopics):
+                results[0] = work.undecided(0, UnitFault("crash", "", ""))
+            return iter(results)
+
+    file = catalogues.write("kafka-lists", catalogues.Size(topics=60, edit="mistake"), tmp_path)
+    distributed, serial = checked(file, Losing()), checked(file, None)
+    assert (distributed.findings, distributed.proof) == (serial.findings, serial.proof)
+
+
+@pytest.mark.parametrize(("seconds", "is_sent"), [(2.0, False), (5.0, False), (30.0, True)])
+def test_topics_move_to_workers_only_if_that_saves_more_than_sending_costs(seconds: float, is_sent: bool) -> None:
+    relay = SimpleNamespace(item_count=round(4 / SENT_ITEM))
+    blocks = Parts(Copying()).topics(relay, len, range(10, 110), seconds)
+    assert (blocks is not None) == is_sent
+    if is_sent:
+        assert [position for block, _ in blocks for position in block] == [*range(10, 110)]
+        assert [length for _, length in blocks] == [len(block) for block, _ in blocks]
 
 
 def assert_solver_is_sharded(folder: Path, runner: Runner, *, has_mistake: bool) -> None:

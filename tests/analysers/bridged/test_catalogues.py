@@ -1,0 +1,91 @@
+"""Test estates with few brokers and many listed topics, against the plain search of the benchmark."""
+
+import cProfile
+import pstats
+from random import Random
+
+import pytest
+
+from bench.topologies.catalogues import SHAPES, Size, as_text, write
+from bench.topologies.plain_catalogue import broken_topics
+from momlint.lint import Options
+from tests.support.budget import seeds
+from tests.support.checking import lint_files
+
+pytestmark = pytest.mark.slow
+
+LISTS = ["kafka-lists", "rabbit-lists", "mqtt-lists", "nats-lists"]
+#: The codes of a lost message, in normal operation and after a tolerated failure.
+LOSSES = {"MOM803", "MOM502"}
+
+
+def check(estate, folder):
+    file = folder / "topology.yaml"
+    file.write_text(as_text(estate))
+    return lint_files([str(file)], Options())
+
+
+def failing_topics(result):
+    requirements = result.proof.requirements
+    assert not [record for record in requirements if record.undecided or record.unchecked]
+    assert all(record.violated <= LOSSES for record in requirements)
+    return {record.topic for record in requirements if record.violated}
+
+
+def make_one_filter_wrong(estate, random):
+    """Misspell the start or the end of a filter, or lengthen it."""
+    names = random.choice([link["topics"] for link in estate["links"] if "topics" in link])
+    position = random.randrange(len(names))
+    name = names[position]
+    names[position] = random.choice([name + "x", name[:-1] + "x", name.replace("dc", "cd"), name + "00000"])
+
+
+@pytest.mark.parametrize("topics", [150, pytest.param(1000, marks=pytest.mark.release)])
+@pytest.mark.parametrize("shape", LISTS)
+@pytest.mark.parametrize("seed", seeds(1))
+def test_exactly_the_topics_of_a_wrong_filter_fail(tmp_path, seed, shape, topics):
+    estate = SHAPES[shape](Size(topics=topics, seed=seed))
+    make_one_filter_wrong(estate, Random(f"{shape} {seed}"))
+    expected = broken_topics(estate)
+    assert len(expected) == 1
+    assert failing_topics(check(estate, tmp_path)) == expected
+
+
+def test_a_name_with_the_prefix_of_another_cluster_fails_alone(tmp_path):
+    estate = SHAPES["kafka-prefixes"](Size(brokers=8, topics=60))
+    name, topic = next((name, topic) for name, topic in estate["topics"].items() if "tolerate" not in topic)
+    topic["arrives_as"] = topic["arrives_as"].replace("hub-a", "hub-b")
+    assert failing_topics(check(estate, tmp_path)) == {name}
+
+
+def test_an_exclusion_stops_only_the_topics_with_its_end(tmp_path):
+    estate = SHAPES["kafka-lists"](Size(topics=100))
+    link = next(link for link in estate["links"] if link["from"] == "hub-a" and len(link["topics"]) > 6)
+    end = link["topics"][0][-1]
+    expected = {name for name in link["topics"] if name.endswith(end)}
+    link["topics"].insert(0, {"filter": f"*{end}", "deny": True})
+    assert failing_topics(check(estate, tmp_path)) == expected
+
+
+def test_only_the_filter_without_a_topic_is_unused(tmp_path):
+    estate = SHAPES["mqtt-lists"](Size(topics=150))
+    estate["links"][-1]["topics"].append("dc00/std/retired")
+    findings = check(estate, tmp_path).findings
+    assert [(finding.code, finding.data["filter"]) for finding in findings] == [("MOM805", "dc00/std/retired")]
+
+
+def calls_of_check(shape, topics, folder):
+    file = write(shape, Size(brokers=8, topics=topics), folder)
+    with cProfile.Profile() as profile:
+        result = lint_files([str(file)], Options())
+    assert not result.findings
+    return pstats.Stats(profile).total_calls
+
+
+@pytest.mark.release
+@pytest.mark.parametrize("shape", [*LISTS, "kafka-prefixes", "kafka-regexes", "kafka-members"])
+def test_the_calls_of_a_check_grow_with_its_topics_and_no_faster(tmp_path, shape):
+    calls_of_check(shape, 300, tmp_path)  # The first check also imports modules.
+    small, medium, large = (calls_of_check(shape, topics, tmp_path) for topics in (300, 600, 900))
+    # With quadratic growth, the second step would be five thirds of the first.
+    assert large - medium < 1.2 * (medium - small)
