@@ -23,7 +23,7 @@ Only ``smv`` has specifications. They take momlint's own results for filters, re
   diverts.
 - They omit a part of a publication that never arrives, for which MOM803 is a warning.
 - A topic that grows without limit becomes ``too_long`` and stops. NuSMV's answer about such a topic means nothing.
-- ``render`` refuses more than 1,000,000 forwarding steps.
+- Above 1,000,000 forwarding steps, they keep two twins of each kind. ``render`` refuses what is then still too large.
 """
 
 from __future__ import annotations
@@ -50,6 +50,10 @@ LANGUAGES = ("smv", "smt2", "graphml", "cub", "yaml")
 #: The SMV models. The first is the default.
 MODELS = ("walk", "takeover", "addresses")
 _CUT_NOTE = "A route without a working path fails in this model, even if you ignore MOM506."
+_REDUCED_NOTE = (
+    "This is a reduced network, with {kept:,} of the {total:,} brokers. "
+    "Of the edges with the same links and clients, two stand for all."
+)
 
 
 class RenderArguments(NamedTuple):
@@ -134,8 +138,8 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
     from momlint.analysers.bridged.matching.patterns import TooLarge
     from momlint.analysers.bridged.model.form import relay_of
     from momlint.analysers.bridged.specifications.encodings import render_smt2, render_smv
-    from momlint.analysers.bridged.specifications.export import Export
-    from momlint.analysers.bridged.specifications.paths import PathModel
+    from momlint.analysers.bridged.specifications.export import MAX_STEPS
+    from momlint.analysers.bridged.specifications.reduced_export import export_of
 
     assert loaded.topology is not None
     path = topologies.shown(arguments.path)
@@ -151,10 +155,13 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
     if loaded.problems or loaded.source.problems:
         complain(f"momlint: note: {path}: the model may be incomplete; `momlint check` shows the findings")
     try:
-        export = Export(PathModel(relay_of(loaded.topology)))
+        export = export_of(relay_of(loaded.topology))
         text = render_smv(export) if arguments.to == "smv" else render_smt2(export)
     except TooLarge:
-        raise UsageError(f"{path}: this topology has too many topic classes or paths to render") from None
+        raise UsageError(
+            f"{path}: this topology has too many topic classes or paths to render (the limit is {MAX_STEPS:,} steps); "
+            f"render a copy with fewer publishers or topics, or prove the whole file with `momlint check {path}`"
+        ) from None
     covered = {"delivery of topics", "takeover"}
     if all(export.relay.hops_of(arc) == 1 for arc in export.relay.arcs):
         covered.add("max_hops")
@@ -162,7 +169,11 @@ def _bridged(loaded: LoadedTopology, arguments: RenderArguments) -> str:
         covered.add("specs")
     is_wide = bool(export.relay.joined_prefixes)
     further = ["loops of undeclared topics"] if suspect_links(export.relay) else []
-    return with_omissions(text, arguments.to, loaded.topology, covered, has_wide_subscriptions=is_wide, further=further)
+    text = with_omissions(text, arguments.to, loaded.topology, covered, has_wide_subscriptions=is_wide, further=further)
+    if len(export.brokers) < len(loaded.topology.brokers):
+        note = _REDUCED_NOTE.format(kept=len(export.brokers), total=len(loaded.topology.brokers))
+        text = with_note(text, arguments.to, note)
+    return text
 
 
 def _smv(topology: Topology, arguments: RenderArguments) -> str:

@@ -14,6 +14,7 @@ from itertools import takewhile
 from momlint.analysers.bridged.model.leaves import Numbering
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, tolerance_of, tolerated
+from momlint.analysers.bridged.model.twin_edges import TwinEdges
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.findings.verdict import Property, Trusted
 from momlint.model.topology.resolved import Tolerate
@@ -22,8 +23,6 @@ from momlint.model.topology.resolved import Tolerate
 TWINS_FROM = 10_000
 #: A solver needs more than linear time for more failures than this. They are listed if few are left without twins.
 _MANY_FAILURES, _FEW_SHAPES = 5_000, 48
-#: With more requirements that have ``never``, comparing two edges would cost too much.
-_MAX_FORBIDDING = 64
 
 
 class TwinFailures:
@@ -32,10 +31,8 @@ class TwinFailures:
     def __init__(self, outcomes: Outcomes, requirements: Sequence[Requirement]) -> None:
         self._outcomes, self._relay, self._requirements = outcomes, outcomes.relay, requirements
         self._leaves = outcomes.pruner.rim
-        self._forbidding = [requirement for requirement in requirements if requirement.never]
+        self._edges = TwinEdges(self._relay, self._leaves, requirements)
         self._known: set[Hashable] = set()
-        self._kinds = Numbering[Hashable]()
-        self._kind_at: dict[int, int | None] = {}
 
     def add(self, scenario: Scenario) -> None:
         """Record a failure that has left no requirement undecided, and whose twins need no further finding."""
@@ -83,17 +80,9 @@ class TwinFailures:
             by_shape[self._shape(scenario)].append(scenario)
         return by_shape
 
-    @cached_property
+    @property
     def _applies(self) -> bool:
-        relay = self._relay
-        if self._outcomes.size <= TWINS_FROM or len(self._forbidding) > _MAX_FORBIDDING:
-            return False
-        if relay.has_hosted or relay.membership.runners or relay.topology.has_address_choices or relay.variants:
-            return False
-        # With `once`, a failed link puts a parallel one to use.
-        if relay.has_once or any(arc.needs or arc.own_wire for arc in relay.arcs):
-            return False
-        return not any(required.topic.clients or required.topic.queues for required in self._requirements)
+        return self._outcomes.size > TWINS_FROM and self._edges.are_comparable
 
     def _shape(self, scenario: Scenario) -> Hashable | None:
         """Return a failure without the names of its edges, or None if it stands for no other."""
@@ -103,10 +92,10 @@ class TwinFailures:
         edges, parts = Numbering[int](), list[Hashable]()
         for unit in scenario.failed:
             edge, position = self._owner(unit)
-            if edge is None or self._kind(edge) is None:
+            if edge is None or self._edges.kind(edge) is None:
                 parts.append((unit.connections, unit.brokers))
             else:
-                parts.append((edges[edge], self._kind(edge), position))
+                parts.append((edges[edge], self._edges.kind(edge), position))
         return tuple(parts) if edges else None
 
     def _owner(self, unit: FailureUnit) -> tuple[int | None, int | None]:
@@ -118,44 +107,7 @@ class TwinFailures:
     @cached_property
     def _connections(self) -> dict[str, tuple[int, int]]:
         connections: dict[str, tuple[int, int]] = {}
-        for edge in filter(self._may_have_twins, sorted(self._leaves.edges)):
+        for edge in filter(self._edges.may_have_twins, sorted(self._leaves.edges)):
             for position, arc in enumerate(self._leaves.arcs_of(edge)):
                 connections.setdefault(arc.wire, (edge, position))
         return connections
-
-    def _may_have_twins(self, broker: int) -> bool:
-        """Return whether an edge shares its names and its connections with no other, and keeps them in any failure."""
-        leaves = self._leaves
-        if broker not in leaves.edges or broker in leaves.changing or broker in self._relay.topology.takeover:
-            return False
-        neighbours = {end for arc in leaves.arcs_of(broker) for end in (arc.tail, arc.head)} - {broker}
-        return leaves.has_own_names(broker) and leaves.edges.isdisjoint(neighbours)
-
-    def _kind(self, edge: int) -> int | None:
-        """Return a number that is equal for edges whose exchange changes no link, standby or requirement."""
-        if edge not in self._kind_at:
-            self._kind_at[edge] = self._kinds[self._described(edge)] if self._may_have_twins(edge) else None
-        return self._kind_at[edge]
-
-    def _described(self, edge: int) -> Hashable:
-        leaves, topology = self._leaves, self._relay.topology
-        forbidden = tuple([edge in requirement.never for requirement in self._forbidding])
-        clients = tuple(self._clients.get(edge, ()))
-        return (
-            leaves.role_with_clients(edge),
-            leaves.times(edge),
-            clients,
-            forbidden,
-            edge in topology.unprotected,
-        )
-
-    @cached_property
-    def _clients(self) -> dict[int, list[Hashable]]:
-        """Return the publishers and subscribers at each broker, by the positions of their requirements."""
-        clients: dict[int, list[Hashable]] = defaultdict(list)
-        for number, requirement in enumerate(self._requirements):
-            for publisher in requirement.publishers:
-                clients[publisher].append(number)
-            for subscriber in requirement.subscribers:
-                clients[subscriber.broker].append((number, type(subscriber).__name__))
-        return clients

@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import permutations
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from momlint.analysers.bridged.specifications.export import (
     DEMANDS,
@@ -32,6 +32,7 @@ from momlint.base.rendering import template
 from momlint.findings.masking import mask
 from momlint.model.facts.choices import Choice
 
+_T = TypeVar("_T")
 #: The identifiers of ``relay.smv.j2``. A broker or colour with such a name gets another constant.
 _IDENTIFIERS = re.compile(
     r"node|name|via|demand|stopped|declared|checked|subscribed|too_long|unused|(?:probe|for)_\w*|at_probe|choosing|rivals"
@@ -81,16 +82,19 @@ def render_smv(export: Export, specs: Sequence[int] | None = None) -> str:
     written_specs = []
     for number in chosen:
         spec, formula = model.formulas[number]
-        parts = _by_publisher(export, fold(formula, partial(_by_colour, export)), declared=export.is_declared[number])
+        parts = _by_publisher(
+            export, fold(formula, partial(_in_terms_of_model, export)), declared=export.is_declared[number]
+        )
         written = [(messages, writer.write(part)) for messages, part in parts]
         written_specs.append((spec.logic, _shown(spec.name or spec.text), export.is_declared[number], written))
     return template("smv/relay.smv.j2").render(
         **common,
         symbols=symbols,
+        domains={variable: _in_model(export, variable, values) for variable, values in symbols.items()},
         legend=[
             (symbol, text)
             for kind in ("node", "colour", "name")
-            for symbol, text in zip(symbols[kind], texts[kind], strict=True)
+            for symbol, text in _in_model(export, kind, [*zip(symbols[kind], texts[kind], strict=True)])
             if symbol != text and (kind != "colour" or common["has_colours"])
         ],
         owners=[(broker, owner) for broker, owner in enumerate(model.owners.tolist()) if broker != owner],
@@ -129,12 +133,20 @@ def render_smt2(export: Export) -> str:
     return template("smt/relay_export.smt2.j2").render(
         **_common(export),
         symbols={variable: _numbers(letter, counts[letter]) for variable, letter in letters.items()},
-        texts={**texts, "demand": DEMANDS},
+        texts={
+            variable: _in_model(export, variable, [*enumerate(names)])
+            for variable, names in {**texts, "demand": DEMANDS}.items()
+        },
         width=max(*counts.values(), export.relay.most_hops + 1).bit_length(),
         length=max(
             [1, *(_longest_path(CopyStates(message, export.model.owners)) for message in export.messages.values())]
         ),
     )
+
+
+def _in_model(export: Export, variable: str, values: Sequence[_T]) -> Sequence[_T]:
+    """Remove the brokers that a reduced export omits from the values of a variable."""
+    return [values[broker] for broker in export.brokers] if variable in ("src", "node") else values
 
 
 def _common(export: Export) -> dict[str, Any]:
@@ -252,8 +264,10 @@ def _numbers(prefix: str, count: int) -> tuple[str, ...]:
     return tuple(f"{prefix}{number}" for number in range(count))
 
 
-def _by_colour(export: Export, atom: Atom) -> Atom:
-    """Replace the condition that a broker is up by a condition on the colour."""
+def _in_terms_of_model(export: Export, atom: Atom) -> Atom:
+    """Replace the condition that a broker is up by a condition on the colour, and name no omitted broker."""
+    if isinstance(atom, VariableIn) and atom.variable in ("src", "loc"):
+        return VariableIn(atom.variable, atom.values.intersection(export.brokers))
     if not isinstance(atom, BrokerUp):
         return atom
     up = frozenset(colour for colour, scenario in enumerate(export.scenarios) if atom.broker not in scenario.down)

@@ -23,7 +23,7 @@ from momlint.analysers.bridged.model.forks import Fork
 from momlint.analysers.bridged.model.form import Arc, Need, Relay
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario
-from momlint.analysers.bridged.search.classes import Classes
+from momlint.analysers.bridged.search.classes import Classes, TopicClass
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
 from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.analysers.bridged.search.subscribers import is_duplicate
@@ -87,14 +87,28 @@ class ExportedClaim(NamedTuple):
     by_name: bool = False
 
 
+class Omitted(NamedTuple):
+    """The `brokers` that a reduced export omits, and the `requirements` of the others (see `reduced_export`)."""
+
+    brokers: frozenset[int] = frozenset()
+    requirements: Sequence[Requirement] = ()
+
+
+def steps_of(relay: Relay, topic_class: TopicClass) -> int:
+    """Count the forwarding steps of one message of a class: its places, and the links that leave them."""
+    return sum(1 + len(relay.outs[broker]) for broker, _ in topic_class.steps)
+
+
 class Export:
     """The messages, links and properties of a topology. Raises `TooLarge`.
 
     Without `built_in`, it holds only what the specifications need.
     """
 
-    def __init__(self, model: PathModel, *, built_in: bool = True) -> None:
+    def __init__(self, model: PathModel, *, built_in: bool = True, omitted: Omitted | None = None) -> None:
         self.model, self.relay = model, model.relay
+        #: The numbers of the brokers that the model has.
+        self.brokers = [broker for broker in range(len(self.relay.outs)) if not (omitted and broker in omitted.brokers)]
         self.scenarios = model.scenarios
         self.has_demand = any(arc.demand_hops is not None for arc in self.relay.arcs)
         self.has_demand |= bool(model.formulas) and any(arc.choice and arc.choice.fallback for arc in self.relay.arcs)
@@ -113,8 +127,9 @@ class Export:
         #: the publishers that have moved, and None stands for all other publishers.
         self.by_move: dict[bool, dict[tuple[int, int] | None, list[PublishedMessage]]] = {}
         self._add_specifications()
-        self._requirements = list_requirements(self.relay).required if built_in else []
+        self._requirements: Sequence[Requirement] = ()
         if built_in:
+            self._requirements = omitted.requirements if omitted else list_requirements(self.relay).required
             for colour, scenario in enumerate(self.scenarios):
                 self._add_publications(colour, scenario)
                 self._add_requirements(colour, scenario)
@@ -182,7 +197,10 @@ class Export:
                 self._classes[start[:2]] = Classes(relay, sets=self.model.sets)
             (found,) = self._classes[start[:2]].split(source, [Constrained((whole(exactly(topic)),), ())])
             self.messages[start] = SpecMessage(colour, source, relay, found)
-            self._steps += sum(1 + len(relay.outs[broker]) for broker, _ in self._places(start))
+            # The names get their numbers in the order in which the messages reach them.
+            for _, name in found.steps:
+                self._name(found.called(name))
+            self._steps += steps_of(relay, found)
             if self._steps > MAX_STEPS:
                 raise TooLarge
         return start
@@ -195,7 +213,7 @@ class Export:
         nontrivial = reduce(lambda left, right: BooleanOperation("xor", left, right), filters, nontrivial)
         for declared in sorted(set(self.is_declared)):
             by_move = self.by_move[declared] = defaultdict(list)
-            for case in self.model.cases(nontrivial, declared=declared):
+            for case in self.model.cases(nontrivial, declared=declared, homes=self.brokers):
                 move = None if case.home == case.source else (case.home, case.source)
                 for message in self.model.messages(case):
                     start = self._add(case.colour, SPECIFICATIONS, message.relay, case.source, message.found.example)

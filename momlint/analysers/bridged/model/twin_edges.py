@@ -1,0 +1,79 @@
+"""Sorts the edges of a fleet into kinds. Exchanging two of one kind changes no link, standby or requirement.
+
+The search for failures and the exports both let one such twin stand for the others (see `leaves` for the terms).
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
+from functools import cached_property
+
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.leaves import Leaves, Numbering
+from momlint.analysers.bridged.model.requirements import Requirement
+
+#: With more requirements that have ``never``, comparing two edges would cost too much.
+_MAX_FORBIDDING = 64
+
+
+class TwinEdges:
+    """The kinds of the edges of a topology, as far as some `requirements` can tell them apart."""
+
+    def __init__(self, relay: Relay, leaves: Leaves, requirements: Sequence[Requirement]) -> None:
+        self._relay = relay
+        self._leaves = leaves
+        self._requirements = requirements
+        self._forbidding = [requirement for requirement in requirements if requirement.never]
+        self._kinds = Numbering[Hashable]()
+        self._kind_at: dict[int, int | None] = {}
+
+    @cached_property
+    def are_comparable(self) -> bool:
+        """Return whether `kind` covers all that can tell two edges of this topology apart."""
+        relay = self._relay
+        if len(self._forbidding) > _MAX_FORBIDDING:
+            return False
+        if relay.has_hosted or relay.membership.runners or relay.topology.has_address_choices or relay.variants:
+            return False
+        # With `once`, a failed link puts a parallel one to use.
+        if relay.has_once or any(arc.needs or arc.own_wire for arc in relay.arcs):
+            return False
+        return not any(required.topic.clients or required.topic.queues for required in self._requirements)
+
+    def may_have_twins(self, broker: int) -> bool:
+        """Return whether an edge shares its names and its connections with no other, and keeps them in any failure."""
+        leaves = self._leaves
+        if broker not in leaves.edges or broker in leaves.changing or broker in self._relay.topology.takeover:
+            return False
+        neighbours = {end for arc in leaves.arcs_of(broker) for end in (arc.tail, arc.head)} - {broker}
+        return leaves.has_own_names(broker) and leaves.edges.isdisjoint(neighbours)
+
+    def kind(self, edge: int) -> int | None:
+        """Return a number that is equal for edges whose exchange changes no link, standby or requirement."""
+        if edge not in self._kind_at:
+            self._kind_at[edge] = self._kinds[self._described(edge)] if self.may_have_twins(edge) else None
+        return self._kind_at[edge]
+
+    def _described(self, edge: int) -> Hashable:
+        leaves, topology = self._leaves, self._relay.topology
+        forbidden = tuple([edge in requirement.never for requirement in self._forbidding])
+        clients = tuple(self._clients.get(edge, ()))
+        return (
+            leaves.role_with_clients(edge),
+            leaves.times(edge),
+            clients,
+            forbidden,
+            edge in topology.unprotected,
+        )
+
+    @cached_property
+    def _clients(self) -> dict[int, list[Hashable]]:
+        """Return the publishers and subscribers at each broker, by the positions of their requirements."""
+        clients: dict[int, list[Hashable]] = defaultdict(list)
+        for number, requirement in enumerate(self._requirements):
+            for publisher in requirement.publishers:
+                clients[publisher].append(number)
+            for subscriber in requirement.subscribers:
+                clients[subscriber.broker].append((number, type(subscriber).__name__))
+        return clients

@@ -1,0 +1,108 @@
+"""Reduces a fleet that is too large to export, by keeping two twins of each kind.
+
+An edge forwards nothing, so only the two ends of a path can be edges. Exchanging twins therefore turns each violation
+into one between the two that remain. Twins must here also fail in the same colours, and meet the same conditions of
+each specification.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Hashable, Iterable, Set
+from contextlib import suppress
+from dataclasses import replace
+from statistics import median
+
+from momlint.analysers.bridged.lowering.listing import list_requirements
+from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.leaves import Leaves
+from momlint.analysers.bridged.model.twin_edges import TwinEdges
+from momlint.analysers.bridged.search.classes import Classes
+from momlint.analysers.bridged.specifications.export import MAX_STEPS, Export, Omitted, steps_of
+from momlint.analysers.bridged.specifications.paths import PathModel
+from momlint.analysers.temporal.formula import BrokerUp, VariableIn, atoms
+
+#: The number of publishers whose messages predict the size of an export.
+_SAMPLES = 9
+#: A fleet is reduced if its export would have more steps than this.
+REDUCE_FROM = MAX_STEPS
+
+
+def export_of(relay: Relay) -> Export:
+    """Return the export of a topology, or of its reduced network if it is too large. Raises `TooLarge`."""
+    model = PathModel(relay)
+    steps = _expected_steps(model)
+    if steps <= REDUCE_FROM:
+        with suppress(TooLarge):  # The prediction omits the messages of the requirements and specifications.
+            return Export(model)
+    # A specification about `$` topics makes the model read the whole topology again, so it cannot be reduced.
+    omitted = _omitted_twins(model) if model.relay is relay else Omitted()
+    if not omitted.brokers:
+        raise TooLarge
+    model = PathModel(_without(relay, omitted.brokers))
+    if _expected_steps(model) > MAX_STEPS:
+        raise TooLarge
+    return Export(model, omitted=omitted)
+
+
+def _expected_steps(model: PathModel) -> float:
+    """Predict the steps of the published messages from a sample. The median ignores a few busy publishers."""
+    sources = [(scenario.relay, source) for scenario in model.scenarios for source in scenario.relay.origins]
+    if len(sources) <= _SAMPLES:
+        return 0  # The export itself counts the steps of so few.
+    steps = []
+    for number in range(_SAMPLES):
+        relay, source = sources[number * len(sources) // _SAMPLES]
+        steps.append(sum(steps_of(relay, found) for found in Classes(relay, sets=model.sets).of(source)))
+    return median(steps) * len(sources)
+
+
+def _omitted_twins(model: PathModel) -> Omitted:
+    """Return the edges that have two earlier twins, and the requirements of the others."""
+    relay = model.relay
+    requirements = list_requirements(relay).required
+    leaves = Leaves(relay)
+    twins = TwinEdges(relay, leaves, requirements)
+    # The subscriptions of an edge create demand on other links.
+    if relay.has_demand_links or not twins.are_comparable:
+        return Omitted()
+    named: list[Set[int]] = []
+    for _, formula in model.formulas:
+        for atom in atoms(formula):
+            if isinstance(atom, VariableIn) and atom.variable in ("src", "loc"):
+                named.append(atom.values)
+            elif isinstance(atom, BrokerUp):
+                named.append({atom.broker})
+    failures = [scenario.units for scenario in model.scenarios]
+    seen = Counter[Hashable]()
+    omitted = set()
+    for edge in sorted(leaves.edges):
+        if (kind := twins.kind(edge)) is None:
+            continue
+        parts: list[str | int] = [edge, *(arc.wire for arc in leaves.arcs_of(edge))]
+        outages = tuple(part in failed for failed in failures for part in parts)
+        key = kind, outages, tuple(edge in brokers for brokers in named)
+        seen[key] += 1
+        if seen[key] > 2:
+            omitted.add(edge)
+    remaining = []
+    for requirement in requirements:
+        never = [broker for broker in requirement.never if broker not in omitted]
+        remaining.append(requirement.without(omitted)._replace(never=never))
+    return Omitted(frozenset(omitted), remaining)
+
+
+def _without(relay: Relay, brokers: Set[int]) -> Relay:
+    """Return a topology in which some brokers have no links and no clients."""
+
+    def elsewhere(needs: Iterable[Need]) -> tuple[Need, ...]:
+        return tuple(need for need in needs if need.broker not in brokers)
+
+    arcs = [arc for arc in relay.arcs if arc.tail not in brokers and arc.head not in brokers]
+    return replace(
+        relay.with_arcs(arcs),
+        published=elsewhere(relay.published),
+        wanted=elsewhere(relay.wanted),
+        entry_subscribers=elsewhere(relay.entry_subscribers),
+    )
