@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.phrasing import counted, fields_of, joined, listed, phrases_in, reason_of
+from momlint.findings import Severity
 from momlint.findings.masking import mask
 
 if TYPE_CHECKING:
@@ -23,6 +24,8 @@ _MAX_SEPARATE = 2
 _MAX_LISTED = 6
 #: A block names this many unknown keys.
 _MAX_KEYS = 20
+#: The number of blocks for the input errors of a file that has many more. `--verbose` shows them all.
+_INPUT_ERRORS_SHOWN = 10
 _INVALID_TOPOLOGY = "MOM102"
 
 
@@ -120,6 +123,24 @@ def by_misunderstanding(findings: Sequence[Folded]) -> list[Folded]:
         return (*_fault_of(finding), finding.help) if finding.reason == "missing-fields" else None
 
     return [_with_all_keys(folded) for folded in _folded(findings, key, most_separate=1)]
+
+
+def first_input_errors(findings: Sequence[Folded]) -> tuple[list[Folded], int]:
+    """Return the findings without a file's later input errors, if it has many. Also count the omitted ones."""
+    invalid = [entry for entry in findings if _is_input_error(entry.finding)]
+    totals = Counter(entry.finding.file for entry in invalid)
+    seen: Counter[str] = Counter()
+    omitted = {}
+    for entry in invalid:
+        file = entry.finding.file
+        seen[file] += 1
+        if seen[file] > _INPUT_ERRORS_SHOWN and totals[file] > _INPUT_ERRORS_SHOWN + _MAX_SEPARATE:
+            omitted[id(entry)] = 1 + len(entry.others)
+    return [entry for entry in findings if id(entry) not in omitted], sum(omitted.values())
+
+
+def _is_input_error(finding: Finding) -> bool:
+    return finding.code == _INVALID_TOPOLOGY and finding.severity is Severity.ERROR
 
 
 def _field_of(finding: Finding, reason: str, name: str) -> str:

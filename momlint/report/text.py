@@ -73,10 +73,12 @@ def render(
     """Render the findings by severity, the extra sections and, unless `quiet` is set, the summary.
 
     `notes` is "brief" to show only the most important notes, or "full" to show each note with its snippet.
-    `verbose` adds every claim, assumption and deployment to the verdict. The lines of `advice` follow the verdict.
+    `verbose` shows every input error, and each claim, assumption and deployment of the verdict.
+    The lines of `advice` follow the verdict.
     """
     painter = _Painter(colour)
     findings = brief.by_misunderstanding(brief.by_advice(brief.by_entry(by_cause(by_severity(report)))))
+    findings, later_errors = (findings, 0) if verbose else brief.first_input_errors(findings)
     brief_notes = {id(entry.finding): entry for entry in findings if entry.finding.severity is Severity.NOTE}
     # A single note has room for its source lines, unless it cites several other places.
     is_long = len(brief_notes) > 1 or any(len(entry.finding.related) > 1 for entry in brief_notes.values())
@@ -85,6 +87,8 @@ def render(
         _finding(entry, _sources_of(entry.finding, report), painter, width)
         for entry in findings[: len(findings) - len(brief_notes)]
     ]
+    if later_errors:
+        blocks.append(f"Not shown: {counted(later_errors, 'more input error')}. `--verbose` shows them.\n")
     shown, omitted = brief.most_important([entry.finding for entry in brief_notes.values()])
     omitted += [other for note in omitted for other in brief_notes[id(note)].others]
     repeats = Counter(filter(None, map(brief.cause_of, omitted)))

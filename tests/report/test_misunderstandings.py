@@ -8,6 +8,7 @@ import pytest
 
 from momlint.findings import Severity
 from momlint.findings.verdict import Status
+from momlint.model.topology.validation.guessed_keys import CLIENTS_AS_BROKERS
 from tests.support.repositories import check, run, write
 
 pytestmark = pytest.mark.usefixtures("repository")
@@ -59,8 +60,9 @@ def test_a_first_file_gets_a_short_report_that_names_each_unknown_key(name):
     assert len(re.findall(r"(?m)^(error|warning)\[", report)) <= 12
     assert report.count("\n") <= 150
     assert "fields: " not in report
+    report = report_of(text, "--verbose")
     for finding in faults(text):
-        if finding.reason == "unknown-field" and "a design names no clients" not in finding.help:
+        if finding.reason == "unknown-field" and finding.help != CLIENTS_AS_BROKERS:
             assert f"`{finding.phrase.fields['key']}`" in report
 
 
@@ -80,6 +82,21 @@ def test_many_renamed_keys_share_a_block_that_gives_each_new_name():
 
 def test_different_mistakes_keep_their_blocks():
     assert len(blocks_of(design(broker="region: eu, port: 1", link="qos: 1, latency_ms: x", topic="max_hops: x"))) == 5
+
+
+def test_many_settings_of_the_product_share_a_block():
+    (block,) = blocks_of(design(broker="plugins: [x]", link="tool: x", topic="lazy: true"))
+    assert "unknown fields `plugins`, `tool` and `lazy`" in block
+    assert "does not model" in block
+
+
+def test_only_a_verbose_report_shows_very_many_input_errors():
+    text = (FIRST_FILES / "nats-fleet.yaml").read_text()
+    total = len(faults(text))
+    report, verbose = report_of(text), report_of(text, "--verbose")
+    assert report.count("error[") == 10 < verbose.count("error[")
+    assert 10 + sum(map(int, re.findall(r"(\d+) more (?:input error|finding)", report))) == total
+    assert "Not shown" not in verbose
 
 
 def test_a_block_shows_no_secret_of_a_key():

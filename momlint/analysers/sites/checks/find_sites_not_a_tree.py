@@ -55,7 +55,7 @@ def find(case: DesignCase) -> Iterator[Draft]:
             "MOM821",
             root.place.key,
             phrase("second-root", root=root.name, other_root=roots[0].name),
-            help="give all sites but one a `parent`",
+            help="give all sites but one a `parent`; for the regions of a design, give each broker a `site` instead",
             related=[RelatedDraft(roots[0].place.key, "the first root")],
             data={"site": root.name, "root": roots[0].name},
         )

@@ -51,10 +51,10 @@ KIND_WITHOUT_CONFIG: Final = (
 
 # -- what momlint does not model -----------------------------------------------------------------------------
 
-_SETTING = MeantKey(
+UNMODELLED: Final = MeantKey(
     "",
-    "a design does not model such a setting, so remove it or keep it in a comment; to check the brokers' own files, "
-    "name their folder as `deployment`",
+    "a design does not model such a setting, so remove it, unless `momlint schema` has it under another name; to "
+    "check the brokers' own files, name their folder as `deployment`",
 )
 _OFFSETS = MeantKey(
     "",
@@ -179,6 +179,7 @@ _TOLERATE = MeantKey(
 )
 _FAILURES = MeantKey("failures", "count what may fail, as in `failures: {tolerate: {brokers: 1}}`")
 _ROWS = MeantKey("for_each", "repeat the entry with `for_each: sites.csv`, and use a column as `{site}`")
+_COUNT = MeantKey("for_each", 'declare a range of brokers, as in `"shop-{n}": {for_each: {n: 1..9}}`')
 _PRODUCTS = f"unless the product is {joined([f'`{name}`' for name in CLUSTERING], 'or')}, write a cluster as one broker"
 _MEMBERS = '`"eu-{z}": {for_each: {z: [a, b, c]}, cluster: eu, zone: "eu-{z}"}`'
 _CLUSTERS = MeantKey(
@@ -215,7 +216,7 @@ _DURABLE_WORDS = "guaranteed reliable persistent"
 _QUEUE_WORDS = "quorum queue_type x_queue_type type kind replica"
 _LABEL_WORDS = "owner team label description comment note"
 _ROW_WORDS = "row csv inventory loop with_item"
-_FAILOVER_WORDS = "failover standby backup fallback failover_to standby_for dr disaster_recovery"
+_FAILOVER_WORDS = "failover standby backup fallback failover_to standby_for standby_of dr disaster_recovery"
 _DEDUPLICATION_WORDS = "dedup dedupe deduplicate deduplication duplicate_window"
 _EXCHANGE_WORDS = "exchange routing_key binding src_exchange dest_exchange src_exchange_key dest_exchange_key"
 _CLIENT_WORDS = "producer consumer publisher subscriber app application service device client"
@@ -249,7 +250,10 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _REMAPPING: "prefix remap rewrite add strip local_prefix remote_prefix topic_prefix add_prefix",
         _MAPPING: "map mapping rename transform topic_map",
         _EXCHANGE_OF_ENTRY: f"{_EXCHANGE_WORDS} queue src_queue dest_queue",
-        MeantKey("from", _DIRECTION_ADVICE): "direction directed bidirectional duplex one_way two_way both host remote",
+        MeantKey("from", _DIRECTION_ADVICE): "direction directed bidirectional duplex one_way two_way both host remote "
+        "in out",
+        MeantKey("between", "name the ends, as in `between: [leaf, hub]` or `from: a, to: b`"): "leaf hub spoke ends",
+        _OFFSETS: "group",
         _MESH: "mesh full_mesh ring broker node member among cluster",
         _EXCEPTION: "except exclude deny blacklist denylist topics_exclude deny_import deny_export",
         _STANDBY: "standby backup failover fallback",
@@ -261,7 +265,7 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         MeantKey("from"): "source src upstream source_cluster",
         MeantKey("to"): "target destination dest dst downstream target_cluster",
         MeantKey("cost"): "weight",
-        MeantKey("latency_ms"): "delay delay_ms",
+        MeantKey("latency_ms"): "delay delay_ms lag lag_ms",
         MeantKey("max_hops"): "hop hop_limit",
         MeantKey("deduplicated"): _DEDUPLICATION_WORDS,
         # These apply to a filter of the link.
@@ -274,14 +278,15 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
     "brokers": {
         _LABEL: f"{_LABEL_WORDS} name",
         _ROWS: _ROW_WORDS,
-        _ROLE: "role",
+        _ROLE: "role controller",
         _PRODUCT: "product type vendor software technology protocol engine",
         _FAILOVER: _FAILOVER_WORDS,
         _CLIENTS._replace(key=""): f"{_CLIENT_WORDS} connect",
         _LINK_OF_BROKER: "bridge link connects_to upstream remote route gateway federation shovel mirror parent",
         _LEAF: "leaf leafnode hub",
-        _NODES: "node member server instance size cluster_size broker count",
-        _COPIES: "replica replication_factor default_replication_factor",
+        _NODES: "node member server instance size cluster_size broker",
+        _COUNT: "count",
+        _COPIES: "replica replication_factor default_replication_factor min_isr min_insync_replica",
         _STREAMS: "jetstream stream quorum",
         _EXCHANGE_OF_ENTRY: f"{_EXCHANGE_WORDS} queue",
         _DEDUPLICATION: _DEDUPLICATION_WORDS,
@@ -314,12 +319,12 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         MeantKey("subscribers"): "consumer receiver to destination",
         MeantKey("never"): "deny forbid forbidden not_to must_not_reach",
         MeantKey("arrives_as"): "rename renamed as mirrored_as remote_topic",
-        MeantKey("max_latency_ms"): "deadline deadline_ms sla sla_ms latency_ms",
+        MeantKey("max_latency_ms"): "deadline deadline_ms sla sla_ms latency_ms max_lag max_lag_ms",
         MeantKey("topic"): "filter subject",
         MeantKey("except"): "exclude",
     },
     "queues": {MeantKey("consumers", _REPLICAS_ADVICE): _QUEUE_WORDS},
-    "routing": {MeantKey("product"): "kind vendor type broker"},
+    "routing": {MeantKey("product"): "kind vendor type broker", _STREAMS: "jetstream"},
     "failures": {
         _UNPROTECTED: "except exclude excluding exempt ignore skip without unprotected",
         _MACHINES: "node host server worker vm",
@@ -337,10 +342,10 @@ WORDS_ANYWHERE: Final[dict[MeantKey, str]] = {
     _POLICY: "replication_policy replication_policy_class",
     _OFFSETS: "offset checkpoint consumer_group group_id queue_group",
     _GUARANTEE: "qos ack acknowledgement confirm session cleansession clean_start persistence delivery guarantee "
-    "at_least_once at_most_once",
+    "at_least_once at_most_once store_and_forward buffer no_loss lossless",
     _ORDER: "ordered ordering fifo exactly_once transaction transactional",
     _RECOVERY_TIME: "rpo rto",
-    _SETTING: "host hostname vhost port url uri ip endpoint listener bootstrap tls ssl mtls sasl auth authentication "
+    UNMODELLED: "host hostname vhost port url uri ip endpoint listener bootstrap tls ssl mtls sasl auth authentication "
     "user username password credential token account acl permission partition retention retain retained ttl expiry "
     "cleanup compact compression bandwidth throughput rate byte batch prefetch timeout keepalive heartbeat interval "
     "reconnect retry try_private client_id storage memory disk cpu image schema dlq dlx dead_letter priority policy "

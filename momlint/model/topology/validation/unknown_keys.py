@@ -13,6 +13,7 @@ from momlint.model.topology.validation.slots import home_of
 
 #: A key that is valid in another section counts as a misspelling only at this similarity or above.
 _VERY_ALIKE = 0.8
+_SHORT = 3
 #: A part of a key in snake case, kebab case or camel case.
 _PART: Final = re.compile(r"[A-Z]?[a-z0-9]+|[A-Z]+")
 
@@ -40,11 +41,19 @@ def meant_key(path: tuple[str | int, ...], known: Collection[str]) -> MeantKey |
         return whole
     # Take `broker` for a misspelt `brokers`, but do not take a misplaced `recovery` for `delivery`.
     near = nearest(key, known, _VERY_ALIKE) if home_of(key) else nearest(key, known)
+    if near is not None and _is_chance(key, near):
+        near = None
     if near is None or not is_near(key, near, 2):
         for part in _PART.findall(key):
             if of_part := next(_meanings(anywhere, part), None):
                 return of_part
     return None if near is None else MeantKey(near)
+
+
+def _is_chance(key: str, near: str) -> bool:
+    """Return whether a short key lies inside a longer word, as `to` does in `tool`, and not by a typing error."""
+    short, long = sorted((key.lower(), near), key=len)
+    return len(short) <= _SHORT and len(long) > len(short) + 1 and short not in _PART.findall(long)
 
 
 def _meanings(table: Mapping[MeantKey, str], word: str) -> Iterator[MeantKey]:

@@ -10,12 +10,14 @@ from typing import Final, NamedTuple
 from momlint.base.phrasing import fields_of, reason_of
 from momlint.findings import Draft
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, CORE_KEYS, ROUTED_KEYS
-from momlint.model.topology.validation.guessed_keys import BRIDGING_PRODUCT
+from momlint.model.topology.validation.guessed_keys import BRIDGING_PRODUCT, UNMODELLED
 from momlint.model.topology.validation.unknown_keys import UnknownKey
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 
 #: If more keys are valid, the help names only the core keys.
 _MOST_LISTED = 12
+#: If a document has more keys that resemble no valid one, its author lists the product's settings. They share a help.
+_MOST_UNMATCHED = 2
 #: Syntax → the values of the variables in an advice.
 _EXAMPLES: Final = {
     "mqtt": {"filter": "sales/#", "prefix": "eu/", "everything": "#"},
@@ -40,9 +42,12 @@ def explain_unknown_keys(documents: Sequence[ValidatedDocument], *, has_files: b
     """Add the help to each finding about an unknown key. Broker files decide the protocol if no document does."""
     routing = _routing_of(documents, has_files=has_files)
     for checked in documents:
+        unmatched = {place.path[-1] for place, key in checked.unknown_keys.items() if key.meant in (None, UNMODELLED)}
         for index, draft in enumerate(checked.drafts):
             unknown = checked.unknown_keys.get(draft.place)
             if unknown is not None and not draft.help:
+                if unknown.meant is None and len(unmatched) > _MOST_UNMATCHED:
+                    unknown = unknown._replace(meant=UNMODELLED)
                 checked.drafts[index] = _explained(draft, unknown, routing)
 
 
