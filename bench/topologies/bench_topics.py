@@ -11,11 +11,12 @@
 | `colours` | 300 colours to the same outages as groups |
 | `levels` | A service level for each of 100 sites to one for all |
 | `base` | A mistake with `--base` to the sound file without, at `--topics` |
+| `sending` | Prints what it costs to send ten times `--topics` to a worker, for `SENT_ITEM` |
 | `spark` | A warm Spark with two cores to one process, at fifty times `--topics`. It needs an idle machine |
 
 All but `largest` and `spark` run by default. `catalogues` describes the shapes, and `plain_catalogue` the search. Each
-check is `momlint check --no-cache --jobs 1`, with its CPU seconds and peak memory. The time limit of a query counts
-elapsed time, so it is raised unless you pass `--default-limits`. The benchmark fails if a verdict is wrong.
+check is `momlint check --no-cache --jobs 1`, with its CPU seconds and peak memory. It has the default limits.
+The benchmark fails if a verdict is wrong.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ import argparse
 import subprocess
 import sys
 import tempfile
+import time
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import replace
 from pathlib import Path
@@ -36,8 +38,8 @@ from momlint.analysers.bridged.context import SECONDS
 #: The most CPU seconds of a check.
 LIMIT = 900
 LISTS = ("kafka-lists", "rabbit-lists", "mqtt-lists", "nats-lists")
-KAFKA_VARIANTS = ("kafka-prefixes", "kafka-regexes", "kafka-members")
-MEASURES = ("growth", "largest", "plain", "kafka", "colours", "levels", "base", "spark")
+KAFKA_VARIANTS = ("kafka-prefixes", "kafka-regexes", "kafka-members", "kafka-plain")
+MEASURES = ("growth", "largest", "plain", "kafka", "colours", "levels", "base", "sending", "spark")
 
 
 class Benchmark:
@@ -57,8 +59,7 @@ class Benchmark:
 
     def median(self, file: Path, expected: str, *options: str) -> Run:
         """Check a file, and return the run with the median CPU time."""
-        if self.options.default_limits:
-            options = (*options, "--timeout", str(SECONDS))
+        options = (*options, "--timeout", str(SECONDS))
         runs = sorted(check(self.options.checkout, file, LIMIT, *options) for _ in range(self.options.runs))
         run = runs[len(runs) // 2]
         print(f"  {file.parent.name:32} {run.seconds:7.1f} s {run.megabytes:6,.0f} MB  {run.status}", flush=True)
@@ -131,11 +132,35 @@ class Benchmark:
             mistake = self.median(file, "failed", "--base", "HEAD")
             _show(f"{shape}, a mistake with --base to the sound file", mistake, sound)
 
+    def sending(self) -> None:
+        """Time the packing and the loading of a catalogue, as a stage does them."""
+        file = self.file("kafka-lists", self.catalogue(10))
+        with ProcessPoolExecutor(1) as process:
+            seconds = process.submit(_seconds_to_send, file).result()
+        print(f"sending: {seconds * 1e6:.0f} µs for each filter, publication and subscription")
+
     def spark(self) -> None:
         """Run the benchmark `divided` on the largest catalogues."""
         estates = [f"{shape}={self.catalogue(50).topics}" for shape in self.options.shapes or ["kafka-lists"]]
         command = [sys.executable, "-m", "bench.parallel.bench_divided", *estates]
         self.is_right &= subprocess.run(command, cwd=CHECKOUT, check=False).returncode == 0
+
+
+def _seconds_to_send(file: Path) -> float:
+    """Return the CPU seconds to pack and to load one item of a topology."""
+    from momlint.analysers.bridged.model.form import relay_of
+    from momlint.base.access import Access
+    from momlint.run.workers.frames import packed, unpacked
+    from momlint.source.collector import collector_paused
+    from momlint.units.opening import open_bytes
+
+    with collector_paused():
+        (loaded,) = open_bytes(file.read_bytes(), str(file), Access.of(str(file))).topologies
+        assert loaded.topology is not None
+        relay = relay_of(loaded.topology)
+        started = time.process_time()
+        unpacked(packed(relay))
+        return (time.process_time() - started) / relay.item_count
 
 
 def _show(name: str, run: Run, other: Run) -> None:
@@ -150,7 +175,6 @@ def main() -> int:
     parser.add_argument("--shapes", nargs="+", choices=SHAPES, metavar="SHAPE")
     parser.add_argument("--topics", type=int, default=1000, help="the topics of the smallest catalogue")
     parser.add_argument("--runs", type=int, default=1, help="the runs of each check, of which the median counts")
-    parser.add_argument("--default-limits", action="store_true", help="keep the default time limit of a query")
     parser.add_argument("--checkout", type=Path, default=CHECKOUT, help="the version of momlint to time")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="a folder for the estates")
     options = parser.parse_args()

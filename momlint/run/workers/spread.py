@@ -81,8 +81,9 @@ SWEEP_ENTRY = 0.6e-6
 _BLOCKS_PER_WORKER = 4
 #: Copying the topology and merging the topic classes cost so much that fewer workers save no time.
 _WORKERS_FOR_PUBLICATIONS = 4
-#: CPU seconds to pack a bridged topology and to load it on a worker, for each filter, publication and subscription.
-SENT_ITEM = 40e-6
+#: CPU seconds to pack and load a bridged topology, per filter, publication and subscription
+#: (bench/topologies/bench_topics.py).
+SENT_ITEM = 20e-6
 
 
 class Parts:
@@ -127,7 +128,7 @@ class Parts:
         """Return whether workers save more of a query's `seconds` than it costs to send them a bridged topology."""
         if not self._least:
             return True
-        sending = relay.item_count * SENT_ITEM
+        sending = 2 * relay.item_count * SENT_ITEM  # The rest of the job and its results travel too.
         if seconds < max(self._least, sending):
             return False
         return seconds * (1 - 1 / self._least_parts(seconds)) > sending

@@ -167,7 +167,7 @@ class Sampler:
 
 def _prefix_at(relay: Relay, requirement: Requirement, broker: int, *, publishing: bool) -> Tokens:
     """Return a prefix of the topics that a broker publishes, or that satisfy it as a subscriber."""
-    if relay.topology.syntax == "kafka":
+    if relay.topology.syntax == "kafka" and not requirement.published(relay, broker).is_topic:
         return relay.prefixes[broker]
     arriving = None if publishing else requirement.arriving(relay, broker)
     return prefix_of(arriving or requirement.published(relay, broker))

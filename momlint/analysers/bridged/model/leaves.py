@@ -31,6 +31,8 @@ from momlint.analysers.bridged.model.traits import arc_traits, broker_traits, ch
 
 #: A broker with more arcs than this counts as no edge, because the test compares its arcs in pairs.
 _MAX_ARCS = 16
+#: If more filters of a link may give a topic its name, twins must agree in the whole list.
+_MAX_PREFIXES = 16
 _Key = TypeVar("_Key", bound=Hashable)
 #: Returns the filters of an arc that matter for a question.
 Relevant: TypeAlias = Callable[[Arc], Iterable[ArcFilter]]
@@ -314,9 +316,12 @@ def _meeting(relay: Relay, leaf: int, prefix: Tokens, *, publishing: bool) -> Re
         if (arc.tail == leaf) != publishing:
             return ()
         lists = relay.filter_lists
-        prefixes = [prefix]
+        prefixes = {prefix}
         if not publishing:
-            prefixes = [prefix_of(arc.entries[position].pattern) for position in lists.giving(arc.entries, prefix)]
+            giving = (arc.entries[position] for position in lists.giving(arc.entries, prefix))
+            prefixes = {prefix_of(entry.pattern) for entry in giving if not entry.deny}
+        if len(prefixes) > _MAX_PREFIXES:
+            return arc.entries
         positions = set[int]().union(*(lists.along(arc.entries, other) for other in prefixes))
         return [arc.entries[position] for position in sorted(positions)]
 

@@ -18,7 +18,8 @@ from functools import partial, reduce
 from operator import or_
 from typing import NamedTuple, Protocol, TypeAlias
 
-from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, whole
+from momlint.analysers.bridged.matching.automata import floating
+from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, exactly, whole
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, overlap, prefix_of
 from momlint.analysers.bridged.search.arrivals import Arrivals, bit_set
@@ -93,6 +94,10 @@ class PublicationCoverage:
         self._senders = PrefixIndex()
         self._publications = self._index_publications()
         self._published = PrefixIndex(prefix_of(publication.pattern) for publication in self._publications)
+        if (single_topics := self._single_topics()) is not None:
+            for topic_class in self._splitter.split(-1, single_topics, self._senders.along):
+                self._add(topic_class)
+            return
         classes = self._splitter.split(-1, [Constrained((), ())], self._senders.along)
         first, parts = next(classes), None
         if spread is not None:
@@ -111,6 +116,16 @@ class PublicationCoverage:
         """Omit the caches of the first class, which a `part` does not need."""
         splitter = Classes(self._relay, self.scope)
         return {**vars(self), "_splitter": splitter, "_sets": splitter.sets}
+
+    def _single_topics(self) -> list[Constrained] | None:
+        """Return the published topics, if each is a single one and floating filters would split all others apart."""
+        patterns = dict.fromkeys(publication.pattern for publication in self._publications)
+        if not all(pattern.is_topic for pattern in patterns):
+            return None
+        if not (self._relay.floating_subscriptions or floating(entry.pattern for entry in self.scope.entries())):
+            return None
+        topics = dict.fromkeys(pattern.prefix for pattern in patterns)
+        return [Constrained((whole(exactly(topic)),), ()) for topic in topics]
 
     def _clear(self) -> None:
         self.heard: dict[Pattern, int] = defaultdict(int)

@@ -1,6 +1,7 @@
 """Defines the brokers and links of the topology file format as pydantic models."""
 
 # pydantic reads annotations at run time; `from __future__ import annotations` would add an `eval` pass.
+from functools import lru_cache
 from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeAlias
 
 from pydantic import (
@@ -107,7 +108,9 @@ class FilterEntry(Model):
     )
 
 
+@lru_cache(maxsize=100_000)
 def _filter_entry(text: str) -> FilterEntry:
+    """Return the entry of a plain filter. The links that list one topic share it, and nothing changes it."""
     return FilterEntry.model_construct(filter=text)
 
 

@@ -49,6 +49,7 @@ def link_flows(linker: Linker, mirrors: Sequence[Broker]) -> tuple[Names, set[st
     if once:
         _report_merged_connectors(flows)
     required_topics = _required_topics(linker)
+    has_wildcard = any("*" in topic for topic in required_topics)
     heartbeat_topics = [topic for topic in required_topics if "heartbeats" in topic]
     for linked in flows:
         linked.route = _with_required_heartbeats(linked.flow, heartbeat_topics)
@@ -58,7 +59,9 @@ def link_flows(linker: Linker, mirrors: Sequence[Broker]) -> tuple[Names, set[st
         broker.routes.clear()
     for linked in flows:
         if linked.runs:
-            linked.broker.routes.append(linked.route._replace(selector=_own_denials(linked, required_topics)))
+            linked.broker.routes.append(
+                linked.route._replace(selector=_own_denials(linked, required_topics, has_wildcard))
+            )
     _report_twin_sites(linker.brokers)
     return names, {linked.target for linked in flows}
 
@@ -133,12 +136,11 @@ def _skipped_topics(flow: MirrorFlow, separator: str, required_topics: Sequence[
         yield Filter(pattern, "", "", flow.route.at, denied=True)
 
 
-def _own_denials(linked: _LinkedFlow, required_topics: Sequence[str]) -> LinkSelector | None:
+def _own_denials(linked: _LinkedFlow, required_topics: Sequence[str], has_wildcard: bool) -> LinkSelector | None:
     """Explain the filters with which MirrorMaker itself skips topics, if a topology requires any topic."""
     flow = linked.flow
     written = {entry.pattern for entry in flow.route.filters if entry.denied and not entry.is_built_in}
     denied = {entry.pattern for entry in linked.route.filters if entry.denied} - written
-    has_wildcard = "*" in "".join(required_topics)
     if not has_wildcard:
         # A `topics.exclude` may repeat a default. The user can then edit that entry.
         denied -= {entry.pattern for entry in flow.route.filters if _repeats_default(entry, flow)}
