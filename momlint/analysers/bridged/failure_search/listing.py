@@ -19,10 +19,15 @@ from momlint.model.topology.resolved import Tolerate
 LIST_FROM = 16
 
 
+def is_hard_for_solver(outcomes: Outcomes) -> bool:
+    """Return whether a topology has so many picks or unprotected brokers that a query about its failures is slow."""
+    return max(len(outcomes.ways.choices), len(outcomes.relay.topology.unprotected)) > LIST_FROM
+
+
 def listed_failures(outcomes: Outcomes, criteria: SuspectCriteria) -> Iterator[Scenario] | None:
     """Return the failures that can meet some criteria, or None if a solver should select among them."""
     relay, topology = outcomes.relay, outcomes.relay.topology
-    if outcomes.engine == "smt" or max(len(outcomes.ways.choices), len(topology.unprotected)) <= LIST_FROM:
+    if outcomes.engine == "smt" or not is_hard_for_solver(outcomes):
         return None
     # A client may move to a leaf, and its routes are then no longer those of the leaf.
     has_clients = any(topic.clients for topic in topology.topics)

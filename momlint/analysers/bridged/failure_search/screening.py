@@ -5,13 +5,16 @@ and duplicates. A subject is *at risk* if the solver finds a failure for it.
 
 A *task* asks about some subjects of one kind, in one share of the failures. One process runs one task for each kind.
 Workers run more and smaller tasks. The subjects at risk are the same, because they do not depend on the division.
+
+The screening of colours tolerates the loss of one group, with a group for each colour. It also asks which of the groups
+put a subject at risk.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from typing import Literal, NamedTuple, Protocol, TypeAlias, TypeVar
 
@@ -64,13 +67,15 @@ class Risks:
     """The answer to some tasks. Requirements are positions in the criteria.
 
     `kinds` holds the kinds with a subject at risk. `overdue` has the requirements that exceeded their time limit, with
-    that limit. If the solver `has_given_up` on a subject, it is at risk.
+    that limit. If the solver `has_given_up` on a subject, it is at risk. A screening `by_group` also fills `groups`.
     """
 
     kinds: set[str] = field(default_factory=set)
     requirements: set[int] = field(default_factory=set)
     overdue: dict[int, float] = field(default_factory=dict)
     has_given_up: bool = False
+    #: Each kind, with the index of each group whose failure may affect a subject of that kind.
+    groups: set[tuple[SubjectKind, int]] = field(default_factory=set)
 
     def add(self, other: Risks) -> None:
         """Add the answer to another task."""
@@ -78,6 +83,7 @@ class Risks:
         self.requirements |= other.requirements
         self.overdue |= other.overdue
         self.has_given_up |= other.has_given_up
+        self.groups |= other.groups
 
 
 class ScreeningSpread(Protocol):
@@ -89,11 +95,14 @@ class ScreeningSpread(Protocol):
 
 
 class Screening:
-    """The subjects of some criteria. `model` describes their failures."""
+    """The subjects of some criteria. `model` describes their failures. With `by_group`, each is a single group."""
 
-    def __init__(self, outcomes: Outcomes, criteria: SuspectCriteria, model: FailureModel) -> None:
+    def __init__(
+        self, outcomes: Outcomes, criteria: SuspectCriteria, model: FailureModel, *, by_group: bool = False
+    ) -> None:
         self._outcomes = outcomes
         self._criteria = criteria
+        self._by_group = by_group
         #: The large groups of alike requirements, by the position of their first.
         self._groups = _large_groups(outcomes, criteria.requirements, model)
         grouped = {position for group in self._groups.values() for position in group}
@@ -150,19 +159,24 @@ class Screening:
             risks = limits.attempt(partial(self._solve, task), key)
         except (TooLarge, GaveUp):
             if len(task.subjects) == 1:
-                return Risks({task.kind}, {*positions}, has_given_up=True)
+                return replace(self._unanswered(task), requirements={*positions}, has_given_up=True)
             risks = None
         if risks is not None:
             return risks
         if key is not None:
             return Risks(overdue={positions[0]: limits.overdue[key]})
         if not positions:
-            return Risks({task.kind})  # The search for suspects reaches the limit again, and reports it.
+            return self._unanswered(task)  # The search for suspects reaches the limit again, and reports it.
         risks = Risks()
         subjects = task.subjects if len(task.subjects) > 1 else [[position] for position in positions]
         for subject in subjects:
             risks.add(self._answer(task._replace(subjects=[subject]), limits))
         return risks
+
+    def _unanswered(self, task: ScreeningTask) -> Risks:
+        """Return the kind of a task as at risk in every failure."""
+        group_count = len(self._outcomes.relay.topology.groups) if self._by_group else 0
+        return Risks({task.kind}, groups={(task.kind, group) for group in range(group_count)})
 
     def _solve(self, task: ScreeningTask) -> Risks:
         """Ask the solver about a task. Raises `TooLarge` or `GaveUp`."""
@@ -172,7 +186,7 @@ class Screening:
         if not _share_of(task, model):
             return Risks()
         if task.kind == "faults":
-            return Risks({task.kind} if self._may_have_faults(task, model) else set())
+            return self._faults(task, model)
         goals = Goals(Graphs(model), with_cuts=criteria.with_cuts)
         if criteria.normal is not None:
             goals.add_requirements(requirements, criteria.normal)
@@ -184,10 +198,23 @@ class Screening:
         risks, names = Risks(), [*needs]
         subjects = [subject_of[goal.key] for goal in goals.names]
         while (witness := session.find()) is not None:
-            risks.kinds.add(task.kind)
-            risks.requirements.update(position for number in witness.true(names) for position in subjects[number])
+            at_risk = witness.true(names)
+            if not risks.kinds:
+                risks = self._failing(task, model, session)
+            risks.requirements.update(position for number in at_risk for position in subjects[number])
             settled = (name for name, subject in zip(names, subjects, strict=True) if subject[0] in risks.requirements)
             session.require(Every([*map(No, settled)]))
+        return risks
+
+    def _failing(self, task: ScreeningTask, model: FailureModel, session: SolverSession) -> Risks:
+        """Return the kind of a task whose query has a witness, and the groups that are witnesses."""
+        risks = Risks({task.kind})
+        if self._by_group:
+            share = _share_of(task, model)
+            for unit, fails in [*model.variables.items()][share.start : share.stop]:
+                assert unit.group is not None
+                if session.find(fails) is not None:
+                    risks.groups.add((task.kind, unit.group))
         return risks
 
     def _model(self, outlined: Sequence[Requirement] | None) -> FailureModel:
@@ -204,25 +231,32 @@ class Screening:
 
         return FailureModel(outcomes.relay, is_spared)
 
-    def _may_have_faults(self, task: ScreeningTask, model: FailureModel) -> bool:
-        """Return whether a failure may add a loop or duplicate. Topic classes are needed only if the ports show one."""
+    def _faults(self, task: ScreeningTask, model: FailureModel) -> Risks:
+        """Ask whether a failure may add a loop or duplicate. Topic classes are needed only if the ports show one."""
         known = self._criteria.known
         assert known is not None
         query = ToleranceQuery(model, faults_need=model.conditions.every((moves_anything(model), model.first_picks)))
         if query.faults_need == NEVER:
-            return False
+            return Risks()
 
-        def has_fault() -> bool:
+        def load() -> SolverSession:
             session = self._open(task, query)
             if facts := [*known.facts(query)]:
                 session.require(Every(facts))
-            return session.find() is not None
+            return session
 
         add_port_faults(query)
+        if not query.copies:
+            return Risks()
         # Only a class shows which copies belong to a known loop.
-        if not query.copies or not (known.looping or has_fault()):
-            return False
-        return not (self._criteria.refines_faults and refine_faults(query)) or has_fault()
+        session = None if known.looping else load()
+        if session is not None and session.find() is None:
+            return Risks()
+        if self._criteria.refines_faults and refine_faults(query):
+            session = load()
+            if session.find() is None:
+                return Risks()
+        return self._unanswered(task) if session is None else self._failing(task, model, session)
 
     def _open(self, task: ScreeningTask, query: ToleranceQuery) -> SolverSession:
         """Load a query, and restrict it to the failures whose first unit is in the share of a task."""

@@ -3,6 +3,8 @@
 The *base* of a colour is its failures without those of the leaves that nothing takes over (see `leaves`). No other
 broker's message depends on such a leaf, and its failure only removes links and required routes. So a colour has no
 loop, duplicate or violation that its base lacks. The colours of a fleet have few bases, such as one for each hub.
+
+If many colours or bases remain, the solver selects those that need a search (see `screened_colours`).
 """
 
 from __future__ import annotations
@@ -13,11 +15,13 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Literal, NamedTuple, TypeAlias
 
-from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
+from momlint.analysers.bridged.failure_search.queries import Faults, SuspectCriteria
+from momlint.analysers.bridged.failure_search.screening import ScreeningSpread
 from momlint.analysers.bridged.fault_tolerance.exemptions import Exempt, RequiredRoutes, ScenarioExemptions
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
 from momlint.analysers.bridged.fault_tolerance.previews import counting_apart
 from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
+from momlint.analysers.bridged.fault_tolerance.screened_colours import ScreenedColour, screen_colours
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -83,9 +87,21 @@ class Bases:
         self._kept = 0
         #: The base that was checked last. Its checks share the topology that it leaves, and its chains of links.
         self._latest: tuple[_Base, RequiredPublishers] | None = None
+        self._screened: dict[str, ScreenedColour] = {}
+
+    def screen(self, known: Faults | None, spread: ScreeningSpread | None) -> None:
+        """Let the solver rule out what it can in all colours at once. `known` is as in `SuspectCriteria`."""
+        bases = []
+        for colour in self._colours:
+            base = self._base_of(colour)
+            bases.append(colour if base is None else replace(colour, failed=base.failed))
+        self._screened = screen_colours(self._outcomes, bases, self._survival, known, spread)
 
     def faults(self, scenario: Scenario) -> list[Draft]:
         """Return the result of `Failovers.faults`."""
+        screened = self._screening_of(scenario)
+        if screened is not None:
+            return self._failovers.faults(scenario) if screened.may_add_faults else []
         base = self._base_of(scenario)
         if base is not None and not self._ask(base, scenario, "faults"):
             return []
@@ -94,10 +110,18 @@ class Bases:
     def in_colour(self, scenario: Scenario) -> list[Draft]:
         """Return the result of `Survival.in_colour`."""
         base = self._base_of(scenario)
-        if base is None or self._ask(base, scenario, "violations"):
+        screened = self._screening_of(scenario)
+        if screened is not None:
+            at_risk = screened.at_risk(self._outcomes, scenario)
+            if base is None or at_risk or self._survival.moves_to_forbidden(scenario):
+                return self._survival.in_colour(scenario, at_risk)
+        elif base is None or self._ask(base, scenario, "violations"):
             return self._survival.in_colour(scenario)
         self._outcomes.applied["shared bases"] += 1
         return self._survival.in_harmless_colour(scenario, *self._exempt(base, scenario))
+
+    def _screening_of(self, scenario: Scenario) -> ScreenedColour | None:
+        return None if scenario.colour is None else self._screened.get(scenario.colour.name)
 
     def _base_of(self, scenario: Scenario) -> _Base | None:
         return None if scenario.colour is None else self._by_colour.get(scenario.colour.name)

@@ -129,6 +129,7 @@ class Failures:
 
         The colours are checked here until their speed shows that `spread` is worthwhile.
         """
+        self._bases.screen(self._known_faults, spread)
         started = time.process_time()
         previews: dict[int, ScenarioPreview | None] = {}
         self._pending = self.colours

@@ -16,7 +16,7 @@ from momlint.analysers.bridged.lowering.listing import RequirementList
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.model.topology.forbidden import NO_BROKERS
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.resolved import Tolerate, Topology
 from momlint.model.topology.service_levels import ServiceLevel, has_service_levels, service_levels
 
 
@@ -65,9 +65,16 @@ def _of_level(outcomes: Outcomes, listed: RequirementList, level: ServiceLevel, 
         elif requirement.subscribers:
             required.append(only_delivering(requirement))
     sources = {number: brokers for number, brokers in listed.sources.items() if relay.wanted[number].entry in keys}
+    own = under_failures(outcomes, replace(relay.topology, tolerate=level.tolerate))
+    own.entries = keys
+    own.listed = replace(listed, required=required, sources=sources)
+    return own
+
+
+def under_failures(outcomes: Outcomes, topology: Topology) -> Outcomes:
+    """Return the searches of a topology that differs only in ``tolerate`` and its groups. They share their indexes."""
     own = copy.copy(outcomes)
-    own.relay = replace(relay, topology=replace(relay.topology, tolerate=level.tolerate))
-    own.entries, own.listed = keys, replace(listed, required=required, sources=sources)
+    own.relay = replace(outcomes.relay, topology=topology)
     own.spread, own.pruner, own.outlines = outcomes.spread, outcomes.pruner, outcomes.outlines
     own.ways = Ways(own.relay)  # They depend on the unprotected brokers.
     return own

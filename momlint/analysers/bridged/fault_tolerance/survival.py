@@ -155,13 +155,14 @@ class Survival:
         for group in groups:
             self._outcomes.limits.extend(group[0].topic.name, (other.topic.name for other in group))
 
-    def in_colour(self, scenario: Scenario) -> list[Draft]:
-        """Return the findings of a colour. Raises `TooLarge` or `ReplayError`."""
+    def in_colour(self, scenario: Scenario, at_risk: Sequence[Requirement] | None = None) -> list[Draft]:
+        """Return the findings of a colour. It can violate only those `at_risk`. Raises `TooLarge` or `ReplayError`."""
         if not self.requirements and not self._subscription_routes:
             return []
         connected = RequiredPublishers(scenario, self.requirements)
         exempt = connected.exemptions.count(self.all_routes)
-        drafts = requirement_drafts(self._violations(scenario, self.requirements, connected))
+        requirements = self.requirements if at_risk is None else at_risk
+        drafts = requirement_drafts(self._violations(scenario, requirements, connected))
         return self._colour_findings(scenario, drafts, connected.exemptions, exempt)
 
     def may_violate(self, connected: RequiredPublishers) -> bool:
@@ -171,7 +172,7 @@ class Survival:
         try:
             first = self._check(scenario, requirements, connected)
             verdict = self._in_every_way(scenario, first, requirements, connected)
-            return bool(verdict.violated or self.undecided or any(self._forbidden_moves(scenario)))
+            return bool(verdict.violated or self.undecided or self.moves_to_forbidden(scenario))
         finally:
             self.undecided = earlier
 
@@ -354,6 +355,10 @@ class Survival:
             if new := publishers & ~broken.get((self._by_key[key].label, subscriber), 0):
                 remaining[key, subscriber] = new
         return remaining
+
+    def moves_to_forbidden(self, scenario: Scenario) -> bool:
+        """Return whether ``takeover`` moves a publisher to a forbidden broker."""
+        return any(self._forbidden_moves(scenario))
 
     def _forbidden_takeovers(self, scenario: Scenario) -> Iterator[Draft]:
         """Yield MOM819 for each publisher that ``takeover`` moves to a forbidden broker."""

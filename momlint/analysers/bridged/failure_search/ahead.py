@@ -1,0 +1,37 @@
+"""Screens the failures of many checks at once, such as those of all colours, before any of these checks runs.
+
+Such a screening only spares work. If it is impossible or reaches a limit, each check runs in full.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+
+from momlint.analysers.bridged.failure_search.listing import is_hard_for_solver
+from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
+from momlint.analysers.bridged.failure_search.screening import Risks, Screening, ScreeningSpread
+from momlint.analysers.bridged.failure_search.smt_failures import FailureModel
+from momlint.analysers.bridged.failure_search.suspects import are_few
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+
+
+def screen_ahead(
+    outcomes: Outcomes, criteria: SuspectCriteria, spread: ScreeningSpread | None, *, by_group: bool = False
+) -> Risks | None:
+    """Return the subjects at risk, or None if the solver does not suit the topology or exceeds the time limit.
+
+    `outcomes` must be a copy that no check uses, because it gets time limits of its own.
+    """
+    relay = outcomes.relay
+    if outcomes.engine != "auto" or relay.has_choices or not FailureModel.covers(relay):
+        return None
+    if are_few(outcomes) or is_hard_for_solver(outcomes) or outcomes.fails_with_loop or outcomes.limits.overdue:
+        return None
+    outcomes.limits = outcomes.limits.copy()
+
+    def screen() -> Risks:
+        model = FailureModel(relay, partial(criteria.is_spared, outcomes))
+        return Screening(outcomes, criteria, model, by_group=by_group).risks(spread)
+
+    risks = outcomes.limits.attempt(screen)
+    return None if outcomes.limits.overdue else risks
