@@ -36,6 +36,8 @@ LEVEL_RULES: Final = frozenset(
 #: Those of them that report a loop after a tie, over an uplink or after a failover. They also search the whole topology
 #: for loops, because no message may circle in the failure of any level.
 LOOP_RULES: Final = frozenset({"MOM307", "MOM308", "MOM409"})
+#: From this many levels, they share one search for single points of failure.
+MANY_LEVELS = 4
 
 
 def contexts_of(
@@ -60,6 +62,10 @@ def contexts_of(
             context = _TableContext(alone, whole) if has_tables else _context(alone, ask, request, is_large=is_large)
             context.other_clients = clients - _clients_of(level.topics)
             levels.append((level, context))
+    alike = [context for _, context in levels if context.topology.unprotected == topology.unprotected]
+    if len(alike) >= MANY_LEVELS:
+        for context in alike:
+            context.of_all_levels = whole
     return whole, levels
 
 

@@ -58,6 +58,8 @@ class CheckContext(EngineResults):
         self.has_failover_cuts = False
         #: The brokers whose clients all belong to other service levels.
         self.other_clients: Set[int] = frozenset()
+        #: For one of many service levels, the context that finds the single points of failure of all at once.
+        self.of_all_levels: CheckContext | None = None
         #: What the checks have left out of their claims.
         self.not_covered: set[Limit] = set()
         #: Returns whether a rule is checked.
@@ -204,7 +206,7 @@ class CheckContext(EngineResults):
         """Return the analysis of which pairs each failure disconnects."""
         from momlint.analysers.routed.diagnosis.failure_impact import FailureImpact
 
-        return FailureImpact(self)
+        return FailureImpact(self, None if self.of_all_levels is None else self.of_all_levels.cutting)
 
     @cached_property
     def exemptions(self) -> RoutedExemptions:

@@ -17,6 +17,7 @@ import numpy as np
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists
 from momlint.analysers.routed.overlay.dead_ends import pairs_by_only_link, with_dead_ends_as_leaves
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_alone, cut_pairs
+from momlint.analysers.routed.overlay.ragged import among
 from momlint.analysers.routed.overlay.unprotected import UnprotectedEnds, pairs_at
 from momlint.analysers.routed.questions.failures import Cut, Survey
 from momlint.base.errors import ReplayError
@@ -34,10 +35,14 @@ _TOGETHER, _CACHED_PAIRS = 64, 1 << 24
 
 
 class FailureImpact:
-    """Computes and caches the pairs that each failed link, broker or group disconnects."""
+    """Computes and caches the pairs that each failed link, broker or group disconnects.
 
-    def __init__(self, context: EngineResults) -> None:
+    For a service level, `whole` may be the impact on the pairs of all levels, with the same unprotected brokers.
+    """
+
+    def __init__(self, context: EngineResults, whole: FailureImpact | None = None) -> None:
         self.context = context
+        self._whole = whole
         self.elements = Elements.of(context.topology)
         self._alone: dict[int, NDArray[np.bool_]] = {}
 
@@ -50,7 +55,12 @@ class FailureImpact:
     @cached_property
     def survey(self) -> Survey:
         """Return the single points of failure; empty if the query is undecided."""
-        overlay, asked = with_dead_ends_as_leaves(self.context.overlay), range(len(self.elements))
+        asked: Sequence[int] = range(len(self.elements))
+        if self._whole is not None:
+            asked = self._whole.cutting_any(self.context.needs.pairs)
+            if not asked:
+                return ()
+        overlay = with_dead_ends_as_leaves(self.context.overlay)
         if not self.protected.all():
             sources, dests = overlay.pair_source[self.protected], overlay.pair_dest[self.protected]
             overlay = replace(overlay, pair_source=sources, pair_dest=dests)
@@ -60,6 +70,12 @@ class FailureImpact:
     def cutting(self) -> dict[int, Cut]:
         """Return the single points of failure, keyed by element."""
         return {cut.element: cut for cut in self.survey}
+
+    def cutting_any(self, pairs: NDArray[np.int64]) -> list[int]:
+        """Return the single points of failure of some required pairs, given as sorted keys."""
+        overlay = self.context.overlay
+        positions = np.flatnonzero(among(overlay.keys.pair(overlay.pair_source, overlay.pair_dest), pairs))
+        return [element for element in self.cutting if self.pairs((element,))[positions].any()]
 
     # -- names and source locations ----------------------------------------------------------------------------------
 

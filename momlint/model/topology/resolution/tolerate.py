@@ -58,9 +58,8 @@ def resolve_tolerate(
     if any(entry.zones for entry in entries):
         sites += labelled_groups(context, brokers.declared, clusters, "zone")
     numbers = _GroupNumbers(range(groups), range(groups, first_zone), range(first_zone, groups + len(sites)))
-    resolved = {
-        place: _requirement(context, brokers, cases, place, numbers, clusters) for place, cases in written.items()
-    }
+    limits = _BrokerLimits(context, brokers, clusters)
+    resolved = {place: _requirement(context, brokers, cases, place, numbers, limits) for place, cases in written.items()}
     combined = _with_domains(context, union_of([*resolved.values()]) if resolved else None)
     has_unprotected = any(model.failures and model.failures.unprotected for _, model in context.models)
     if has_unprotected or "failures.unprotected" in context.incomplete:
@@ -125,7 +124,7 @@ def _requirement(
     written: _Cases,
     place: Place,
     numbers: _GroupNumbers,
-    clusters: Sequence[Cluster],
+    limits: _BrokerLimits,
 ) -> Tolerate:
     """Resolve the ``tolerate`` at `place`. If no broker has a ``zone``, ``zones`` counts those of Kubernetes."""
     declared, sites, zones = numbers
@@ -139,7 +138,7 @@ def _requirement(
                 key_places.setdefault(key, Place(place.document, (*path, key), "key"))
         case = ToleratedCase(
             FailureLimit("link", entry.links),
-            _broker_limit(context, brokers, entry, Place(place.document, (*path, "among"), "key"), clusters),
+            limits.of(entry, Place(place.document, (*path, "among"), "key")),
             FailureLimit("group", entry.groups, frozenset(declared) if sites or zones else None),
             FailureLimit("site", entry.sites, frozenset(sites)),
         )
@@ -173,6 +172,28 @@ def _requirement(
         key_places=key_places,
         case_places=cases,
     )
+
+
+class _BrokerLimits:
+    """Resolves each list of ``among`` once. All the topics that one entry expands to may share it."""
+
+    def __init__(self, context: ResolutionContext, brokers: BrokerResolver, clusters: Sequence[Cluster]) -> None:
+        self._context = context
+        self._brokers = brokers
+        self._clusters = clusters
+        #: The results, by the identity of the list and the value of ``brokers``.
+        self._known: dict[tuple[int, int], FailureLimit] = {}
+
+    def of(self, entry: TolerateEntry, place: Place) -> FailureLimit:
+        """Resolve ``brokers`` and the ``among`` at `place`."""
+        key = id(entry.among), entry.brokers
+        if key in self._known:
+            return self._known[key]
+        findings = len(self._context.drafts)
+        limit = _broker_limit(self._context, self._brokers, entry, place, self._clusters)
+        if len(self._context.drafts) == findings:  # Each use of a wrong list gets its own finding.
+            self._known[key] = limit
+        return limit
 
 
 def _broker_limit(

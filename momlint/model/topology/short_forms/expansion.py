@@ -113,6 +113,8 @@ class Expansion:
         self._row: Row | None = None
         #: Each selector that matches nothing, with the values of its variables and its finding.
         self.unmatched: list[tuple[str, Bindings, Draft]] = []
+        #: The brokers of each ``among`` and their source indices, by its path and the values of its variables.
+        self.selected_among: dict[tuple[Path, tuple[str | None, ...]], tuple[list[str], list[int]]] = {}
 
     @contextmanager
     def in_row(self, row: Row | None) -> Iterator[None]:

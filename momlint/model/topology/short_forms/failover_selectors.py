@@ -14,7 +14,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Place
 from momlint.model.topology.sections.failures_model import selects_among, tolerated_cases
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
-from momlint.model.topology.short_forms.expansion import Expansion
+from momlint.model.topology.short_forms.expansion import Expansion, variables_in
 from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.takeover import ROLES, target_names
 from momlint.model.topology.validation.validate import Path, changed
@@ -70,7 +70,7 @@ def with_selected_among(
 ) -> tuple[Tolerated, bool]:
     """Return the ``tolerate`` at `written` with brokers in each ``among``, and whether each selector has matched.
 
-    The result belongs at `path`.
+    The result belongs at `path`. The matches of an entry share a list if its selectors use the same values.
     """
     cases: list[ToleratedWord | TolerateEntry] = []
     is_whole = True
@@ -79,10 +79,16 @@ def with_selected_among(
             cases.append(case)
             continue
         among = (*written, *steps, "among")
-        selected = failover_targets(expansion, case.among, None, [bindings], among)
-        is_whole = is_whole and selected is not None
-        expansion.set_positions((*path, *steps, "among"), list((selected or {}).values()), among)
-        cases.append(changed(case, among=list(selected or ())))
+        key = among, tuple(map(bindings.get, variables_in(case.among)))
+        if key not in expansion.selected_among:
+            selected = failover_targets(expansion, case.among, None, [bindings], among)
+            if selected is None:
+                is_whole = False
+            else:
+                expansion.selected_among[key] = list(selected), list(selected.values())
+        names, positions = expansion.selected_among.get(key, ([], []))
+        expansion.set_positions((*path, *steps, "among"), positions, among)
+        cases.append(changed(case, among=names))
     return cases if isinstance(tolerate, list) else cases[0], is_whole
 
 
