@@ -33,6 +33,7 @@ THRESHOLDS = {
     f"{_BRIDGED}.fault_tolerance.sampling.MANY_AFFECTED": 1,
     f"{_BRIDGED}.fault_tolerance.sampling.SMALLEST_BATCH": 1,
     f"{_BRIDGED}.fault_tolerance.screened_colours.SCREEN_FROM": 0,
+    f"{_BRIDGED}.fault_tolerance.screened_levels.MANY_LEVELS": 0,
     f"{_BRIDGED}.fault_tolerance.single_failures.SHARE_FROM": 0,
     f"{_BRIDGED}.fault_tolerance.survival.PRUNE_FROM": 0,
     f"{_BRIDGED}.fault_tolerance.survival.SAMPLE_FROM": 0,

@@ -36,7 +36,7 @@ LEVEL_RULES: Final = frozenset(
 #: Those of them that report a loop after a tie, over an uplink or after a failover. They also search the whole topology
 #: for loops, because no message may circle in the failure of any level.
 LOOP_RULES: Final = frozenset({"MOM307", "MOM308", "MOM409"})
-#: From this many levels, they share one search for single points of failure.
+#: From this many levels, they share the queries about paths, single points of failure and the proof of delivery.
 MANY_LEVELS = 4
 
 

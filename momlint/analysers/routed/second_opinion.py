@@ -7,6 +7,7 @@ reveal a bug in healing, failover or a reduction.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence, Set
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.routed.accounting import needed_rules
@@ -15,6 +16,7 @@ from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.analysers.routed.recovery.implied import selects_failures
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Credit, Property, SolverCheck, Trusted
+from momlint.model.topology.service_levels import pooled
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.diagnosis.context import CheckContext
@@ -31,7 +33,7 @@ def confirm_delivery(levels: Sequence[CheckContext], silent: Set[str]) -> None:
     trusted = [work for context in levels for work in _work_in_overlay(context)]
     if not trusted or all(credit.solver is SolverCheck.NONE for credit in ask.credits.values()):
         return
-    is_derived = all(_is_proved(context, silent) for context in levels) and all(map(_derives_delivery, levels))
+    is_derived = all(_is_proved(context, silent) for context in levels) and _derives_all(levels)
     for name, credit in ask.credits.items():
         if name in _DELIVERY and not is_derived:
             ask.credits[name] = credit.trusting(*trusted)
@@ -76,6 +78,33 @@ def _is_proved(context: CheckContext, silent: Set[str]) -> bool:
     if not topology.takeover:
         return True
     return context.causes.asked_failover and not context.causes.after_failover.lost.size
+
+
+def _derives_all(levels: Sequence[CheckContext]) -> bool:
+    """Return whether the solver finishes its own search of each level. One search may settle many levels."""
+    tolerant = []
+    for level in levels:
+        tolerate = level.topology.tolerate
+        if level.of_all_levels is not None and tolerate is not None and tolerate.has_failures:
+            tolerant.append(level)
+    settled = set(map(id, tolerant)) if tolerant and _derives_together(tolerant) else set()
+    return all(id(level) in settled or _derives_delivery(level) for level in levels)
+
+
+def _derives_together(levels: Sequence[CheckContext]) -> bool:
+    """Return whether the solver proves that the topics of some levels survive the failures of all levels.
+
+    That is more than the topology requires, so a fault here is no disagreement.
+    """
+    whole = levels[0].of_all_levels
+    assert whole is not None
+    topology = whole.topology
+    # Failover targets and planned colours differ between the levels.
+    if topology.tolerate is None or topology.takeover or topology.planned:
+        return False
+    topics = [topic for level in levels for topic in level.topology.topics]
+    together = replace(topology, topics=topics, tolerate=pooled(topology.tolerate))
+    return whole.ask.delivery_fault(together, whole.overlay, standbys=()) is None
 
 
 def _derives_delivery(context: CheckContext) -> bool:

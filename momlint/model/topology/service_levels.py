@@ -95,6 +95,23 @@ def union_of(tolerances: Sequence[Tolerate]) -> Tolerate:
     )
 
 
+def pooled(tolerate: Tolerate) -> Tolerate:
+    """Return a requirement with fewer cases, which covers the same failures and perhaps further combinations.
+
+    Cases that differ only in their ``among`` become one, in which all those brokers may fail.
+    """
+    pools: dict[ToleratedCase, set[int]] = {}
+    others = []
+    for case in tolerate.cases:
+        if case.brokers.among is None:
+            others.append(case)
+        else:
+            counts = case._replace(brokers=case.brokers._replace(among=None, names=()))
+            pools.setdefault(counts, set()).update(case.brokers.among)
+    joined = [case._replace(brokers=case.brokers._replace(among=frozenset(pool))) for case, pool in pools.items()]
+    return _with_cases(tolerate, [*joined, *others])
+
+
 class IntolerantEntries:
     """Finds the entries whose own level does not cover a failure. Failures with the same entries share one set."""
 

@@ -10,7 +10,8 @@ declared group counts against ``groups``. A zone is such a group too. No case co
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import lru_cache
 from math import comb, prod
 from typing import Literal, NamedTuple, TypeAlias
 
@@ -58,9 +59,11 @@ class FailureLimit(NamedTuple):
     def shared_with(self, other: FailureLimit) -> FailureLimit:
         """Return the limit that covers what both limits cover."""
         most = min(self.most, other.most)
+        if not most:
+            return FailureLimit(self.noun)
         pools = [limit.among for limit in (self, other) if limit.among is not None]
         among = frozenset.intersection(*pools) if pools else None
-        return FailureLimit(self.noun) if not most or among == frozenset() else FailureLimit(self.noun, most, among)
+        return FailureLimit(self.noun) if among == frozenset() else FailureLimit(self.noun, most, among)
 
     def describe(self, *, single: str = "") -> str:
         """Describe the limit, such as ``any 2 links`` or ``any broker among `a` and `b```. `single` words a 1."""
@@ -117,7 +120,8 @@ def subsets(items: int, most: int) -> int:
     return sum(comb(items, size) for size in range(min(items, most) + 1))
 
 
-def weighted_overlaps(cases: Iterable[ToleratedCase]) -> dict[ToleratedCase, int]:
+@lru_cache(maxsize=8)  # The work is quadratic in the cases, and a file may have one for each site.
+def weighted_overlaps(cases: tuple[ToleratedCase, ...]) -> Mapping[ToleratedCase, int]:
     """Return the cases and their overlaps, with the weights of inclusion and exclusion.
 
     The weighted sum of a count over the result counts each failure once, even if several cases cover it.

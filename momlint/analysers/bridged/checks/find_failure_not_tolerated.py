@@ -14,6 +14,7 @@ from momlint.model.topology.service_levels import has_service_levels
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
+    from momlint.analysers.bridged.fault_tolerance.screened_levels import ScreenedLevels
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
@@ -26,7 +27,10 @@ def _failures(context: BridgedContext) -> list[Draft]:
     """Return the findings that exist only after a failure or a failover, or under other picks of addresses."""
     if not (context.has_scenarios or any(link.alternatives for link in context.topology.links)):
         return []
-    drafts = context.in_levels(partial(_in_level, context))
+    from momlint.analysers.bridged.fault_tolerance.screened_levels import ScreenedLevels
+
+    screened = ScreenedLevels(context.outcomes, context.verdict, context.request.spread)
+    drafts = context.in_levels(partial(_in_level, context, screened))
     context.assumed.update(context.topology.assumed_returns)
     context.undecided[:] = dict.fromkeys(context.undecided)
     if has_service_levels(context.topology):  # The verdict gives the tolerated failures of each level.
@@ -35,7 +39,7 @@ def _failures(context: BridgedContext) -> list[Draft]:
     return drafts
 
 
-def _in_level(context: BridgedContext, search: LevelSearch) -> list[Draft]:
+def _in_level(context: BridgedContext, screened: ScreenedLevels, search: LevelSearch) -> list[Draft]:
     from momlint.analysers.bridged.fault_tolerance.failures import Failures
 
     failures = Failures(
@@ -47,6 +51,7 @@ def _in_level(context: BridgedContext, search: LevelSearch) -> list[Draft]:
         topology=context.loaded.index,
         ledger=context.ledger,
         finds_faults=search.is_widest,
+        is_screened=screened.survives(search),
     )
     keys = None if search.is_widest else {topic.name for topic in search.level.topics}
     if search.is_widest:

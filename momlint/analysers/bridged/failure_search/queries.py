@@ -51,6 +51,8 @@ class SuspectCriteria(NamedTuple):
     with_cuts: bool = True
     #: Whether the solver follows topic classes to rule out a loop or duplicate that the ports show.
     refines_faults: bool = True
+    #: Whether a failure counts for a requirement only if its own service level lets one of the failed units fail.
+    by_level: bool = False
 
     def is_spared(self, outcomes: Outcomes, unit: FailureUnit) -> bool:
         """Return whether a unit need not fail. A leaf that nothing takes over only exempts its own clients."""

@@ -24,7 +24,7 @@ from momlint.analysers.bridged.failure_search.queries import (
     moves_anything,
     refine_faults,
 )
-from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, NEVER, FailureModel
+from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, NEVER, Condition, FailureModel
 from momlint.analysers.bridged.failure_search.smt_goals import Goals
 from momlint.analysers.bridged.failure_search.smt_graphs import Graphs
 from momlint.analysers.bridged.failure_search.smt_tolerance import ToleranceQuery, merged
@@ -104,7 +104,7 @@ class Screening:
         self._criteria = criteria
         self._by_group = by_group
         #: The large groups of alike requirements, by the position of their first.
-        self._groups = _large_groups(outcomes, criteria.requirements, model)
+        self._groups = {} if criteria.by_level else _large_groups(outcomes, criteria.requirements, model)
         grouped = {position for group in self._groups.values() for position in group}
         self._others = [position for position in range(len(criteria.requirements)) if position not in grouped]
         self._may_add_faults = criteria.known is not None and moves_anything(model) != NEVER
@@ -190,7 +190,8 @@ class Screening:
         goals = Goals(Graphs(model), with_cuts=criteria.with_cuts)
         if criteria.normal is not None:
             goals.add_requirements(requirements, criteria.normal)
-        needs = dict.fromkeys(goals.names.values(), ALWAYS)
+        need_of = _needs_of_levels(requirements, model) if criteria.by_level else {}
+        needs = {name: need_of.get(goal.key, ALWAYS) for goal, name in goals.names.items()}
         session = self._open(task, ToleranceQuery(model, merged(goals.deliveries), goals=needs, faults_need=NEVER))
         subject_of = {
             criteria.requirements[position].topic.name: subject for subject in task.subjects for position in subject
@@ -265,6 +266,20 @@ class Screening:
             units, share = [*query.model.variables.values()], _share_of(task, query.model)
             session.require(Every([Some(units[share.start : share.stop]), *map(No, units[: share.start])]))
         return session
+
+
+def _needs_of_levels(requirements: Sequence[Requirement], model: FailureModel) -> dict[str, Condition]:
+    """Return, for each requirement with its own ``among``, the condition that one of those brokers has failed."""
+    needs = {}
+    for requirement in requirements:
+        tolerate = requirement.topic.tolerate
+        if tolerate is None or tolerate.links or tolerate.groups:
+            continue
+        pools = [case.brokers.among for case in tolerate.cases]
+        if None not in pools:
+            brokers = frozenset[int]().union(*filter(None, pools))
+            needs[requirement.topic.name] = model.conditions.some(map(model.down, sorted(brokers)))
+    return needs
 
 
 def _share_of(task: ScreeningTask, model: FailureModel) -> range:

@@ -80,12 +80,15 @@ class Failures:
         ledger: Ledger,
         *,
         finds_faults: bool = True,
+        is_screened: bool = False,
     ) -> None:
         """Start from the results for normal operation, which `Survival` and `Failovers` describe.
 
-        Without `finds_faults`, another search covers the loops and duplicates of these failures.
+        Without `finds_faults`, another search covers the loops and duplicates of these failures. If the level
+        `is_screened`, the solver has ruled out that a tolerated failure violates a requirement.
         """
         self._finds_faults = finds_faults
+        self._is_screened = is_screened
         self.drafts: list[Draft] = []
         #: The colours in which something fails.
         self.colours = [scenario for scenario in colours_of(outcomes.relay) if scenario.failed]
@@ -224,7 +227,7 @@ class Failures:
         relay, survival = self._relay, self._survival
         self.drafts += survival.count_tolerated(with_subscriptions=True)
         survival.undecided.clear()
-        if has_members_or_zones(relay.topology) and next(changing_network(relay), None) is None:
+        if self._is_screened or (has_members_or_zones(relay.topology) and next(changing_network(relay), None) is None):
             return True
         if (shortcuts := self._shortcuts()) is not None:
             self._single_failures(shortcuts)

@@ -511,9 +511,8 @@ class Survival:
         """Return the routes of the entries of ``topics``."""
         publisher_set = lru_cache(maxsize=1)(bit_set)  # consecutive entries often have the same publishers
         routes = []
-        for topic, _, subscribers, *_ in requirements_of(self._relay):
-            if not self._outcomes.has_entry(topic.name):
-                continue
+        topics = [topic for topic in self._relay.topology.topics if self._outcomes.has_entry(topic.name)]
+        for topic, _, subscribers, *_ in requirements_of(self._relay, topics):
             routes.append(RequiredRoutes(topic.name, publisher_set(tuple(topic.named_publishers)), subscribers))
             for client in topic.clients_in("publishers"):
                 routes.append(RequiredRoutes(topic.name, 1 << client.broker, subscribers, from_client=True))

@@ -271,10 +271,10 @@ class Requirement(NamedTuple):
             yield from (Need(broker, pattern, self.topic.name, place, required=True) for pattern in patterns)
 
 
-def requirements_of(relay: Relay) -> list[Requirement]:
-    """Return the entries of ``topics`` that have publishers, and subscribers or forbidden brokers."""
+def requirements_of(relay: Relay, topics: Iterable[Topic] | None = None) -> list[Requirement]:
+    """Return the entries of ``topics``, or of some `topics`, with publishers, and subscribers or forbidden brokers."""
     requirements = []
-    for topic in relay.topology.topics:
+    for topic in relay.topology.topics if topics is None else topics:
         subscribers, readers = _subscribers(topic), tuple(_readers(relay, topic))
         if topic.publishers and (subscribers or topic.never or readers):
             writers = tuple(topic.clients_in("publishers"))

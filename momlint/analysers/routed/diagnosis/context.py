@@ -39,6 +39,8 @@ if TYPE_CHECKING:
 class CheckContext(EngineResults):
     """A topology being checked. Each analysis runs when a check first needs it."""
 
+    of_all_levels: CheckContext | None = None
+
     def __init__(
         self,
         topology: Topology,
@@ -58,8 +60,6 @@ class CheckContext(EngineResults):
         self.has_failover_cuts = False
         #: The brokers whose clients all belong to other service levels.
         self.other_clients: Set[int] = frozenset()
-        #: For one of many service levels, the context that finds the single points of failure of all at once.
-        self.of_all_levels: CheckContext | None = None
         #: What the checks have left out of their claims.
         self.not_covered: set[Limit] = set()
         #: Returns whether a rule is checked.

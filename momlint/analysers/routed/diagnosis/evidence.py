@@ -51,6 +51,8 @@ class EngineResults(SourceMap):
 
     #: Whether messages may be dropped or late here, because the contexts of the service levels check delivery.
     checks_only_loops = False
+    #: For one of many service levels, the context that answers some queries for all of them at once.
+    of_all_levels: EngineResults | None = None
 
     def __init__(self, topology: Topology, overlay: Overlay, ask: QueryRunner, needs: Needs | None = None) -> None:
         """Store the topology and its engines. Pass `needs` to reuse precomputed required broker pairs."""
@@ -344,7 +346,23 @@ class EngineResults(SourceMap):
 
         Each delivery is encoded as ``(colour * n + dest) * n + source``.
         """
+        whole = self.of_all_levels
+        if whole is not None and self._has_colours_of(whole):
+            return whole.cut_in_any_level[among(self.overlay.keys.pair_of(whole.cut_in_any_level), self.needs.pairs)]
         return self.refuted(self._required("connected"), phrase("whether-paths-exist"))
+
+    @cached_property
+    def cut_in_any_level(self) -> NDArray[np.int64]:
+        """Like `cut`, for the service levels to select from. Only their own parts count in `refuted_pairs`."""
+        return self.refuted(self._required("connected"), phrase("whether-paths-exist"))
+
+    def _has_colours_of(self, other: EngineResults) -> bool:
+        """Return whether the same colours bind two contexts, and have the same failures."""
+        return (
+            np.array_equal(self.all_colours, other.all_colours)
+            and np.array_equal(self.overlay.failed_link, other.overlay.failed_link)
+            and np.array_equal(self.overlay.failed_broker, other.overlay.failed_broker)
+        )
 
     @cached_property
     def cut_without_failure(self) -> NDArray[np.int64]:

@@ -92,15 +92,14 @@ class RoutedExemptions:
     def tolerated(self) -> NDArray[np.object_]:
         """Return the number of tolerated failures that exempt each route. It may exceed 64 bits."""
         tolerance, topology = self.tolerance, self._context.topology
-        if not tolerance.stops_brokers:
+        if not (tolerance.stops_brokers and self.routes):
             return np.zeros(self.routes, np.object_)
         # Brokers with the same profile give the same count, so compute it once for each pair of profiles.
         numbers: dict[Profile, int] = {}
-        brokers = range(len(topology.brokers))
-        source_kind, dest_kind = (
-            np.array([numbers.setdefault(tolerance.profile(broker, role), len(numbers)) for broker in brokers], np.intp)
-            for role in ROLES
-        )
+        source_kind, dest_kind = np.zeros((2, len(topology.brokers)), np.intp)
+        for role, ends, kinds in zip(ROLES, (self._source, self._dest), (source_kind, dest_kind), strict=True):
+            for broker in np.flatnonzero(np.bincount(ends)).tolist():
+                kinds[broker] = numbers.setdefault(tolerance.profile(broker, role), len(numbers))
         shape = len(numbers), len(numbers)
         numbered = np.ravel_multi_index((source_kind[self._source], dest_kind[self._dest]), shape)
         pairs, pair_of = np.unique(numbered, return_inverse=True)

@@ -59,7 +59,9 @@ def resolve_tolerate(
         sites += labelled_groups(context, brokers.declared, clusters, "zone")
     numbers = _GroupNumbers(range(groups), range(groups, first_zone), range(first_zone, groups + len(sites)))
     limits = _BrokerLimits(context, brokers, clusters)
-    resolved = {place: _requirement(context, brokers, cases, place, numbers, limits) for place, cases in written.items()}
+    resolved = {
+        place: _requirement(context, brokers, cases, place, numbers, limits) for place, cases in written.items()
+    }
     combined = _with_domains(context, union_of([*resolved.values()]) if resolved else None)
     has_unprotected = any(model.failures and model.failures.unprotected for _, model in context.models)
     if has_unprotected or "failures.unprotected" in context.incomplete:
