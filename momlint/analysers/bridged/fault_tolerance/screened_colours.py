@@ -86,8 +86,10 @@ def screen_colours(
     for name, group in group_of.items():
         may_violate = ("requirements", group) in risks.groups or ("alike", group) in risks.groups
         screened[name] = ScreenedColour(("faults", group) in risks.groups, at_risk if may_violate else ())
-    outcomes.cross_check.solver_alone(phrase("colours-ruled-out"))
-    outcomes.applied["screened colours"] += len(screened)
+    for result in screened.values():
+        if len(result.requirements) < len(requirements) or (known is not None and not result.may_add_faults):
+            outcomes.cross_check.solver_alone(phrase("colours-ruled-out"))
+            break
     return screened
 
 

@@ -39,7 +39,6 @@ class ScreenedLevels:
         if search.is_widest or not search.level.keys <= self._surviving:
             return False
         self._outcomes.cross_check.solver_alone(phrase("failures-ruled-out"))
-        self._outcomes.applied["screened levels"] += 1
         return True
 
     @cached_property
