@@ -55,6 +55,7 @@ THRESHOLDS = {
     f"{_ROUTED}.checks.find_detour._BLOCK": 50,
     f"{_ROUTED}.diagnosis.blame._BROKERS_PER_DESTINATION": 0,
     f"{_ROUTED}.levels.MANY_LEVELS": 0,
+    f"{_ROUTED}.listed_failures.SOLVE_FROM": 0,
     f"{_ROUTED}.overlay.arcs._COLOURS": 3,
     f"{_ROUTED}.overlay.arcs._DENSE_CELLS": 0,
     f"{_ROUTED}.overlay.arcs._FEW_ARCS": 0,

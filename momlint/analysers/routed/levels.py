@@ -13,7 +13,6 @@ from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.ragged import among
-from momlint.base.phrasing import phrase
 from momlint.model.topology.service_levels import ServiceLevel, has_service_levels, required_levels, service_levels
 from momlint.model.topology.uplinks import hub_routed
 
@@ -50,10 +49,8 @@ def contexts_of(
     if not has_service_levels(topology):
         whole = _context(topology, ask, request, is_large=is_large)
         return whole, [(ServiceLevel(topology.tolerate, topology.topics, is_default=True), whole)]
-    # The whole context looks for loops in the failures of all levels, and computed paths have none.
-    may_loop = bool(topology.table_rows or hub_routed(topology))
-    whole = _context(topology, ask, request, is_large=is_large, lists_failures=may_loop)
-    whole.checks_only_loops = True
+    # The whole context looks for loops in the failures of all levels.
+    whole = _context(topology, ask, request, is_large=is_large, only_loops=True)
     clients, levels = _clients_of(topology.topics), []
     for level in service_levels(topology):
         if level.topics:
@@ -108,36 +105,30 @@ def level_topology(topology: Topology, topics: Sequence[Topic], tolerate: Tolera
 
 
 def _context(
-    topology: Topology, ask: QueryRunner, request: Request, *, is_large: bool, lists_failures: bool = True
+    topology: Topology, ask: QueryRunner, request: Request, *, is_large: bool, only_loops: bool = False
 ) -> CheckContext:
     """Build an overlay that has the declared colours, and the tolerated failures that must be checked one by one."""
     needs = Needs.of(len(topology.brokers), topology.topics)
-    implied: tuple[FailedElements, ...] = ()
-    unchecked_failures, has_failover_cuts = 0, False
+    implied: Sequence[FailedElements] = ()
+    has_failover_cuts = False
     if topology.colours_declared or topology.tolerate is not None:
-        from momlint.analysers.routed.recovery.implied import failover_failures, implied_failures, selects_failures
+        from momlint.analysers.routed.listed_failures import listed_failures
 
-        is_selective = lists_failures and selects_failures(topology)
-        if is_selective:
-            listed = failover_failures(topology)
-        else:
-            listed = implied_failures(topology if lists_failures else replace(topology, tolerate=None))
-        if has_failover_cuts := is_selective and listed.beyond > 0:
-            from momlint.analysers.routed.failover_cuts import with_failover_cuts
-
-            listed = with_failover_cuts(topology, listed)
-        implied, unchecked_failures = listed
+        # Computed paths have no loops.
+        has_no_loops = only_loops and not (topology.table_rows or hub_routed(topology))
+        listed = listed_failures(
+            replace(topology, tolerate=None) if has_no_loops else topology, ask, only_loops=only_loops
+        )
+        implied = listed.failures
+        has_failover_cuts = listed.has_failover_cuts
     routed = None
     if is_large:
         from momlint.analysers.routed.recovery.implied import budget_destinations
 
         routed = budget_destinations(topology)
     overlay, entries = build(topology, needs, implied, routed=routed)
-    if unchecked_failures:
-        ask.leave_too_many(
-            phrase("whether-survives-failures", count=unchecked_failures), _needing_each_failure(topology)
-        )
     context = CheckContext(topology, overlay, ask, entries, needs)
+    context.checks_only_loops = only_loops
     context.has_failover_cuts = has_failover_cuts
     context.selects = request.selects
     return context
@@ -161,20 +152,3 @@ class _TableContext(CheckContext):
         is_own = among(keys.pair_of(lost), self.needs.pairs) & np.isin(keys.colour_of(lost), self.all_colours)
         own: NDArray[np.int64] = lost[is_own]
         return own
-
-
-def _needing_each_failure(topology: Topology) -> list[str]:
-    """Return the topics that stay undecided if the tolerated failures are too many to list.
-
-    The search for disconnecting failures decides a topic whose clients stay and whose messages take shortest paths.
-    Its budgets select their own failures, unless the topology is incomplete.
-    """
-    has_other_routes = not topology.heals or topology.protocol != "shortest-path"
-    static_dests = hub_routed(topology).union(dest for row in topology.table_rows for dest in row.destinations)
-    names = []
-    for topic in topology.topics:
-        may_move = not topology.takeover.keys().isdisjoint((*topic.publishers, *topic.subscribers))
-        has_budget = bool(topology.incomplete) and (topic.max_latency_ms is not None or topic.max_hops is not None)
-        if has_other_routes or may_move or has_budget or not static_dests.isdisjoint(topic.subscribers):
-            names.append(topic.name)
-    return names

@@ -6,11 +6,12 @@
     smt        the solver                                      nothing
     nusmv      NuSMV for delivery, else the graph engine       nothing
 
-There are three exceptions:
+There are four exceptions:
 
 - Specifications always go to momlint's own CTL checker. With ``auto``, the solver repeats them in a small network.
 - The rules measure the budgets themselves, and queue their results with `confirm`, also with ``smt``.
 - With ``auto``, the solver alone answers a search for failures on which the graph engine gives up, and each later one.
+- The solver alone selects the failures that break static routes, if they are too many to list (`losing_failures`).
 
 Suppose that a rule asks whether ``a`` reaches ``c`` in every colour. With ``auto``, `decide` returns the graph engine's
 answer, "not in colour 2", and queues it. The rule reports its finding. After the last rule, `settle` asks the solver:
@@ -33,7 +34,7 @@ arrays, and a *pair* is a route.
 
 from __future__ import annotations
 
-from collections.abc import Container, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
@@ -54,13 +55,17 @@ from momlint.analysers.routed.requests import (
 )
 from momlint.analysers.solving.limits import QUICK_RLIMIT, QUICK_STEPS, StepBudget
 from momlint.base.clock import cpu_seconds
+from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
+from momlint.base.progress import announce_step
 from momlint.findings.verdict import Credit, Property, SolverCheck, Trusted, add_credit
 
 if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
+    from momlint.analysers.answers import Failure
+    from momlint.analysers.routed.budgets.model import BudgetModel
     from momlint.analysers.routed.graph import GraphEngine
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.excerpt import Deliveries
@@ -68,6 +73,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.moves import Moves
     from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.smt import SmtEngine
+    from momlint.analysers.routed.smt.delivery import Senders
     from momlint.analysers.routed.smv.engine import SmvEngine
     from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.result import SpecResult
@@ -181,8 +187,11 @@ class QueryRunner:
         self.leave_undecided(subject, phrase("too-many-to-check"), scope)
 
     def leave_undecided(self, subject: str, reason: str, scope: UndecidedScope) -> None:
-        """Record a query that is undecided for some topics."""
+        """Record a query that is undecided for some topics. Service levels may ask it again, for other topics."""
         self.undecided.append((subject, reason))
+        earlier = self.scopes.get(subject, UndecidedScope()).topics
+        if earlier is not None and scope.topics is not None:
+            scope = scope._replace(topics=[*earlier, *scope.topics])
         self.scopes[subject] = scope
 
     def adopt(self, request: Decide, answer: Deliveries) -> None:
@@ -252,8 +261,36 @@ class QueryRunner:
                 answers[index] = answer
             if not all(isinstance(answers[index], QueryUndecided) for index in waiting):
                 self.engines_used.add(engine.name)
-                self._credit_alone(request, engine.name)
+                self._credit_alone(request.subject, request.properties, engine.name)
         return answers
+
+    def losing_failures(
+        self, model: BudgetModel, senders: Mapping[int, Senders], subject: str, *, only_loops: bool
+    ) -> tuple[list[Failure], dict[int, str]]:
+        """Let the solver alone select the failures that lose the routes to some destinations.
+
+        Also return why it has given up on a destination. They share one time limit, and each gets half of what is left.
+        """
+        failures: list[Failure] = []
+        reasons: dict[int, str] = {}
+        deadline = cpu_seconds() + self._seconds
+        name = self._smt(self._seconds).name
+        for number, dest in enumerate(senders):
+            announce_step("searching the failures of the routes to broker", number, len(senders))
+            seconds = max(deadline - cpu_seconds(), 0) / (2 if number + 1 < len(senders) else 1)
+            search = partial(self._smt(seconds).losing_failures, model, dest, senders[dest], failures)
+            try:
+                answer = in_time(name, seconds, partial(search, only_loops=only_loops), self._seconds)
+            except ReplayError as error:
+                self.disagreements.append(Disagreement(subject, str(error)))
+                break
+            if isinstance(answer, QueryUndecided):
+                reasons[dest] = answer.reason
+        if len(reasons) < len(senders):
+            self.questions += 1
+            self.engines_used.add(name)
+            self._credit_alone(subject, [Property.FAULT_TOLERANCE], name)
+        return failures, reasons
 
     def specification(
         self,
@@ -316,7 +353,7 @@ class QueryRunner:
 
         if isinstance(answer, QueryUndecided):
             return self._give_up(request, engine.name, answer, is_final=is_final)
-        self._credit_alone(request, engine.name)
+        self._credit_alone(request.subject, request.properties, engine.name)
         return answer
 
     def _first_engine(self, request: EngineRequest[Any], seconds: float) -> NamedEngine:
@@ -356,13 +393,13 @@ class QueryRunner:
             self.undecided.append((request.subject, reason))
         add_credit(self.credits, request.properties, Credit((engine,)))
 
-    def _credit_alone(self, request: EngineRequest[Any], engine: str) -> None:
-        """Record that only one engine has answered a request."""
+    def _credit_alone(self, subject: str, properties: Iterable[Property], engine: str) -> None:
+        """Record that only one engine has answered a query about some properties."""
         solver = SolverCheck.SEARCH if engine.startswith("smt") else SolverCheck.NONE
         credit = Credit((engine,), solver, is_decided_by_solver=solver is SolverCheck.SEARCH)
-        add_credit(self.credits, request.properties, credit)
+        add_credit(self.credits, properties, credit)
         if self.engine == "auto":
-            self.unconfirmed.append(request.subject)
+            self.unconfirmed.append(subject)
 
     # The second answer
 

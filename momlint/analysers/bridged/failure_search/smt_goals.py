@@ -18,6 +18,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.deliveries.kept_copies import may_keep_long_copy
+from momlint.analysers.bridged.failure_search.smt_choices import Picks
 from momlint.analysers.bridged.failure_search.smt_clients import PlacedEnds, placed_ends
 from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, NEVER, Condition
 from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Graphs, Unrolled, without_visited_sets
@@ -92,6 +93,7 @@ class Goals:
         self.needs: dict[str, Condition] = {}
         self._graphs = graphs
         self._model = graphs.model
+        self._picks = Picks(graphs.model)
         #: The union of the model. `add_requirements` adds the end nodes of the clients to it.
         self._union = graphs.model.union
         #: The entries with a client that has standbys. Their graphs also publish at takeover targets that it avoids.
@@ -202,7 +204,8 @@ class Goals:
         # The search of a class omits the publishers that do not forward it.
         silent = {place: () for place in starts if place not in topic_class.steps}
         unrolled = self._graphs.unrolled(self._union, replace(topic_class, steps=topic_class.steps | silent), starts)
-        return unrolled._replace(has_race=self._graphs.has_race(self._union, topic_class))
+        graph, gates = self._picks.gated(self._union, unrolled.graph, unrolled.hops)
+        return unrolled._replace(graph=graph, gates=gates, has_race=self._graphs.has_race(self._union, topic_class))
 
     def _delivery(
         self,
@@ -219,7 +222,7 @@ class Goals:
             nodes = _nodes(unrolled, followed.accepted.get(number, ()))
             losing.append(_Target(present[number], nodes, normal.undelivered.get((key, subscriber), 0)))
             delaying.append(_Target(present[number], nodes, normal.too_far.get((key, subscriber), 0)))
-        is_exact = not (unrolled.grows or unrolled.has_race or self._is_relaxed(unrolled))
+        is_exact = self._has_exact_deliveries(unrolled)
         lost = self._lost(ViolationGoal("MOM502", key, is_exact=is_exact), unrolled, losing, self._protection.get(key))
         counted = {node: union.hops_of(union.arcs[hop.step.arc]) for node, hop in unrolled.hops.items()}
         if limit is None:
@@ -291,8 +294,11 @@ class Goals:
         """Return whether a graph has hops that a visited set or a lack of demand may block."""
         return unrolled.forgets or self._union.has_demand_links
 
+    def _has_exact_deliveries(self, unrolled: Unrolled) -> bool:
+        return not (unrolled.grows or unrolled.has_race or unrolled.gates or self._is_relaxed(unrolled))
+
     def _has_exact_paths(self, unrolled: Unrolled) -> bool:
-        return not (unrolled.graph.cyclic or unrolled.grows or unrolled.has_race or self._is_relaxed(unrolled))
+        return self._has_exact_deliveries(unrolled) and not unrolled.graph.cyclic
 
     def _with_detours(self, delivery: DeliveryQuery, unrolled: Unrolled) -> DeliveryQuery:
         """Make each failure a suspect in which a relaxed graph may deliver although the topology does not.
@@ -300,6 +306,8 @@ class Goals:
         A path that visits no broker twice passes each visited set, and its subscriber creates demand along it. Raises
         `TooLarge` if the subscription may be out of range.
         """
+        if unrolled.gates:
+            delivery = self._with_gates(delivery, unrolled)
         if unrolled.has_race:
             return self._with_races(delivery, unrolled)
         if not self._is_relaxed(unrolled):
@@ -313,6 +321,13 @@ class Goals:
         return delivery._replace(
             detours=routes, stations=tuple(tuple(station) for station in stations.values() if station[1:])
         )
+
+    def _with_gates(self, delivery: DeliveryQuery, unrolled: Unrolled) -> DeliveryQuery:
+        """Let the solver make the picks. Raises `TooLarge` if the copy that a broker keeps matters too."""
+        has_deduplication = any(self._union.arcs[hop.step.arc].deduplicated for hop in unrolled.hops.values())
+        if unrolled.has_race or (has_deduplication and (delivery.late or delivery.slow)):
+            raise TooLarge
+        return delivery._replace(gates=unrolled.gates)
 
     def _with_races(self, delivery: DeliveryQuery, unrolled: Unrolled) -> DeliveryQuery:
         """Let the solver choose the first copy at each place. Raises `TooLarge` if that could hide a violation."""

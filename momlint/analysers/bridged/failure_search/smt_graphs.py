@@ -16,7 +16,7 @@ from operator import and_
 from typing import NamedTuple
 
 from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, Condition, FailureModel, negated
-from momlint.analysers.bridged.failure_search.smt_tolerance import ConditionalGraph, DuplicateGraph
+from momlint.analysers.bridged.failure_search.smt_tolerance import ConditionalGraph, DuplicateGraph, Gates
 from momlint.analysers.bridged.matching.patterns import Constrained, Pattern, Tokens, TooLarge, whole
 from momlint.analysers.bridged.model.form import Need, Relay
 from momlint.analysers.bridged.model.meshes import without_pendant_meshes
@@ -69,7 +69,7 @@ class Unrolled(NamedTuple):
     """The graph of a class, the nodes that have the message at each place, and the step of each node that is a hop.
 
     With `grows`, the graph lacks the hops of a topic that keeps growing. With `forgets`, it ignores visited sets.
-    With `has_race`, the order of arrival may decide where a message is delivered.
+    With `has_race`, the order of arrival may decide where a message is delivered. With `gates`, the picks may.
     """
 
     graph: ConditionalGraph
@@ -78,6 +78,7 @@ class Unrolled(NamedTuple):
     grows: bool
     forgets: bool
     has_race: bool = False
+    gates: Gates = ()
 
     @property
     def starts(self) -> list[tuple[int, int]]:
@@ -110,6 +111,8 @@ class Graphs:
             return self.unrolled(relay, topic_class, starts)
         enabled = [*starts.values()]
         for step, rivals in crossed:
+            if any(relay.arcs[rival.arc].choice for rival in rivals):
+                raise TooLarge  # With ``once``, a pick decides which of the parallel links takes the message.
             unused = (negated(model.in_use(rival.arc)) for rival in rivals)
             enabled.append(model.conditions.every((model.in_use(step.arc), *unused)))
         enabled += [ALWAYS] * (len(flow.sources) - len(enabled))

@@ -26,6 +26,8 @@ from momlint.model.topology.tolerated import ToleratedCase
 _MAX_FEEDBACK, _MAX_CANDIDATES = 8, 128
 #: The numbers of failed connections, brokers that count once, groups, and members of the other brokers.
 _Counts: TypeAlias = tuple[int, int, int, int]
+#: The nodes that pass a message on only if a broker picks them, each with the condition that it does.
+Gates: TypeAlias = tuple[tuple[int, Condition], ...]
 
 
 @dataclass(frozen=True)
@@ -109,7 +111,8 @@ class DeliveryQuery(NamedTuple):
 
     The goal of each of the `detours` holds if a path to its target has two nodes of one of the `stations`.
     `races` has the nodes at each place where copies race, and `droppable` those that must come first to be accepted.
-    The earliest copy on a `slow` route exceeds the time `budget`.
+    The earliest copy on a `slow` route exceeds the time `budget`. A message is sure to pass only the `gates` that the
+    solver picks, but it may pass any (see `smt_choices`).
     """
 
     graph: ConditionalGraph
@@ -125,6 +128,7 @@ class DeliveryQuery(NamedTuple):
     droppable: frozenset[int] = frozenset()
     slow: tuple[GoalRoutes, ...] = ()
     budget: TimeBudget | None = None
+    gates: Gates = ()
 
 
 def merged(deliveries: Iterable[DeliveryQuery]) -> list[DeliveryQuery]:

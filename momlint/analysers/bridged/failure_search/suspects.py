@@ -214,7 +214,7 @@ class Suspects:
     def _open(self) -> ToleranceQuery | None:
         """Return the query about the subjects at risk, or None without a solver. Raises `TooLarge` or `GaveUp`."""
         outcomes, relay, question = self._outcomes, self._outcomes.relay, self._question
-        if outcomes.engine not in ("auto", "smt") or relay.has_choices or not FailureModel.covers(relay):
+        if outcomes.engine not in ("auto", "smt") or not FailureModel.covers(relay):
             return None
         overdue = outcomes.limits.overdue
         requirements = [entry for entry in question.requirements if entry.topic.name not in overdue]

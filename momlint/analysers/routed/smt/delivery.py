@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 #: The home brokers of some publishers, and those of the subscribers that need all their messages.
 Demand: TypeAlias = tuple[Sequence[int], Sequence[int]]
+#: The homes of the publishers of each subscriber that one destination may serve.
+Senders: TypeAlias = Mapping[Server, Set[int]]
 
 
 def demands_of(topology: Topology) -> list[Demand]:
@@ -99,11 +101,9 @@ def _untolerated_colours(topology: Topology) -> list[str]:
 
 
 class LossScript(RouteScript):
-    """The data of ``losses.smt2.j2``. `senders` maps each subscriber that `dest` may serve to its publishers' homes."""
+    """The data of ``losses.smt2.j2``."""
 
-    def __init__(
-        self, model: BudgetModel, dest: int, senders: Mapping[Server, Set[int]], sources: Container[int] | None = None
-    ) -> None:
+    def __init__(self, model: BudgetModel, dest: int, senders: Senders, sources: Container[int] | None = None) -> None:
         """Take the routes to some subscribers. `sources` limits the brokers that serve their publishers."""
         publishers = {}
         for subscriber, homes in senders.items():
@@ -141,15 +141,20 @@ class LossScript(RouteScript):
         return template("smt/losses.smt2.j2").render(s=self, names=names)
 
 
-def loss_scripts(model: BudgetModel, demands: Iterable[Demand]) -> Iterator[LossScript]:
-    """Yield a script for each destination whose messages may leave the shortest working paths."""
+def senders_by_destination(model: BudgetModel, demands: Iterable[Demand]) -> dict[int, Senders]:
+    """Return the routes to each destination whose messages may leave the shortest working paths, in order."""
     senders: dict[int, dict[Server, set[int]]] = defaultdict(dict)
     for publishers, subscribers in demands:
         for server in model.servers_of(subscribers, "subscribers"):
             if publishers and model.leaves_shortest_paths(server.broker):
                 senders[server.broker].setdefault(server, set()).update(publishers)
-    for dest in sorted(senders):
-        yield LossScript(model, dest, senders[dest])
+    return {dest: senders[dest] for dest in sorted(senders)}
+
+
+def loss_scripts(model: BudgetModel, demands: Iterable[Demand]) -> Iterator[LossScript]:
+    """Yield a script for each of `senders_by_destination`."""
+    for dest, senders in senders_by_destination(model, demands).items():
+        yield LossScript(model, dest, senders)
 
 
 def first_fault(model: BudgetModel, standbys: Iterable[Sequence[int]], solver: str, limits: SolverLimits) -> str | None:

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
+    from momlint.analysers.answers import Failure
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery, UplinkGoal
     from momlint.analysers.routed.budgets.paths import LengthWitness, LongestPaths
     from momlint.analysers.routed.overlay.elements import Elements
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.questions.failures import CutAnswer, Survey
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
     from momlint.analysers.routed.questions.spread import Distributor
+    from momlint.analysers.routed.smt.delivery import Senders
     from momlint.analysers.routed.smt.entries import EntryGraph
     from momlint.analysers.routed.smt.script_data import CutScript, PathScript
     from momlint.analysers.solving.session import SolverSession
@@ -143,6 +145,23 @@ class SmtEngine:
             return str(refusal)
         except GaveUp as reason:
             return QueryUndecided(str(reason))
+
+    def losing_failures(
+        self, model: BudgetModel, dest: int, senders: Senders, found: list[Failure], *, only_loops: bool
+    ) -> QueryProved | QueryUndecided:
+        """Add to `found` failures that show each lost route to a destination. Raises `ReplayError`.
+
+        `QueryProved` means that no tolerated failure loses another route.
+        """
+        from momlint.analysers.routed.smt.lost_routes import LostRoutesScript, losing_failures
+
+        script = LostRoutesScript(model, dest, senders, only_loops=only_loops)
+        try:
+            for failure in losing_failures(model, script, open_session(self._solver, script.text(), self._limits())):
+                found.append(failure)
+        except GaveUp as reason:
+            return QueryUndecided(str(reason))
+        return QueryProved()
 
     def unsafe_uplinks(self, model: BudgetModel, goals: Sequence[UplinkGoal]) -> frozenset[UplinkGoal] | QueryUndecided:
         """Return the goals that fail over some working uplink in some scenario."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
+from momlint.analysers.answers import Failure
 from momlint.analysers.routed.budgets.model import Arc, Budget, BudgetModel, Server
 
 
@@ -27,7 +28,7 @@ class ScenarioChoice:
     - `causes`: for each of ``link_7`` and ``broker_3`` that can fail, the selectors and picks that fail it.
     - `cases`: the selectors of ``tolerate``.
     - `excluded`: the selectors of the planned colours that only other service levels tolerate.
-    - `failing`: the selectors and picks that fail anything.
+    - `failing`: the selectors and picks that fail anything. `stops` holds what each of them fails.
     - `counters`: lists of symbols, each with the most that may be true.
     """
 
@@ -39,6 +40,7 @@ class ScenarioChoice:
         self.picks: list[tuple[str, str]] = []
         self.causes: dict[str, list[str]] = {}
         self.failing: list[str] = []
+        self.stops: dict[str, Failure] = {}
         self.counters: list[tuple[list[str], int]] = []
         #: Recovery tables have routes only for the declared colours.
         self.is_required = model.has_recovery and bool(topology.colours)
@@ -76,6 +78,7 @@ class ScenarioChoice:
     def _fail(self, cause: str, links: Collection[int], brokers: Collection[int]) -> None:
         if links or brokers:
             self.failing.append(cause)
+            self.stops[cause] = Failure.of(links, brokers)
         for link in links:
             if link in self._links:
                 self.causes.setdefault(f"link_{link}", []).append(cause)

@@ -1,0 +1,175 @@
+"""Choose the tolerated failures that the rules check one by one, as colours without a name.
+
+Usually those are all failures in which a route can go wrong although it has a path (see `implied_failures`). If they
+are too many, two searches select the ones that matter:
+
+- `with_failover_cuts` selects those that disconnect a route after failover.
+- The solver selects those in which static routes lose a message (see `momlint.analysers.routed.smt.lost_routes`).
+
+The rules then report the selected failures like any others. A topic that neither search covers stays undecided.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+from momlint.analysers.routed.query_runner import MORE_TIME, UndecidedScope
+from momlint.analysers.routed.recovery.colours import FailedElements
+from momlint.analysers.routed.recovery.implied import (
+    MAX_IMPLIED,
+    ImpliedFailures,
+    always_computes_paths,
+    failover_failures,
+    implied_failures,
+    selects_failures,
+)
+from momlint.base.phrasing import listed, phrase
+from momlint.model.topology.uplinks import hub_routed
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from momlint.analysers.routed.query_runner import QueryRunner
+    from momlint.model.topology.resolved import Topic, Topology
+
+#: The solver selects among the tolerated failures if they are more than this.
+SOLVE_FROM = MAX_IMPLIED
+
+
+@dataclass(slots=True)
+class ListedFailures:
+    """The failures to check. With `has_failover_cuts`, the graph engine has selected their links."""
+
+    failures: list[FailedElements] = field(default_factory=list)
+    has_failover_cuts: bool = False
+
+
+def listed_failures(topology: Topology, ask: QueryRunner, *, only_loops: bool) -> ListedFailures:
+    """Return the failures to check besides the declared colours, and record the topics that stay undecided.
+
+    With `only_loops`, the caller looks only for messages that circle.
+    """
+    if selects_failures(topology):
+        return _for_failover(topology, ask)
+    if not _is_solvable(topology, ask):
+        return _all_failures(topology, ask)
+    unsolved = _unsolved_topics(topology, only_loops=only_loops)
+    implied = implied_failures(topology, MAX_IMPLIED if unsolved else SOLVE_FROM)
+    if not implied.beyond:
+        return ListedFailures(list(implied.failures))
+
+    result = ListedFailures(list(implied.failures))
+    if topology.takeover and not only_loops:
+        result = _for_failover(topology, ask)
+    subject = phrase("whether-survives-failures", count=implied.beyond)
+    if unsolved:
+        ask.leave_too_many(subject, [topic.name for topic in unsolved])
+    known = {*result.failures, FailedElements()}
+    known.update(
+        FailedElements(tuple(colour.failed_links), tuple(colour.failed_brokers)) for colour in topology.colours
+    )
+    selected = _selected_by_solver(topology, ask, unsolved, subject, only_loops=only_loops) - known
+    result.failures += sorted(selected, key=lambda failure: (sum(map(len, failure)), len(failure.brokers), failure))
+    return result
+
+
+def _all_failures(topology: Topology, ask: QueryRunner) -> ListedFailures:
+    implied = implied_failures(topology)
+    _leave_too_many(ask, implied, _needing_each_failure(topology))
+    return ListedFailures(list(implied.failures))
+
+
+def _for_failover(topology: Topology, ask: QueryRunner) -> ListedFailures:
+    """Return the failures that move clients, with the links that then disconnect them."""
+    implied = failover_failures(topology)
+    has_failover_cuts = implied.beyond > 0
+    if has_failover_cuts:
+        from momlint.analysers.routed.failover_cuts import with_failover_cuts
+
+        implied = with_failover_cuts(topology, implied)
+    _leave_too_many(ask, implied, [topic for topic in topology.topics if _may_move(topology, topic)])
+    return ListedFailures(list(implied.failures), has_failover_cuts)
+
+
+def _leave_too_many(ask: QueryRunner, implied: ImpliedFailures, topics: Sequence[Topic]) -> None:
+    if implied.beyond:
+        ask.leave_too_many(phrase("whether-survives-failures", count=implied.beyond), [topic.name for topic in topics])
+
+
+def _is_solvable(topology: Topology, ask: QueryRunner) -> bool:
+    """Return whether the solver may select failures. It needs the whole topology, and integers for the distances."""
+    from momlint.analysers.solving.choose import has_integers
+
+    if topology.incomplete or ask.engine not in ("auto", "smt") or not has_integers(ask.solver):
+        return False
+    # Without topics, all pairs of brokers form one requirement.
+    return bool(topology.topics) or not hub_routed(topology)
+
+
+def _unsolved_topics(topology: Topology, *, only_loops: bool) -> list[Topic]:
+    """Return the topics that need each failure for more than the solver's query: for uplinks, or for a budget."""
+    over_hubs = hub_routed(topology)
+    budgets_need_list = not (only_loops or always_computes_paths(topology))
+    unsolved = []
+    for topic in topology.topics:
+        if not over_hubs.isdisjoint(_destinations(topology, topic)) or (budgets_need_list and _has_budget(topic)):
+            unsolved.append(topic)
+    return unsolved
+
+
+def _selected_by_solver(
+    topology: Topology, ask: QueryRunner, unsolved: Sequence[Topic], subject: str, *, only_loops: bool
+) -> set[FailedElements]:
+    """Return failures that show each lost route. Record the topics of the destinations at which the solver gives up."""
+    from momlint.analysers.routed.budgets.model import BudgetModel
+    from momlint.analysers.routed.overlay.build import build_overlay
+    from momlint.analysers.routed.smt.delivery import demands_of, senders_by_destination
+
+    names = {topic.name for topic in unsolved}
+    topics = [topic for topic in topology.topics if topic.name not in names]
+    if unsolved and not topics:
+        return set()
+    # The rules check the declared colours anyway.
+    asked = replace(topology, topics=topics, colours=(), colours_declared=False)
+    model = BudgetModel(asked, build_overlay(asked, routed=()), skips_dead_ends=not only_loops)
+    senders = senders_by_destination(model, demands_of(asked))
+    failures, reasons = ask.losing_failures(model, senders, subject, only_loops=only_loops)
+    if reasons:
+        open_topics = [topic.name for topic in topics if not reasons.keys().isdisjoint(_destinations(topology, topic))]
+        about = phrase("whether-routes-survive", names=listed([topology.brokers[dest].id for dest in reasons]))
+        ask.leave_undecided(about, reasons[min(reasons)], UndecidedScope(open_topics, MORE_TIME))
+    return {FailedElements(tuple(sorted(failure.links)), tuple(sorted(failure.brokers))) for failure in failures}
+
+
+def _needing_each_failure(topology: Topology) -> list[Topic]:
+    """Return the topics that stay undecided if the tolerated failures are too many to list, and no solver helps.
+
+    The search for disconnecting failures decides a topic whose clients stay and whose messages take shortest paths.
+    Its budgets select their own failures, unless the topology is incomplete.
+    """
+    has_other_routes = not topology.heals or topology.protocol != "shortest-path"
+    static_dests = hub_routed(topology).union(dest for row in topology.table_rows for dest in row.destinations)
+    topics = []
+    for topic in topology.topics:
+        has_open_budget = bool(topology.incomplete) and _has_budget(topic)
+        meets_rows = not static_dests.isdisjoint(topic.subscribers)
+        if has_other_routes or _may_move(topology, topic) or has_open_budget or meets_rows:
+            topics.append(topic)
+    return topics
+
+
+def _destinations(topology: Topology, topic: Topic) -> set[int]:
+    """Return the brokers that may serve the subscribers of a topic."""
+    dests = set(topic.subscribers)
+    for home in topology.takeover.keys() & topic.subscribers:
+        dests.update(topology.takeover[home].brokers)
+    return dests
+
+
+def _may_move(topology: Topology, topic: Topic) -> bool:
+    return not topology.takeover.keys().isdisjoint((*topic.publishers, *topic.subscribers))
+
+
+def _has_budget(topic: Topic) -> bool:
+    return topic.max_latency_ms is not None or topic.max_hops is not None
