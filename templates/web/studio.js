@@ -73,9 +73,24 @@
     $("studio").classList.toggle("of-relayed", estate.kind === "relayed");
     listDeclared();
     for (const form of document.querySelectorAll("#forms form")) if (form.dataset.old !== undefined && !isThere(form)) leave(form);
+    showFields();
     // Do not overwrite text while the user types.
     if (!isText) showText();
     showRepair();
+  }
+
+  // Show the fields that the product and the link's kind have. A field with a value stays, so that the user can clear it.
+  function showFields() {
+    const { help, offered, link_kinds: kinds } = known().fields;
+    const { kind } = $("add-link").elements;
+    for (const option of kind.options) option.hidden = option.disabled = !(option.value in kinds) && !option.selected;
+    const shown = new Set([...offered, ...(kinds[kind.value] || kinds[""])]);
+    for (const label of document.querySelectorAll("#forms [data-key]")) {
+      const field = label.querySelector("input, select");
+      const hasValue = field.type === "checkbox" ? field.checked !== field.defaultChecked : field.value !== "";
+      label.hidden = !shown.has(label.dataset.key) && !hasValue;
+      label.title = help[label.dataset.key] || "";
+    }
   }
 
   function showText() {
@@ -141,7 +156,7 @@
   const remove = (kind, name) => h("button", { type: "button", class: "danger", "aria-label": `Remove ${kind} ${name}`, onclick: () => ask("/change", { do: `remove-${kind}`, name }) }, `Remove ${kind}`);
   const change = (kind, name, begin) => h("button", { type: "button", "aria-label": `Change ${kind} ${name}`, onclick: begin }, `Change ${kind}`);
   // The form values for YAML that is not a valid topology.
-  const nothing = { relayed: false, brokers: [], links: [], topics: [], interests: [] };
+  const nothing = { relayed: false, brokers: [], links: [], topics: [], interests: [], takeovers: [], fields: { help: {}, offered: [], link_kinds: { "": [] } } };
   const known = () => state.forms[Math.max(0, now().data.estates.indexOf(now().estate))] || nothing;
 
   const sharedNote = (kind, { shared }) => h("span", { class: "small" }, `The entry at ${shared} declares this ${kind} with others. Change it under YAML source.`);
@@ -151,11 +166,20 @@
     if (estate.kind === "sites" || !isEditable()) return [];
     const values = kind === "link" ? known().links[index] : known().brokers.find(({ name }) => name === estate.brokers[index].id);
     if (!values) return [h("p", { class: "small" }, `The design has no entry for this ${kind} alone.`)];
+    if (values.members) return memberNodes(values.members);
     const id = kind === "link" ? values.id : values.name;
     const changing = change(kind, id, () => startEditing(`add-${kind}`, id, values));
     if (!values.shared) return [changing, remove(kind, id)];
     return [values.overridable ? changing : h("p", {}, sharedNote(kind, values))];
   };
+  function memberNodes(members) {
+    const own = members.filter((member) => !member.shared);
+    const entries = new Set(members.map((member) => member.shared).filter(Boolean));
+    return [
+      ...own.map((member) => h("button", { type: "button", onclick: () => startEditing("add-broker", member.name, member) }, `Change ${member.name}`)),
+      ...[...entries].map((entry) => h("p", { class: "small" }, `The entry at ${entry} declares several members. Change it under YAML source.`)),
+    ];
+  }
   const topicActions = (topic) => (topic.shared ? [sharedNote("topic", topic)]
     : [change("topic", topic.name, () => startEditing("add-topic", topic.name, topic)), " ", remove("topic", topic.name)]);
   window.momlint.topicNodes = (index) => {
@@ -179,7 +203,9 @@
     for (const field of form.elements) {
       const value = values[field.name];
       if (value === undefined) continue;
-      if (field.type === "checkbox") field.checked = value;
+      // The field cannot show this value, so the form leaves it as it is written.
+      if (value === null) Object.assign(field, { disabled: true, value: "See YAML source" });
+      else if (field.type === "checkbox") field.checked = value;
       else if (field.multiple) for (const one of field.options) one.selected = value.includes(one.value);
       else field.value = Array.isArray(value) ? value.join(", ") : value;
     }
@@ -197,6 +223,7 @@
   function leave(form) {
     delete form.dataset.old;
     form.reset();
+    for (const field of form.elements) field.disabled = false;
     if (form.id === "add-link") {
       showFilters(null);
       limitToOverride(form, {});
@@ -210,11 +237,13 @@
     form.querySelector("[type=submit]").textContent = old === undefined ? `Add ${what}` : `Change ${what === "entry" ? what : `${what} ${old}`}`;
     form.querySelector(".leave").hidden = old === undefined;
     form.classList.toggle("changing", old !== undefined);
+    showFields();
   }
 
   function isThere(form) {
     const { old, number } = form.dataset;
-    if (form.id === "add-broker") return known().brokers.some(({ name }) => name === old);
+    if (form.id === "add-broker") return known().brokers.flatMap((broker) => broker.members || [broker]).some(({ name }) => name === old);
+    if (form.id === "add-takeover") return known().takeovers.some(({ name }) => name === old);
     if (form.id === "add-link") return known().links.some((link) => link?.id === old);
     if (form.id === "add-topic") return known().topics.some((one) => one.name === old);
     return known().interests.some((one) => one.number === Number(number) && interestName(one) === old);
@@ -226,14 +255,16 @@
     $("add-link").elements.filtered.checked = filters !== null;
     $("filters").replaceChildren(...(filters || []).map(filterNode));
     $("add-filter").hidden = filters === null;
+    showFields();
   }
   function filterNode({ filter = "", strip = "", add = "", to = "", to_syntax = "", deny = false } = {}) {
-    const field = (name, value, label) => h("label", {}, `${label} `, h("input", { type: "text", "data-filter": name, value, maxlength: 200, autocomplete: "off" }));
-    const node = h("span", { class: "filter" },
-      field("filter", filter, "Filter"), " ", field("strip", strip, "Strip prefix"), " ", field("add", add, "Add prefix"), " ",
-      field("to", to, "Fixed topic"), " ", field("to_syntax", to_syntax, "Syntax of the fixed topic"), " ",
-      h("label", {}, h("input", { type: "checkbox", "data-filter": "deny", checked: deny }), " Deny"), " ",
-      h("button", { type: "button", "aria-label": `Remove filter ${filter}`, onclick: () => node.remove() }, "×"));
+    const field = (name, value, label) => h("label", name === "filter" ? {} : { "data-key": `links.topics.${name}` }, `${label} `, h("input", { type: "text", "data-filter": name, value, maxlength: 200, autocomplete: "off" }));
+    const node = h("div", { class: "filter" },
+      field("filter", filter, "Filter"),
+      h("label", { class: "flag" }, h("input", { type: "checkbox", "data-filter": "deny", checked: deny }), " Deny"),
+      field("strip", strip, "Strip prefix"), field("add", add, "Add prefix"),
+      field("to", to, "Fixed topic"), field("to_syntax", to_syntax, "Its syntax"),
+      h("button", { type: "button", "aria-label": `Remove filter ${filter}`, onclick: () => node.remove() }, "Remove filter"));
     return node;
   }
   function filters() {
@@ -242,14 +273,21 @@
       [one.dataset.filter, one.type === "checkbox" ? one.checked : one.value])));
   }
   $("add-link").elements.filtered.addEventListener("change", (event) => showFilters(event.target.checked ? [undefined] : null));
-  $("add-filter").addEventListener("click", () => $("filters").append(filterNode()));
+  $("add-filter").addEventListener("click", () => { $("filters").append(filterNode()); showFields(); });
+  $("add-link").elements.kind.addEventListener("change", showFields);
 
-  // List the declared topics and subscriptions of a bridged topology. Its tables show computed topic patterns.
+  function takeoverNode(takeover) {
+    const { name, targets } = takeover;
+    const words = targets ? `the clients move to ${targets.join(", ")}` : "see YAML source";
+    const changing = targets ? [change("takeover", name, () => startEditing("add-takeover", name, takeover)), " "] : [];
+    return h("li", {}, `Takeover of ${name}: ${words} `, changing, remove("takeover", name));
+  }
+
+  // List the entries that the diagram does not show. The tables of a bridged topology show computed topic patterns.
   function listDeclared() {
     const forms = known();
-    if (!forms.relayed) return;
     $("declared").replaceChildren(
-      ...forms.topics.map((one) => h("li", {}, `Topic ${one.name}: published at ${one.publishers.join(", ") || "no broker"}, subscribed at ${one.subscribers.join(", ") || "no broker"} `,
+      ...(forms.relayed ? forms.topics : []).map((one) => h("li", {}, `Topic ${one.name}: published at ${one.publishers.join(", ") || "no broker"}, subscribed at ${one.subscribers.join(", ") || "no broker"} `,
         topicActions(one))),
       ...forms.interests.map((one) => {
         const name = interestName(one);
@@ -257,7 +295,8 @@
         return h("li", {}, `${name} `,
           h("button", { type: "button", "aria-label": `Change: ${name}`, onclick: () => startEditing("add-interest", name, one, one.number) }, "Change"), " ",
           h("button", { type: "button", class: "danger", "aria-label": `Remove: ${name}`, onclick: () => ask("/change", { ...one, do: "remove-interest" }) }, "Remove"));
-      }));
+      }),
+      ...forms.takeovers.map(takeoverNode));
   }
 
   const mode = () => document.querySelector("#studio [name=mode]:checked").value;
@@ -331,28 +370,28 @@
   }
   const many = (select) => [...select.selectedOptions].map((one) => one.value);
 
-  onSubmit("add-broker", ({ name, site, address, tags, processing_ms, transit }) => ({
-    name: name.value,
-    site: site.value,
-    address: address.value,
-    tags: tags.value.split(",").map((one) => one.trim()).filter(Boolean),
-    processing_ms: processing_ms.value,
-    transit: transit.checked,
+  // Read the text fields with these names. The server leaves the key of a disabled field unchanged.
+  function texts(fields, names) {
+    const read = (field) => ("list" in field.dataset ? field.value.split(",").map((one) => one.trim()).filter(Boolean) : field.value);
+    return Object.fromEntries(names.filter((name) => !fields[name].disabled).map((name) => [name, read(fields[name])]));
+  }
+
+  onSubmit("add-broker", (fields) => ({
+    ...texts(fields, ["name", "site", "address", "tags", "processing_ms", "zone", "cluster", "rack", "roles"]),
+    transit: fields.transit.checked,
   }));
   onSubmit("add-link", (fields) => ({
     ...Object.fromEntries(["name", "from", "to", "cost", "cost_back", "latency_ms", "latency_ms_back", "availability"].map((one) => [one, fields[one].value])),
     one_way: fields.one_way.checked,
     ...(now().estate.kind === "relayed" ? { kind: fields.kind.value, connection: fields.connection.value, max_hops: fields.max_hops.value, filters: filters() } : {}),
   }));
-  onSubmit("add-topic", ({ name, publishers, subscribers, max_latency_ms, max_hops, tolerate, duplicates }) => ({
-    name: name.value,
-    publishers: many(publishers),
-    subscribers: many(subscribers),
-    max_latency_ms: max_latency_ms.value,
-    max_hops: max_hops.value,
-    tolerate: tolerate.value,
-    ...(now().estate.kind === "relayed" ? { duplicates: duplicates.checked } : {}),
+  onSubmit("add-topic", (fields) => ({
+    ...texts(fields, ["name", "max_latency_ms", "max_hops", "tolerate", "arrives_as", "never", "never_others", "replicas", "min_insync_replicas"]),
+    publishers: many(fields.publishers),
+    subscribers: many(fields.subscribers),
+    duplicates: fields.duplicates.checked,
   }));
+  onSubmit("add-takeover", (fields) => texts(fields, ["name", "targets"]));
   onSubmit("add-interest", ({ at, section, filter }) => ({ at: at.value, section: section.value, filter: filter.value }));
 
   // Send pending typed text before the next request.

@@ -10,6 +10,7 @@ from momlint.source.quoting import yaml_name
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.model import BrokerEntry
     from momlint.model.topology.resolved import Broker, Link, LinkFilter, Topic
 
 #: YAML values by attribute name. None means that the attribute is omitted.
@@ -18,8 +19,8 @@ Attributes: TypeAlias = "dict[str, str | None]"
 AS_WRITTEN = "as-written"
 
 
-def broker_attributes(broker: Broker) -> Attributes:
-    """Return the editable attributes of a broker."""
+def broker_attributes(broker: Broker | BrokerEntry) -> Attributes:
+    """Return the editable attributes of a broker, or of a member of a cluster."""
     return {
         "site": quoted(broker.site or ""),
         "address": quoted(broker.address or ""),

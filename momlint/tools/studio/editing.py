@@ -22,11 +22,13 @@ from momlint.tools.studio.attributes import digits, filter_attributes, flow, lis
 from momlint.tools.studio.overrides import OVERRIDABLE, overridable_links, write_override
 from momlint.tools.studio.removing import FailureNames, Removal, has_id
 from momlint.tools.studio.short_forms import ShortFormEdits
+from momlint.tools.studio.takeovers import add_takeover, change_takeover, remove_takeover
 from momlint.tools.studio.text_edits import TextEdits
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Interest, Link, Topology
+    from momlint.model.topology.written_members import WrittenMember
 
 
 class Editing:
@@ -87,9 +89,26 @@ class Editing:
     # Changes
 
     def change_broker(self, name: str, attributes: Mapping[str, str | None]) -> None:
-        """Set the attributes of a broker. Values are YAML text, and None removes an attribute."""
+        """Set the attributes of a broker or a member. Values are YAML text, and None removes an attribute."""
+        member = self.member(name)
+        if member is not None:
+            require_own_entry(self.loaded, member.place)
+            self._text.update(member.place, attributes)
+            return
         self._number(name, "broker")
         self._short.change_broker(name, attributes)
+
+    def member(self, name: str) -> WrittenMember | None:
+        """Return the member of a cluster that has this name, or None."""
+        members = (member for cluster in self.loaded.origins.members.values() for member in cluster)
+        return next((member for member in members if member.name == name), None)
+
+    def set_takeover(self, old: str | None, name: str, targets: Sequence[str]) -> None:
+        """Move the clients of the failed broker `name` to `targets`. Change the entry `old`, or add one for None."""
+        if old is None:
+            add_takeover(self._text, name, targets)
+        else:
+            change_takeover(self._text, old, name, targets)
 
     def change_topic(
         self, name: str, publishers: Sequence[str], subscribers: Sequence[str], attributes: Mapping[str, str | None]
@@ -235,6 +254,11 @@ class Editing:
         """Remove a subscription or publication."""
         self._interests(section, number)
         return self._remove(lambda removal: removal.interest(section, number))
+
+    def remove_takeover(self, name: str) -> list[str]:
+        """Remove an entry of ``failures.takeover``. Nothing depends on it, so the result is empty."""
+        remove_takeover(self._text, name)
+        return []
 
     def remove_specifications(self, numbers: Sequence[int]) -> list[str]:
         """Remove the specifications with these indices, and return a description of the removal."""

@@ -6,19 +6,23 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
 from momlint.tools.studio.attributes import figure, written_tolerate
+from momlint.tools.studio.fields import offered_fields
 from momlint.tools.studio.overrides import overridable_links
 from momlint.tools.studio.removing import has_id
 from momlint.tools.studio.requests import INTERESTS
+from momlint.tools.studio.takeovers import written_takeovers
+from momlint.tools.studio.written_fields import BROKER_KEYS, TOPIC_KEYS, written_values
 
 if TYPE_CHECKING:
     from momlint.findings import Place
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Link
+    from momlint.model.topology.model import BrokerEntry
+    from momlint.model.topology.resolved import Broker, Link
     from momlint.tools.view.form import Picture
 
 
 def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[str, Any]:
-    """Return the form values for the brokers, links, topics, subscriptions and publications of a topology.
+    """Return the form values for the entries of a topology, and the fields that its product has.
 
     ``links`` follows the links of `picture`. If it `is_design`, that diagram shows the deployed links. Each ``shared``
     is the location of the entry that also declares other elements, or else empty.
@@ -26,19 +30,17 @@ def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[
     topology = loaded.topology
     assert topology is not None
     overridable = overridable_links(loaded)
-    links = [_link_form(loaded, link) | {"overridable": link.id in overridable} for link in topology.links]
+    # A design may leave its protocol to the deployment.
+    is_bridged = topology.protocol == "relay" or picture.kind == "relayed"
+    links = [
+        _link_form(loaded, link, is_bridged=is_bridged) | {"overridable": link.id in overridable}
+        for link in topology.links
+    ]
     return {
-        "relayed": topology.protocol == "relay",
+        "relayed": is_bridged,
+        "fields": offered_fields(topology.product, is_bridged=is_bridged, is_design=is_design),
         "brokers": [
-            {
-                "name": broker.id,
-                "shared": _shared(loaded, broker.place, is_cluster=broker.id in loaded.origins.members),
-                "site": broker.site or "",
-                "address": broker.address or "",
-                "tags": list(broker.tags),
-                "processing_ms": _shown(broker.processing_ms, 0.0),
-                "transit": broker.transit,
-            }
+            _broker_form(loaded, broker.id, broker, broker.place) | _members(loaded, broker.id)
             for broker in topology.brokers
         ],
         "links": _by_deployed_link(links, picture) if is_design else links,
@@ -52,9 +54,11 @@ def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[
                 "max_hops": _shown(topic.max_hops, None),
                 "duplicates": topic.allows_duplicates,
                 "tolerate": written_tolerate(loaded, topic) or "",
+                **written_values(loaded, topic.place, TOPIC_KEYS),
             }
             for topic in topology.topics
         ],
+        "takeovers": [{"name": entry.name, "targets": entry.targets} for entry in written_takeovers(loaded)],
         "interests": [
             {
                 "section": section,
@@ -67,6 +71,27 @@ def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[
             for number, interest in enumerate(interests or ())
         ],
     }
+
+
+def _broker_form(loaded: LoadedTopology, name: str, broker: Broker | BrokerEntry, place: Place) -> dict[str, Any]:
+    return {
+        "name": name,
+        "shared": _shared(loaded, place, is_cluster=name in loaded.origins.members),
+        "site": broker.site or "",
+        "address": broker.address or "",
+        "tags": list(broker.tags or ()),
+        "processing_ms": _shown(broker.processing_ms, 0.0),
+        "transit": broker.transit,
+        **written_values(loaded, place, BROKER_KEYS),
+    }
+
+
+def _members(loaded: LoadedTopology, cluster: str) -> dict[str, Any]:
+    """Return the forms of the members of a cluster, or nothing for a plain broker."""
+    members = loaded.origins.members.get(cluster)
+    if not members:
+        return {}
+    return {"members": [_broker_form(loaded, member.name, member.entry, member.place) for member in members]}
 
 
 def _by_deployed_link(designed: list[dict[str, Any]], picture: Picture) -> list[dict[str, Any] | None]:
@@ -88,7 +113,7 @@ def _shared(loaded: LoadedTopology, place: Place, *, is_cluster: bool = False) -
     return f"{file}:{span.start.line}"
 
 
-def _link_form(loaded: LoadedTopology, link: Link) -> dict[str, Any]:
+def _link_form(loaded: LoadedTopology, link: Link, *, is_bridged: bool) -> dict[str, Any]:
     topology = loaded.topology
     assert topology is not None
     shared = _shared(loaded, link.place)
@@ -105,7 +130,7 @@ def _link_form(loaded: LoadedTopology, link: Link) -> dict[str, Any]:
         "latency_ms_back": _shown(link.latency_ms_back, link.latency_ms),
         "availability": _shown(link.availability, None),
     }
-    if topology.protocol != "relay":
+    if not is_bridged:
         return form
     filters = [
         {

@@ -6,12 +6,15 @@ A form field that the user did not change leaves its YAML untouched.
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Mapping, Sequence
+import re
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, get_args
 
 from momlint.base.errors import MomlintError
+from momlint.model.topology.keys.reference import TopologyKey
 from momlint.model.topology.sections.failures_model import ToleratedWord
+from momlint.source.patching import Unpatchable
 from momlint.tools.studio.attributes import (
     AS_WRITTEN,
     Attributes,
@@ -27,6 +30,14 @@ from momlint.tools.studio.attributes import (
     written_tolerate,
 )
 from momlint.tools.studio.editing import Editing
+from momlint.tools.studio.written_fields import (
+    BROKER_KEYS,
+    TOPIC_KEYS,
+    WrittenValue,
+    changed_attributes,
+    takes,
+    written_values,
+)
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
@@ -77,15 +88,25 @@ def parse_edit(request: Mapping[str, Any]) -> EditRequest:
 
 def _add_broker(request: Mapping[str, Any]) -> EditRequest:
     name, attributes = word(request, "name"), _broker_from_request(request)
+    attributes |= changed_attributes("BrokerEntry", _written_from_request(request, "BrokerEntry", BROKER_KEYS), {})
     return EditRequest(f"Broker {name} added", lambda editing: editing.add_broker(name, attributes))
 
 
 def _change_broker(request: Mapping[str, Any]) -> EditRequest:
     old, name, attributes = word(request, "old"), word(request, "name"), _broker_from_request(request)
+    written = _written_from_request(request, "BrokerEntry", BROKER_KEYS)
 
     def do(editing: Editing) -> None:
-        known = (broker_attributes(broker) for broker in editing.topology.brokers if broker.id == name)
-        editing.change_broker(name, _new(attributes, known))
+        member = editing.member(name)
+        broker = next((broker for broker in editing.topology.brokers if broker.id == name), None)
+        if member is not None:
+            known, place = broker_attributes(member.entry), member.place
+        elif broker is not None:
+            known, place = broker_attributes(broker), broker.place
+        else:
+            raise Unpatchable(f"there is no broker `{name}`")
+        changed = changed_attributes("BrokerEntry", written, written_values(editing.loaded, place, BROKER_KEYS))
+        editing.change_broker(name, _new(attributes, known) | changed)
 
     return EditRequest(f"Broker {name} changed", do, Renamed("broker", old, name))
 
@@ -120,7 +141,8 @@ def _change_link(request: Mapping[str, Any]) -> EditRequest:
 
     def do(editing: Editing) -> None:
         brokers = [broker.id for broker in editing.topology.brokers]
-        new = _new(attributes, (link_attributes(link, brokers) for link in editing.topology.links if link.id == old))
+        known = (link_attributes(link, brokers) for link in editing.topology.links if link.id == old)
+        new = _new(attributes, next(known, {}))
         if editing.is_override(old, name, tail, head, new, one_way=one_way):
             editing.override_link(old, new)
             return
@@ -188,6 +210,7 @@ def _filters(request: Mapping[str, Any]) -> list[Attributes] | None:
 def _add_topic(request: Mapping[str, Any]) -> EditRequest:
     name, publishers, subscribers = word(request, "name"), names(request, "publishers"), names(request, "subscribers")
     attributes = _topic_from_request(request)
+    attributes |= changed_attributes("TopicEntry", _written_from_request(request, "TopicEntry", TOPIC_KEYS), {})
     return EditRequest(
         f"Topic {name} added", lambda editing: editing.add_topic(name, publishers, subscribers, attributes)
     )
@@ -197,17 +220,21 @@ def _change_topic(request: Mapping[str, Any]) -> EditRequest:
     old, name = word(request, "old"), word(request, "name")
     publishers, subscribers = names(request, "publishers"), names(request, "subscribers")
     attributes = _topic_from_request(request)
+    written = _written_from_request(request, "TopicEntry", TOPIC_KEYS)
 
     def do(editing: Editing) -> None:
-        topics = (topic for topic in editing.topology.topics if topic.name == name)
-        known = (topic_attributes(topic) | {"tolerate": written_tolerate(editing.loaded, topic)} for topic in topics)
-        editing.change_topic(name, publishers, subscribers, _new(attributes, known))
+        topic = next((topic for topic in editing.topology.topics if topic.name == name), None)
+        if topic is None:
+            raise Unpatchable(f"there is no topic `{name}`")
+        known = topic_attributes(topic) | {"tolerate": written_tolerate(editing.loaded, topic)}
+        changed = changed_attributes("TopicEntry", written, written_values(editing.loaded, topic.place, TOPIC_KEYS))
+        editing.change_topic(name, publishers, subscribers, _new(attributes, known) | changed)
 
     return EditRequest(f"Topic {name} changed", do, Renamed("topic", old, name))
 
 
 def _topic_from_request(request: Mapping[str, Any]) -> Attributes:
-    """Read the requirements that a request contains. Only bridged topologies send ``duplicates``."""
+    """Read the requirements that a request contains."""
     limits = (key for key in ("max_latency_ms", "max_hops") if key in request)
     attributes = {key: figure(_number(request, key, None), None) for key in limits}
     if "duplicates" in request:
@@ -255,6 +282,19 @@ def _describe_interest(section: str, broker: str, pattern: str) -> str:
     return f"{'Subscription' if section == 'subscriptions' else 'Publication'} {pattern} at {broker}"
 
 
+# Takeovers
+
+
+def _add_takeover(request: Mapping[str, Any]) -> EditRequest:
+    name, targets = word(request, "name"), names(request, "targets")
+    return EditRequest(f"Takeover of {name} added", lambda editing: editing.set_takeover(None, name, targets))
+
+
+def _change_takeover(request: Mapping[str, Any]) -> EditRequest:
+    old, name, targets = word(request, "old"), word(request, "name"), names(request, "targets")
+    return EditRequest(f"Takeover of {name} changed", lambda editing: editing.set_takeover(old, name, targets))
+
+
 # Removals
 
 
@@ -269,24 +309,42 @@ PARSERS: dict[str, Callable[[Mapping[str, Any]], EditRequest]] = {
     "add-link": _add_link,
     "add-topic": _add_topic,
     "add-interest": _add_interest,
+    "add-takeover": _add_takeover,
     "change-broker": _change_broker,
     "change-link": _change_link,
     "change-topic": _change_topic,
     "change-interest": _change_interest,
+    "change-takeover": _change_takeover,
     "remove-broker": partial(_remove, "Broker", Editing.remove_broker),
     "remove-link": partial(_remove, "Link", Editing.remove_link),
     "remove-topic": partial(_remove, "Topic", Editing.remove_topic),
     "remove-interest": _remove_interest,
+    "remove-takeover": partial(_remove, "Takeover of", Editing.remove_takeover),
 }
 
 
 # Values
 
 
-def _new(attributes: Attributes, known: Iterator[Attributes]) -> Attributes:
-    """Return the attributes that differ from those of the first `known` element, if there is one."""
-    before = next(known, {})
+def _new(attributes: Attributes, before: Attributes) -> Attributes:
+    """Return the attributes that differ from those `before`."""
     return {key: value for key, value in attributes.items() if value != before.get(key)}
+
+
+def _written_from_request(request: Mapping[str, Any], model: str, keys: Sequence[str]) -> dict[str, WrittenValue]:
+    """Read the fields that show a key of `model` as it is written. A missing or null field changes nothing."""
+    values: dict[str, WrittenValue] = {}
+    for key in keys:
+        if request.get(key) is None:
+            continue
+        if takes(TopologyKey(model, key), "array") and request[key] != "":
+            values[key] = list(names(request, key))
+            continue
+        text = word(request, key)
+        if takes(TopologyKey(model, key), "integer") and not re.fullmatch("[0-9]*", text):
+            raise RequestRefused(400, f"`{key}` must be a whole number")
+        values[key] = text
+    return values
 
 
 def word(request: Mapping[str, Any], key: str) -> str:

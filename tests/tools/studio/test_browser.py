@@ -448,3 +448,85 @@ def test_a_link_needs_a_latency_if_others_have_one(browser: Browser, file: Path)
     says(browser, "Enter the latency of the link from b to c")
     fill(browser, "add-link", name="fast", latency_ms="2")
     until(lambda: "2 ms" in text(browser, "#drawing .cable text"))
+
+
+def shown(browser: Browser, form: str) -> set[str]:
+    """Return the names of the visible fields of a form, and of its filters."""
+    script = """return [...arguments[0].elements].filter((one) => one.offsetParent)
+        .map((one) => one.name || one.dataset.filter)"""
+    return set(browser.execute_script(script, find(browser, f"#{form}")[0])) - {None}
+
+
+def kinds(browser: Browser) -> list[str]:
+    return [option.get_property("value") for option in find(browser, "#add-link [name=kind] option:not([hidden])")]
+
+
+CLUSTERS = """\
+momlint: 1
+routing: {product: %s}
+brokers:
+  east-1: {cluster: east}   # the first
+  west-1: {cluster: west}
+  lake:
+links:
+  - {from: east, to: west}
+topics:
+  orders: {publishers: [east], subscribers: [east], never: [{name: lake}]}
+"""
+
+
+def test_the_forms_follow_the_product(browser: Browser, file: Path) -> None:
+    find(browser, "#adding summary")[0].click()
+    assert "cost" in shown(browser, "add-link")
+    assert not {"cluster", "rack"} & shown(browser, "add-broker")
+    assert not {"never", "arrives_as", "replicas"} & shown(browser, "add-topic")
+
+    write(browser, CLUSTERS % "kafka", 1)
+    assert {"cluster", "zone", "rack", "roles"} <= shown(browser, "add-broker")
+    assert {"never", "arrives_as", "replicas", "min_insync_replicas"} <= shown(browser, "add-topic")
+    find(browser, "#add-link [name=filtered]")[0].click()
+    assert not {"cost", "connection", "max_hops", "strip", "add"} & shown(browser, "add-link")
+    assert kinds(browser) == ["", "identity"]
+    assert "broker.rack" in find(browser, "[data-key='brokers.rack']")[0].get_attribute("title")
+    # The fields stand in two columns of one width.
+    boxes = browser.execute_script(
+        "return [...document.querySelectorAll('#forms input[type=text], #forms select')]"
+        ".filter((one) => one.offsetParent).map((one) => one.getBoundingClientRect())"
+    )
+    assert (len({round(box["x"]) for box in boxes}), len({round(box["width"]) for box in boxes})) == (2, 1)
+
+    write(browser, CLUSTERS % "rabbitmq", 1)
+    until(lambda: kinds(browser) == ["", "shovel", "federation"])
+    assert not {"rack", "roles"} & shown(browser, "add-broker")
+    assert "max_hops" in shown(browser, "add-link")
+    find(browser, "#add-link [name=kind] option:not([hidden])")[1].click()
+    assert "max_hops" not in shown(browser, "add-link")
+
+
+def test_members_topics_and_takeovers_are_changed_by_form(browser: Browser, file: Path) -> None:
+    write(browser, CLUSTERS % "kafka", 1)
+    click(browser, '[data-broker="0"]')
+    details(browser, "Change east-1")
+    fill(browser, "add-broker", zone="east-a", roles="broker, controller")
+    says(browser, "Broker east-1 changed.")
+    fill(browser, "add-broker", name="east-2", cluster="east")
+    says(browser, "Broker east-2 added.")
+    press_first(browser, "#declared button", "Change topic")
+    assert not find(browser, "#add-topic [name=never]")[0].is_enabled()
+    fill(browser, "add-topic", arrives_as="*orders", replicas="2")
+    says(browser, "Topic orders changed.")
+    fill(browser, "add-takeover", name="east", targets="lake")
+    says(browser, "Takeover of east added.")
+    press_first(browser, "#declared button", "Change takeover")
+    put(browser, "#add-takeover [name=targets]", "west, lake")
+    fill(browser, "add-takeover")
+    says(browser, "Takeover of east changed.")
+    find(browser, "#save")[0].click()
+    says(browser, "Saved ")
+    wanted = (
+        (CLUSTERS % "kafka")
+        .replace("{cluster: east}", "{cluster: east, zone: east-a, roles: [broker, controller]}")
+        .replace("  lake:\n", "  lake:\n  east-2: {cluster: east}\n")
+        .replace("lake}]}", 'lake}], arrives_as: "*orders", replicas: 2}')
+    )
+    assert file.read_text() == wanted + "failures:\n  takeover: {east: [west, lake]}\n"
