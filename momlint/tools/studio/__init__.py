@@ -1,7 +1,8 @@
 """Serve an editable version of the `momlint.tools.view` page to a browser on the same machine.
 
 Start with `momlint.tools.studio.session`, which holds the state. `momlint.tools.studio.requests` validates the edits,
-and `momlint.tools.studio.editing` writes them as YAML patches.
+and `momlint.tools.studio.editing` writes them as YAML patches. `momlint.tools.studio.fields` selects the fields of the
+forms.
 
 - The studio patches the YAML text, because writing it again would reformat other lines. Revision numbers keep two
   windows from overwriting each other. Above 30,000 pairs times scenarios, it computes paths on demand.
