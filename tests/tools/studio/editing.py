@@ -3,15 +3,36 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
 
 from momlint.base.access import Access
+from momlint.lint import Options
 from momlint.tools.studio.editing import Editing
+from momlint.tools.studio.requests import RequestRefused
+from momlint.tools.studio.session import StudioSession
 from momlint.units.opening import open_bytes
 
 
-def edited(text: str, change: Callable[[Editing], None]) -> str:
+def edited(text: str, edit: Callable[[Editing], None]) -> str:
     (loaded,) = open_bytes(text.encode(), "x.yaml", Access(None)).topologies
     editing = Editing(loaded, lambda _: text.encode())
-    change(editing)
+    edit(editing)
     (data,) = editing.made().values()
     return data.decode()
+
+
+def change(folder: Path, text: str, do: str, **asked: Any) -> tuple[str, str]:
+    """Apply an edit and return the status message and the new text. Check that one undo reverts it."""
+    file = folder / "topology.yaml"
+    file.write_text(text)
+    session = StudioSession(str(file), Options())
+    says = session.change({"estate": 0, "revision": session.revision, "do": do, **asked})
+    after = session.read(session.file).decode()
+    session.undo({"revision": session.revision})
+    assert session.read(session.file).decode() == text
+    with pytest.raises(RequestRefused):
+        session.undo({"revision": session.revision})
+    return says, after

@@ -10,6 +10,7 @@ import pytest
 from momlint.lint import Options
 from momlint.tools.studio.requests import RequestRefused
 from momlint.tools.studio.session import StudioSession
+from tests.tools.studio.editing import change
 
 TEXT = """\
 # The plant.
@@ -48,20 +49,6 @@ failures:
 specs:
   - {name: arrives, ctl: "(src = a & dest = b) -> AF (loc = b)"}
 """
-
-
-def change(folder: Path, text: str, do: str, **asked: Any) -> tuple[str, str]:
-    """Apply an edit and return the status message and the new text. Check that one undo reverts it."""
-    file = folder / "topology.yaml"
-    file.write_text(text)
-    session = StudioSession(str(file), Options())
-    says = session.change({"estate": 0, "revision": session.revision, "do": do, **asked})
-    after = session.read(session.file).decode()
-    session.undo({"revision": session.revision})
-    assert session.read(session.file).decode() == text
-    with pytest.raises(RequestRefused):
-        session.undo({"revision": session.revision})
-    return says, after
 
 
 BROKER: dict[str, Any] = {"site": "", "address": "", "tags": [], "processing_ms": "", "transit": True}

@@ -11,7 +11,7 @@ from momlint.tools.studio.fields import offered_fields
 from momlint.tools.studio.requests import RequestRefused
 from momlint.tools.studio.session import StudioSession
 from tests.support.paths import CHECKOUT
-from tests.tools.studio.test_changing import change
+from tests.tools.studio.editing import change
 
 pytestmark = pytest.mark.slow
 
