@@ -100,7 +100,7 @@ def test_colours_in_a_pool_give_the_same_report(tmp_path: Path, shape: str) -> N
 def test_topics_and_colours_on_spark(spark: OnSpark, spark_notes: list[str], tmp_path: Path) -> None:
     files, runner = fleet_with_colours(tmp_path, "dual-homed"), Watching(spark)
     assert_equal_reports(files, runner)
-    assert set(runner.names) == {"ReadFiles", "SearchTopics", "CheckColours"}
+    assert set(runner.names) == {"ReadFiles", "SearchTopics", "CheckTopics", "CheckColours"}
     spark.summarise()
     shards, workers = spark_notes[-2:]
     for kind in ("topic", "colour"):
