@@ -10,7 +10,7 @@ from random import Random
 import pytest
 
 from momlint import check_text
-from momlint.analysers.routed import failover_cuts
+from momlint.analysers.routed import failover_cuts, listed_failures
 from momlint.analysers.routed.graph.gateways import GatewayCuts
 from momlint.analysers.routed.recovery import implied
 from tests.analysers.unprotected.checking import checked
@@ -93,7 +93,7 @@ def test_checks_agree_with_brute_force(monkeypatch):
         monkeypatch.setattr(owner, name, lambda *arguments: seeds.add(seed) or original(*arguments))
         return seeds
 
-    monkeypatch.setattr(implied, "failover_failures", too_many)
+    monkeypatch.setattr(listed_failures, "failover_failures", too_many)
     with_gateways, with_failover = recording(GatewayCuts, "start"), recording(failover_cuts, "with_failover_cuts")
     count, codes = 15 * SCALE, Counter()
     for seed in range(count):
