@@ -63,7 +63,7 @@ function casePage(axis, items, nameOf) {
 }
 
 function listCases() {
-  const drawn = [...data.requirements.keys()].filter((index) => isDrawn(data.requirements[index]));
+  const drawn = byEntry([...data.requirements.keys()].filter((index) => isDrawn(data.requirements[index]))).flat();
   $("cases").hidden = $("to-cases").hidden = !drawn.length;
   if (!drawn.length) return;
   $("longer-paths").hidden = !estate.hasLongerPaths;

@@ -169,6 +169,7 @@ function start() {
   $("expand").addEventListener("change", () => expand($("expand").value === "" ? null : Number($("expand").value)));
   $("topic").addEventListener("change", chooseTopic);
   $("typed").addEventListener("input", showTypedTopic);
+  $("find-requirement").addEventListener("input", () => { listRequirements(); updateRequirements(); });
   $("level").addEventListener("change", listFindings);
   $("only").addEventListener("change", () => { listRows(); update(); });
   $("close").addEventListener("click", closeBox);

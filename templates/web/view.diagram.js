@@ -74,13 +74,13 @@ const riskOf = (elements, members) => (members.some((member) => elements[member]
 function markFaults() {
   const normal = (elements) => [...elements.keys()].filter((index) => elements[index].fault === "fault");
   let [faultyLinks, faultyBrokers] = estate.states[view.state]?.faults || [normal(estate.links), normal(estate.brokers)];
-  // An error with a path shows only its own case.
+  // An error with a path shows only its own case, and all brokers that its scenario affects.
   if (selectedCase()?.ways.length && data.findings[view.finding].severity === "error") {
     faultyLinks = view.ways.flatMap((way) => way.cables).filter((link) => !failing().links.includes(link));
     faultyBrokers = view.ways.flatMap((way) => (way.refused ? way.stops.slice(0, -1) : way.stops));
   }
   mark(links, "fault", new Set(faultyLinks));
-  mark(brokers, "fault", new Set(faultyBrokers));
+  mark(brokers, "fault", new Set([...faultyBrokers, ...harmsShown().flatMap(([, affected]) => affected)]));
 }
 
 function cableNode({ path, label, frame }, classes) {
@@ -103,8 +103,8 @@ function boxNode({ members, x, y, width, height, label, outline }, elements, cla
 }
 
 // Fit the text to the width that the layout reserved, whichever font the browser uses.
-function textLine([text, x, y, width, isFaulty]) {
-  const node = s("text", { class: isFaulty ? "fault" : "", x, y, textLength: width, lengthAdjust: "spacingAndGlyphs" });
+function textLine([text, x, y, width, isFaulty, isRole]) {
+  const node = s("text", { class: (isFaulty && "fault") || (isRole && "role") || "", x, y, textLength: width, lengthAdjust: "spacingAndGlyphs" });
   node.textContent = text;
   return node;
 }

@@ -93,10 +93,10 @@ function overviewSheet(alone, failed) {
   const endsOf = (link) => [boxOf.get(estate.links[link].tail), boxOf.get(estate.links[link].head)];
   // Unlike the opening picture, a line has both directions, because it shows few filters.
   const lines = grouped(estate.links.keys(), (link) => {
-    const { one_way: isOneWay, kind, filters } = estate.links[link];
+    const { one_way: isOneWay, kind, connection, filters } = estate.links[link];
     const isStacked = endsOf(link).some(({ within }) => within);
     const numbers = endsOf(link).map(({ number }) => number).sort();
-    return [numbers, isOneWay, kind, failedLinks.has(link), isStacked || kind === "standby" ? "" : filters].join();
+    return [numbers, isOneWay, kind, connection, failedLinks.has(link), isStacked || kind === "standby" ? "" : filters].join();
   }).map((members) => ({ members, ends: endsOf(members[0]), isPaired: estate.links[members[0]].one_way && members.some((link) => endsOf(link)[0] !== endsOf(members[0])[0]) }));
   const loops = lines.filter(({ members, ends }) => ends[0] === ends[1] && estate.links[members[0]].kind !== "standby");
   for (const shape of boxes) {
@@ -141,10 +141,14 @@ function boxTexts(shape, inside) {
 }
 
 function lineTexts({ members, ends }) {
-  const { filters, latency, kind } = estate.links[members[0]];
+  const { filters, latency, kind, connection } = estate.links[members[0]];
   if (kind === "standby") return [];
+  const isStacked = ends.some(({ within }) => within);
+  return [connection, ...(isStacked ? lineCounts(members, ends) : [listed(filters, 1), latency])].filter(Boolean);
+}
+
+function lineCounts(members, ends) {
   const sets = ends.filter(({ within }) => within).sort((first, second) => second.members.length - first.members.length);
-  if (!sets.length) return [listed(filters, 1), latency].filter(Boolean);
   const pairs = new Set(members.map((link) => [estate.links[link].tail, estate.links[link].head].sort().join())).size;
   if (sets[0].members.length <= MOST_NAMED) return pairs === ends[0].members.length * ends[1].members.length ? [] : [counted(pairs, "link")];
   const whole = sets.find((shape) => degreesOf(shape, members).every(Boolean));

@@ -70,14 +70,15 @@ function lostText() {
 
 // Describe what moves in the selected scenario, and what that means for the requirements and for other messages.
 function scenarioText() {
-  const { takeover = [], active = [], says } = estate.states[view.state];
+  const { takeover = [], active = [], says, damage } = estate.states[view.state];
   const shown = selectedCase();
   // A finding describes its own case. The result of its scenario follows only if that fails too.
   const isViolated = data.requirements.some((requirement) => summaryOf(requirement)?.result === "fails");
   return [
     takeover.length && `${listed(takeover.map(([failed, target, clients]) => `${brokerName(target)} takes over the ${clients} of ${brokerName(failed)}`), 3)}.`,
     active.length && `${counted(active.length, "link uses", "links use")} a standby address.`,
-    ...(shown ? [shown.says, isViolated && says] : [says, lostText()]),
+    damage,
+    ...(shown ? [shown.says, isViolated && !damage && says] : [says, lostText()]),
   ].filter(Boolean).join(" ");
 }
 
@@ -267,7 +268,7 @@ function findingNodes(finding) {
   const code = /^https:/.test(finding.url) ? h("a", { href: finding.url, rel: "noreferrer" }, finding.code) : finding.code;
   return [
     h("p", {}, h("span", { class: `chip ${finding.severity}` }, finding.severity), " ", code, ` ${finding.rule}`),
-    h("p", {}, words(finding.message)),
+    $("headline").hidden ? h("p", {}, words(finding.message)) : "",
     h("p", { class: "at" }, words(`${finding.file}:${finding.line}:${finding.column}${finding.label ? `, ${finding.label}` : ""}`)),
     snippet(finding),
     finding.help ? h("p", { class: "help" }, "Help: ", words(finding.help)) : "",
@@ -346,7 +347,7 @@ function listFindings() {
     .sort(([one], [other]) => RANKS[one.severity] - RANKS[other.severity] || (one.severity === "note" ? other.pairs - one.pairs : 0));
   $("findings").replaceChildren(...shown.map(([one, index]) => h("li", { class: one.severity },
     h("button", { type: "button", "data-finding": index, "aria-pressed": index === view.finding, onclick: () => chooseFinding(index) },
-      h("span", { class: `chip ${one.severity}` }, one.severity), ` ${one.code} `, h("span", { class: "at" }, `${short(one.file)}:${one.line}`), h("div", {}, words(one.message))))));
+      h("span", { class: `chip ${one.severity}` }, one.severity), ` ${one.code} `, h("span", { class: "at" }, `${short(one.file)}:${one.line}`), h("div", { class: "message" }, words(one.message))))));
   $("level").parentElement.hidden = !data.findings.length;
   if (!shown.length) $("findings").append(h("li", { class: "small" }, data.findings.length ? "No findings match this filter." : "No findings."));
   $("findings-title").textContent = shown.length === data.findings.length ? `Findings (${shown.length})` : `Findings (${shown.length} of ${data.findings.length})`;

@@ -1,6 +1,14 @@
 // List the requirements of the verdict, and show the routes of the selected one. Python has decided every result.
 
 const STATES = { fails: "fails", doubted: "in doubt", undecided: "undecided", "depends-on-gap": "depends on a gap", unchecked: "not checked", holds: "holds" };
+const TOPIC_RESULTS = {
+  fails: ["topic fails", "topics fail"], open: ["topic is not proved", "topics are not proved"],
+  holds: ["topic holds", "topics hold"], exempt: ["topic is exempt", "topics are exempt"],
+};
+const FEW_REQUIREMENTS = 8;
+const NATURAL = new Intl.Collator("en", { numeric: true });
+
+let cards = []; // the requirements of each listed card, by index
 
 const selectedRequirement = () => (view.requirement === null ? null : data.requirements[view.requirement]);
 const isDrawn = (requirement) => data.estates[requirement.estate] === estate;
@@ -21,30 +29,59 @@ function requirementLocation(requirement) {
   return diagram && data.estates.length > 1 ? `${location} in ${diagram.name}` : location;
 }
 
+// Return the indices of some requirements by written entry. The worst come first, and equal ones in natural order.
+function byEntry(indices) {
+  const ranks = Object.keys(STATES);
+  const compare = (first, second) => ranks.indexOf(first.state) - ranks.indexOf(second.state) || NATURAL.compare(first.topic, second.topic);
+  return grouped(indices, (index) => data.requirements[index].card)
+    .map((members) => members.sort((first, second) => compare(data.requirements[first], data.requirements[second])));
+}
+
+function cardNode(members) {
+  const requirement = data.requirements[members[0]];
+  const choose = () => chooseRequirement(members.find((index) => summaryOf(data.requirements[index])?.result === "fails") ?? members[0]);
+  const isFleet = members.length > 1;
+  return h("li", { class: requirement.state },
+    h("button", { type: "button", "data-requirement": members[0], onclick: choose },
+      h("span", { class: `chip ${requirement.state}`, "data-state": requirement.state }, STATES[requirement.state]), " ",
+      h("code", {}, isFleet ? requirement.pattern : requirement.topic), isFleet ? ` (${counted(members.length, "topic")}) ` : " ",
+      h("span", { class: "at" }, requirementLocation(requirement)),
+      requirement.reason ? h("div", { class: "small" }, words(isFleet ? `\`${requirement.topic}\`: ${requirement.reason}.` : `${capital(requirement.reason)}.`)) : "",
+      h("div", { class: "small here" })));
+}
+
 function listRequirements() {
   const { requirements } = data;
+  const search = $("find-requirement");
   $("required").hidden = !requirements.length;
   $("required-title").textContent = `Requirements (${requirements.length.toLocaleString("en")})`;
-  $("requirements").replaceChildren(...requirements.slice(0, MOST_ROWS).map((requirement, index) => h("li", { class: requirement.state },
-    h("button", { type: "button", "data-requirement": index, onclick: () => chooseRequirement(index) },
-      h("span", { class: `chip ${requirement.state}`, "data-state": requirement.state }, STATES[requirement.state]), " ",
-      h("code", {}, requirement.topic), " ", h("span", { class: "at" }, requirementLocation(requirement)),
-      requirement.reason ? h("div", { class: "small" }, words(`${capital(requirement.reason)}.`)) : "",
-      h("div", { class: "small here" })))));
-  if (requirements.length > MOST_ROWS) $("requirements").append(h("li", { class: "small" }, `The ${MOST_ROWS} worst are listed.`));
+  search.parentElement.hidden = requirements.length <= FEW_REQUIREMENTS && requirements.every(({ pattern }) => !pattern);
+  const wanted = search.parentElement.hidden ? "" : search.value.toLowerCase();
+  const matching = byEntry([...requirements.keys()].filter((index) => requirements[index].topic.toLowerCase().includes(wanted)));
+  cards = matching.slice(0, MOST_ROWS);
+  $("requirements").replaceChildren(...cards.map(cardNode));
+  if (matching.length > MOST_ROWS) $("requirements").append(h("li", { class: "small" }, `The ${MOST_ROWS} worst are listed.`));
+  if (wanted && !matching.length) $("requirements").append(h("li", { class: "small" }, "No topic matches."));
+}
+
+// Sum up the requirements of a card in the selected scenario, or return null.
+function cardSummary(members) {
+  const summaries = members.map((index) => summaryOf(data.requirements[index]));
+  if (members.length === 1 || !summaries[0]) return summaries[0];
+  const counts = Object.keys(TOPIC_RESULTS).map((result) => [result, summaries.filter((summary) => summary.result === result).length]).filter(([, count]) => count);
+  return { result: counts[0][0], says: `${listed(counts.map(([result, count]) => counted(count, ...TOPIC_RESULTS[result])))}.` };
 }
 
 function updateRequirements() {
   const failure = estate.states[view.state]?.kind === "supposed" ? "Simulated, outside the proof" : "This scenario";
   const scenario = view.state === 0 ? "Normal operation" : failure;
-  for (const node of $("requirements").querySelectorAll("button")) {
-    const index = Number(node.dataset.requirement);
-    const summary = summaryOf(data.requirements[index]);
+  $("requirements").querySelectorAll("button").forEach((node, position) => {
+    const summary = cardSummary(cards[position]);
     const here = node.querySelector(".here");
-    node.setAttribute("aria-pressed", index === view.requirement);
+    node.setAttribute("aria-pressed", cards[position].includes(view.requirement));
     here.dataset.result = summary ? summary.result : "";
     here.textContent = summary ? (estate.states.length > 1 ? `${scenario}: ${summary.says}` : summary.says) : "";
-  }
+  });
   const requirement = selectedRequirement();
   const routes = requirement && isDrawn(requirement) ? requirement.routes : [];
   $("route").parentElement.hidden = routes.length < 2;

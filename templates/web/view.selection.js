@@ -64,7 +64,10 @@ function chooseFinding(index, isFollowed = false) {
 }
 
 // Select the cause of a failed requirement, or else the worst finding of a failed run, without playing its path.
+// A failure that the command line names comes before both.
 function openOnFailure() {
+  const asked = data.estates.findIndex((one) => Number.isInteger(one.asked));
+  if (asked >= 0) { openEstate(asked); chooseState(estate.asked); return; }
   const causes = data.requirements.filter(({ state }) => state === "fails").flatMap(({ findings }) => findings);
   const worstFirst = [...data.findings.keys()].sort((first, second) => RANKS[data.findings[first].severity] - RANKS[data.findings[second].severity]);
   const [index] = [...causes, ...(["failed", "not-proved"].includes(data.status) ? worstFirst : [])];

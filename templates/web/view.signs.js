@@ -10,11 +10,27 @@ function selectedCase() {
 
 const badge = (kind, [x, y], attributes = {}) => s("use", { href: `#badge-${kind}`, class: `badge ${kind}`, x, y, ...attributes });
 
-// Return a badge at the top left corner of a broker's box, or at its bottom right corner.
+// Return a badge at the top left corner of a broker's box, or at its top right corner.
 function brokerBadge(kind, broker) {
   const { x, y, width, height } = estate.brokers[broker];
   const side = kind === "stop" ? 1 : -1;
-  return badge(kind, [x + side * width / 2, y + side * height / 2], { "data-at": broker });
+  return badge(kind, [x + side * width / 2, y - height / 2], { "data-at": broker });
+}
+
+// Return the brokers that the violated routes of the displayed scenario affect, each group with the words of its tag.
+const harmsShown = () => failing().harms || [];
+
+// Return the tag of an affected box, by the rule of momlint/tools/view/damage.py. That of a stack has counts.
+function tagNode({ members, x, y, height }, harms) {
+  const counts = harms.map(([tagWords, affected]) => [tagWords, members.filter((member) => affected.has(member)).length]);
+  const text = counts.filter(([, count]) => count).map(([tagWords, count]) => (members.length > 1 ? `${count.toLocaleString("en")} ${tagWords}` : tagWords)).join(", ");
+  if (!text) return "";
+  const [width, middle] = [text.length * LETTER.width * 0.9 + 10, y + height / 2 + 4];
+  const group = s("g", { class: "tag", "data-at": members[0] });
+  const label = s("text", { x, y: middle });
+  label.textContent = text;
+  group.append(s("rect", { x: x - width / 2, y: middle - 8, width, height: 16, rx: 8 }), label);
+  return group;
 }
 
 function signNode(kind, text) {
@@ -58,7 +74,9 @@ function markCase() {
   markDirections();
   const failed = failing();
   const [failedLinks, failedBrokers] = [new Set(failed.links), new Set(failed.brokers)];
+  const harms = harmsShown().map(([tagWords, affected]) => [tagWords, new Set(affected)]);
   badges.replaceChildren(
+    ...sheet.boxes.map((shape) => tagNode(shape, harms)).filter(Boolean),
     ...sheet.connectors.filter(({ members }) => members.some((link) => failedLinks.has(link))).map((connector) => badge("failed", connector.badge)),
     ...sheet.boxes.filter(({ members }) => members.some((broker) => failedBrokers.has(broker))).map(({ members }) => brokerBadge("failed", members[0])),
     ...["start", "stop"].filter((kind) => shown && shown[kind] !== null && !failedBrokers.has(shown[kind])).map((kind) => brokerBadge(kind, shown[kind])));

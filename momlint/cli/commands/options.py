@@ -107,3 +107,9 @@ Values = Annotated[
 VarFile = Annotated[
     list[str] | None, typer.Option("--var-file", metavar="FILE", help="Read NAME=VALUE lines from a file. Repeatable.")
 ]
+Fail = Annotated[
+    list[str] | None,
+    typer.Option(
+        "--fail", metavar="NAME", help="Assume that this broker, member, link, group, zone or site is down. Repeatable."
+    ),
+]

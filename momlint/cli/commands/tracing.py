@@ -10,6 +10,7 @@ from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
     Colour,
     Destination,
+    Fail,
     Output,
     Source,
     TextOrJson,
@@ -24,12 +25,6 @@ _Paths = Annotated[
     typer.Argument(
         metavar="PATH...",
         help="A folder, a topology, broker configuration files, or - for standard input. Default: the current folder.",
-    ),
-]
-_Fail = Annotated[
-    list[str] | None,
-    typer.Option(
-        "--fail", metavar="NAME", help="Assume that this broker, member, link, group, zone or site is down. Repeatable."
     ),
 ]
 _Message = Annotated[
@@ -48,7 +43,7 @@ def trace(
     dest: Annotated[str | None, typer.Option("--to", metavar="NAME", help="The destination broker or client.")] = None,
     topic: _Topic = None,
     message: _Message = None,
-    fail: _Fail = None,
+    fail: Fail = None,
     format: TextOrJson = "text",
     colour: Colour = None,
     topology: TopologyName = None,
@@ -92,7 +87,7 @@ def why(
     paths: _Paths = None,
     topic: _Topic = None,
     message: _Message = None,
-    fail: _Fail = None,
+    fail: Fail = None,
     colour: Colour = None,
     topology: TopologyName = None,
     engine: Annotated[

@@ -8,6 +8,7 @@ import typer
 
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
+    Fail,
     Output,
     Paths,
 )
@@ -17,13 +18,14 @@ if TYPE_CHECKING:
     from momlint.run.arguments import Arguments
 
 
-@help_layout("output", "svg", "topology", "colour", "source", "dest", "render")
+@help_layout("output", "svg", "fail", "topology", "colour", "source", "dest", "render")
 @takes("coverage", "select", "ignore", "exclude", "timeout", "config", "quiet", *READING)
 def view(
     arguments: Arguments,
     paths: Paths = None,
     output: Output = None,
     svg: Annotated[bool, typer.Option("--svg", help="Write an SVG diagram of one topology instead of HTML.")] = False,
+    fail: Fail = None,
     topology: Annotated[
         str | None,
         typer.Option("--topology", "--deployment", metavar="NAME", help="With --svg, select the topology to draw."),
@@ -53,7 +55,7 @@ def view(
     drawing = Drawing(topology, colour, source, dest)
     if not svg and drawing != Drawing():
         complain("momlint: warning: --topology, --scenario, --from and --to need --svg; the page has controls for them")
-    raise typer.Exit(run_view(arguments, drawing if svg else None))
+    raise typer.Exit(run_view(arguments, drawing if svg else None, fail or ()))
 
 
 @help_layout("port", "opens", "select", "ignore")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 import tempfile
+from collections.abc import Sequence
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -21,6 +22,8 @@ from momlint.run.checking import Run
 from momlint.run.config import did_you_mean
 
 if TYPE_CHECKING:
+    from momlint.model.opened import Opened
+    from momlint.model.topology.load import LoadedTopology
     from momlint.tools.view.form import DrawnPath, Picture
 
 
@@ -33,10 +36,46 @@ class Drawing(NamedTuple):
     dest: str | None = None
 
 
-def view(arguments: Arguments, drawing: Drawing | None) -> int:
+class _NamedFailure:
+    """The values of ``--fail``. Among several topologies, they apply to those that know them."""
+
+    def __init__(self, names: Sequence[str]) -> None:
+        self._names = names
+        self._errors: list[UsageError] = []
+
+    def within(self, opened: Opened, loaded: LoadedTopology) -> Sequence[str]:
+        """Return the elements of one topology that fail, as ``trace`` finds them."""
+        from momlint.tools.flow.topology import OpenedTopology
+
+        part = OpenedTopology(opened, loaded)
+        if not part.brokers or loaded.content is not None:
+            return ()
+        try:
+            if part.bridged:
+                from momlint.analysers.bridged.answers.routes import BridgedAnswers
+                from momlint.cli.queries import failures
+
+                return failures.failed_names(part, BridgedAnswers(part.topology), self._names)
+            from momlint.analysers.routed.answers.routes import RoutedAnswers
+            from momlint.cli.queries import routed_failures
+
+            return routed_failures.failed_names(RoutedAnswers(part.topology), self._names)
+        except UsageError as error:
+            self._errors.append(error)
+            return ()
+
+    def require_in(self, pictures: Sequence[Picture]) -> None:
+        """Raise `UsageError` if there are names, and no diagram shows their failure."""
+        if self._names and all(picture.asked is None for picture in pictures):
+            raise self._errors[0] if self._errors else UsageError("--fail: this diagram cannot show failures")
+
+
+def view(arguments: Arguments, drawing: Drawing | None, fail: Sequence[str] = ()) -> int:
     """Write the HTML report, or an SVG if `drawing` is given. Return 2 if a file is unreadable, or else 0."""
     if drawing is not None and (drawing.source is None) != (drawing.dest is None):
         raise UsageError("--from and --to must be used together")
+    if drawing is not None and drawing.colour is not None and fail:
+        raise UsageError("--scenario and --fail both select a failure scenario; choose one")
     run = Run(arguments, note_printer(arguments))
     options, files, failures = run.options, run.files, run.failures
     outputs = [("--output", arguments.output)]
@@ -54,15 +93,19 @@ def view(arguments: Arguments, drawing: Drawing | None) -> int:
     if drawing is not None and drawing.source is not None and drawing.dest is not None:
         wanted = ((drawing.source, drawing.dest),)
     with Progress(not arguments.quiet) as progress, run.reading():
-        looking = PageOptions(part=drawing.topology, is_overview=not wanted) if drawing else PageOptions()
+        looking = PageOptions(part=drawing.topology, is_overview=not (wanted or fail)) if drawing else PageOptions()
+        failure = _NamedFailure(fail)
+        looking = looking._replace(failed=failure.within if fail else None)
         gathered = gather(files, options, piped, wanted, looking=looking, progress=progress)
     gathered.report.failures[:0] = failures
     refuse_input(outputs, chain(gathered.report.sources, input_files(gathered.places.units)))
     if drawing is None:
+        failure.require_in(gathered.pictures)
         text = page(gathered, title_of(gathered))
     else:
         picture = _chosen(gathered.pictures, drawing)
-        state = _state(picture, drawing.colour)
+        failure.require_in([picture])
+        state = picture.asked if fail else _state(picture, drawing.colour)
         if drawing.source is not None:
             state = state or 0
         text = svg(picture, state, _chosen_path(picture, state or 0, drawing))

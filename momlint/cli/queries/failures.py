@@ -6,6 +6,7 @@ changes nothing in this part.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.answers.routes import BridgedAnswers
@@ -17,6 +18,7 @@ from momlint.model.topology.labels import names_by_label
 if TYPE_CHECKING:
     from momlint.analysers.answers import Scenario
     from momlint.cli.queries.query import FlowQuery
+    from momlint.tools.flow.topology import OpenedTopology
 
 
 def selected_scenario(query: FlowQuery, answers: BridgedAnswers) -> Scenario:
@@ -26,7 +28,7 @@ def selected_scenario(query: FlowQuery, answers: BridgedAnswers) -> Scenario:
     """
     name, topology = query.arguments.colour, answers.topology
     if name is None:
-        return answers.scenario([known for failed in query.arguments.fail for known in _failed(query, answers, failed)])
+        return answers.scenario(failed_names(query.opened, answers, query.arguments.fail))
     colours = [colour.name for colour in topology.colours] if topology.colours_declared else []
     if name in colours:
         # The state of the requirement says whether ``check`` accepts a cut.
@@ -35,21 +37,26 @@ def selected_scenario(query: FlowQuery, answers: BridgedAnswers) -> Scenario:
     if not names:
         raise UsageError("--scenario: this topology declares no failure scenarios; name what fails with --fail")
     topologies.index_of(name, names, "--scenario", "scenario")
-    return answers.scenario(_failed(query, answers, name))
+    return answers.scenario(_failed(query.opened, answers, name))
 
 
-def _failed(query: FlowQuery, answers: BridgedAnswers, name: str) -> list[str]:
+def failed_names(opened: OpenedTopology, answers: BridgedAnswers, fail: Sequence[str]) -> list[str]:
+    """Return the names in one part of a network that the values of ``--fail`` stand for."""
+    return [known for name in fail for known in _failed(opened, answers, name)]
+
+
+def _failed(opened: OpenedTopology, answers: BridgedAnswers, name: str) -> list[str]:
     """Return the names in this part of the network that fail with a name of the whole."""
     if known := _full_names(answers, name):
         return known
-    lists = query.opened.failure_lists
+    lists = opened.failure_lists
     if name in lists:  # A part without requirements has no groups or scenarios of its own.
         members = (member for entry in lists[name] for member in lists.get(entry, [entry]))
         return [known for member in members for known in _full_names(answers, member)]
     labelled = names_by_label(answers.topology)
     if name in labelled:
         return labelled[name]
-    others = [BridgedAnswers(part.topology) for part in query.opened.other_parts]
+    others = [BridgedAnswers(part.topology) for part in opened.other_parts]
     if any(_full_names(other, name) for other in others):
         return []
     names = dict.fromkeys(known_name for part in (answers, *others) for known_name in part.failure_names())

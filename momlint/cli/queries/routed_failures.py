@@ -35,7 +35,7 @@ def selected_scenario(answers: RoutedAnswers, arguments: QueryArguments) -> Sele
     groups = {group.name for group in topology.groups} - {colour.name for colour in topology.colours}
     fail = [arguments.colour] if arguments.colour in groups else arguments.fail
     if fail:
-        scenario = _with_failure(answers, fail)
+        scenario = answers.scenario(failed_names(answers, fail))
     else:
         colour = topologies.colour(topology, arguments.colour)
         scenario = (answers.declared() or [answers.scenario()])[colour]
@@ -56,7 +56,8 @@ def _default_outage_note(topology: Topology) -> str:
     return f"The default is the first scenario, which is an outage. For normal operation, {advice}."
 
 
-def _with_failure(answers: RoutedAnswers, fail: Sequence[str]) -> Scenario:
+def failed_names(answers: RoutedAnswers, fail: Sequence[str]) -> list[str]:
+    """Return the links, brokers and groups that the values of ``--fail`` stand for."""
     topology = answers.topology
     names = [*(broker.id for broker in topology.brokers), *(link.id for link in topology.links)]
     names += (group.name for group in topology.groups)
@@ -70,10 +71,9 @@ def _with_failure(answers: RoutedAnswers, fail: Sequence[str]) -> Scenario:
             failed += labelled[name]
         else:
             raise topologies.unknown_failure(name, names, labelled)
-    scenario = answers.scenario(failed)
-    if not answers.has_next_hops(scenario):
+    if not answers.has_next_hops(answers.scenario(failed)):
         raise UsageError(f"--fail: the recovery tables have no scenario for the failure of {joined(failed)}")
-    return scenario
+    return failed
 
 
 def _broker_name(topology: Topology, name: str) -> str:

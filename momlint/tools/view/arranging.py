@@ -32,6 +32,7 @@ from momlint.tools.view.labels import MAX_LINES, Label, fitting_characters, labe
 from momlint.tools.view.layout import DiagramLayout, Edge, Frame, lay_out, on_circle
 from momlint.tools.view.member_rows import MemberBox, add_member_rows
 from momlint.tools.view.overview import MAX_NAMED, Overview
+from momlint.tools.view.roles import role_lines
 from momlint.tools.view.shapes import extra_width, legend_of, outline
 
 _BOX_PADDING, _LINK_PADDING = (22, 12), (8, 4)
@@ -78,7 +79,7 @@ class Arrangement:
         self._parts_at: dict[int, list[int]] = defaultdict(list)
         for number, part in enumerate(picture.parts):
             self._parts_at[part.broker].append(number)
-        self._brokers = [*map(self._broker_node, brokers)]
+        self._brokers = [self._with_roles(self._broker_node(members)) for members in brokers]
         self._clients = [*map(self._client_node, client_groups(picture, self._box_of))]
         inner = [node for broker in expanded for node in self._part_nodes(broker)]
         self._parts = [node for node in inner if node.shape != "member"]
@@ -213,6 +214,10 @@ class Arrangement:
             lines.append("(external)")
         return _Node(members, Label(lines), first.shape, "cluster member" if first.shape == "member" else first.noun)
 
+    def _with_roles(self, node: _Node) -> _Node:
+        roles = role_lines(self._picture, node.members) if self._picture.shows_roles else []
+        return node._replace(label=Label([*node.label.lines, *roles], roles=roles))
+
     def _client_node(self, members: list[int]) -> _Node:
         clients = self._picture.clients
         lines = [shortened(clients[member].id) for member in members[: MAX_LINES - 1]]
@@ -240,11 +245,16 @@ class Arrangement:
 
     def _link_line(self, members: list[int]) -> _Line:
         links = [self._picture.links[member] for member in members]
+        first = links[0]
         texts = [*map(common_text, zip(*(link.filters for link in links), strict=False))]
         faulty = {texts[row] for link in links for row in link.faulty if row < len(texts)}
+        if len(links) == 2:  # Two opposite links, whose filters may differ in the name of the source.
+            texts = [text for both in zip(*(link.filters for link in links), strict=True) for text in both]
+            faulty = {link.filters[row] for link in links for row in link.faulty if row < len(link.filters)}
+        if first.connection:
+            texts.insert(0, first.connection)
         if all(link.latency for link in links):
             texts.append(common_text([link.latency for link in links]))
-        first = links[0]
         if first.kind == "standby":
             texts = []  # Its primary link has the label.
         # Messages pass through managed resources in one direction, which the layout can follow.
@@ -370,6 +380,11 @@ class CaseArrangement(OverviewArrangement):
         layout = super().fill(sheet, height, may_compact=may_compact)
         sheet.sites = [frame for frame in sheet.sites if not _covers_others(frame, sheet.boxes)]
         return layout
+
+    def _with_roles(self, node: _Node) -> _Node:
+        """Keep the roles of a box that stays whole, and with them its size."""
+        is_whole = node.members == self._picture.boxes[self._origin_of[node.members[0]]].members
+        return super()._with_roles(node) if is_whole else node
 
     def _is_in_focus(self, line: _Line) -> bool:
         link = self._picture.links[line.members[0]]

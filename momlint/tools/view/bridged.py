@@ -23,6 +23,7 @@ from momlint.findings.masking import mask
 from momlint.lint.working_links import without_broken_links
 from momlint.report.causes import by_cause
 from momlint.tools.view.bridged_routes import BridgedRoutes, within
+from momlint.tools.view.damage import add_damage
 from momlint.tools.view.drawing import MAX_TOPICS, add_topics, drawn
 from momlint.tools.view.form import (
     DrawnFlow,
@@ -92,6 +93,10 @@ def draw(
     kinds += ("colour" for _ in scenarios[1:])
     kinds += ("promised" for _ in tolerated)
     scenarios += tolerated
+    if sight.failed:
+        picture.asked = len(scenarios)
+        scenarios.append(declared.scenario(sight.failed))
+        kinds.append("supposed")
     for scenario, kind in zip(scenarios, kinds, strict=True):
         at = -1 if scenario.colour is None else places.of(loaded, topology.colours[scenario.colour].place)
         picture.states.append(state_of(working, scenario, kind, standbys, at))
@@ -134,6 +139,8 @@ def draw(
         if records:
             add_requirements(picture, list(routes.trace(scenarios, records, seconds)))
             copies.mark_covered()
+    traced = {state: scenario for state, scenario in enumerate(scenarios) if not picture.states[state].lacks_routes}
+    add_damage(picture, working, traced, findings)
     return picture
 
 

@@ -13,7 +13,7 @@ from functools import lru_cache
 from itertools import pairwise, product
 from typing import NamedTuple, TypeAlias
 
-from momlint.tools.view.curves import Area, Point, area_around, bend_of, contains, grown, point_at, points_of
+from momlint.tools.view.curves import Area, Point, area_around, bend_of, contains, grown, overlap, point_at, points_of
 
 Cell: TypeAlias = tuple[int, int]
 
@@ -22,8 +22,10 @@ _CELL = 6
 _BENDS = (0, 12, -12, 24, -24, 38, -38, 55, -55, 80, -80, 115, -115, 160, -160, 210, -210)
 #: Where along a link its label may stand, in the order of preference.
 _SHARES = (0.5, 0.42, 0.58, 0.34, 0.66, 0.26, 0.74, 0.18, 0.82)
-#: The space that a box keeps from the links of others, and from labels. The latter leaves room for an arrowhead.
+#: The space that a box keeps from the links of others, and from labels.
 _LINK_CLEARANCE, _LABEL_CLEARANCE = 4, 10
+#: A label leaves this much of its own link visible at each end, so that it never touches an arrowhead.
+_ARROW = 18
 #: The cost of a path counts the cells that it shares with other links. A bend of this size counts as one cell.
 _BEND_PER_CELL = 3
 #: These many cells are as bad as a missing label, one cell of a frame's border, one of a label, and one of a box.
@@ -156,8 +158,13 @@ class Board:
 
     def label_area(self, path: str, size: Point) -> Area | None:
         """Return a free place for a label near the middle of a path that is not on the board, or None."""
-        areas = (area_around(point_at(path, share), size) for share in _SHARES)
-        return next(filter(self.is_free, areas), None)
+        points = points_of(path)
+        tips = [area_around(point, (2 * _ARROW, 2 * _ARROW)) for point in (points[0], points[-1])]
+        for share in _SHARES:
+            area = area_around(point_at(path, share), size)
+            if not any(overlap(area, tip) for tip in tips) and self.is_free(area):
+                return area
+        return None
 
 
 def straight_between(tail: Area, head: Area) -> str:

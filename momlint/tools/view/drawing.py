@@ -10,6 +10,7 @@ from momlint.base.components import DisjointSets
 from momlint.base.phrasing import arrow, counted, joined
 from momlint.findings.masking import mask
 from momlint.tools.view.form import DrawnBroker, DrawnLink, DrawnTopic, Picture, Shape, SourceLocations
+from momlint.tools.view.roles import add_roles
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -53,7 +54,7 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
         for place in (broker.place, broker.place.key):
             picture.broker_sources.setdefault(places.position(loaded, place), set()).add(number)
     entries: dict[object, int] = {}
-    built_in = _built_in_filters(loaded)
+    built_in, connections = _built_in_filters(loaded), _connections(loaded)
     for number, link in enumerate(topology.links):
         at = places.of(loaded, link.place)
         own = _own_filters(link, built_in.get((topology.brokers[link.tail].id, topology.brokers[link.head].id), ()))
@@ -64,6 +65,7 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
         drawn_link = DrawnLink(
             id_, link.tail, link.head, link.one_way, _about_link(link, own), at, filters=filters, entry=entry_number
         )
+        drawn_link = drawn_link._replace(connection=connections[number])
         if link.has_latency:
             forth, back = link.latency_ms, link.latency_ms_back
             latencies = (forth,) if back is None else (forth, back)
@@ -76,6 +78,8 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
             picture.filter_sources.setdefault(places.position(loaded, entry.place), set()).add((number, row))
     picture.teams, picture.failure_units = _teams(topology), _failure_units(topology)
     picture.spares = _spares(topology)
+    if not is_content:
+        add_roles(picture, loaded, places)
     if topology.uplinks == "one":
         degrees = Counter(end for link in topology.links for end in (link.tail, link.head))
         edges = (number for number, broker in enumerate(topology.brokers) if not broker.transit)
@@ -138,6 +142,25 @@ def _built_in_filters(loaded: LoadedTopology) -> dict[tuple[str, str], set[tuple
             if entry.is_built_in:
                 by_ends[link.tail, link.head].add((entry.pattern, entry.denied))
     return by_ends
+
+
+def _connections(loaded: LoadedTopology) -> list[str]:
+    """Name the kind of connection of each link, if its product has several kinds."""
+    topology = loaded.topology
+    assert topology is not None
+    linked = loaded.designed or loaded.configuration
+    by_ends: dict[tuple[str, str], set[str | None]] = defaultdict(set)
+    for declared in linked.network.all_links() if linked else ():
+        by_ends[declared.tail, declared.head].add(declared.route.kind)
+    names = []
+    for link in topology.links:
+        kinds = by_ends[topology.brokers[link.tail].id, topology.brokers[link.head].id]
+        kind = link.kind or (next(iter(kinds)) if len(kinds) == 1 else None)
+        if loaded.designed and topology.syntax == "kafka":
+            names.append("identity mirror" if kind else "mirror")
+        else:
+            names.append("identity mirror" if kind == "identity" else kind or "")
+    return names
 
 
 def _own_filters(link: Link, built_in: Collection[tuple[str, bool]]) -> Sequence[LinkFilter] | None:

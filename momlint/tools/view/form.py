@@ -17,6 +17,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
+from momlint.analysers.answers import Damage
 from momlint.base.nouns import BROKER, Noun
 from momlint.model.opened import real_location
 from momlint.source.node_names import NO_NAMES, NodeNames
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
     from momlint.findings import Finding, Place, Position, Witness
     from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-    from momlint.tools.view.results import DrawnRequirement, LostMessage
+    from momlint.tools.view.results import DrawnRequirement, LostMessage, TopicRole
 
 #: The outcome for a message: delivered, rerouted, lost, no path left, duplicated, looping, or exempt in the scenario.
 #: The route of a requirement can also be over a budget, forbidden and blocked, forbidden and open, or not proved.
@@ -82,6 +83,8 @@ class DrawnLink(NamedTuple):
     latencies_ms: tuple[float, ...] = ()
     #: The links that one entry or row declares have the same number.
     entry: int = -1
+    #: The product's name for its kind of connection, such as ``shovel``.
+    connection: str = ""
 
 
 class BrokerSet(NamedTuple):
@@ -192,6 +195,7 @@ class TextLine(NamedTuple):
     y: float
     width: float
     is_faulty: bool = False
+    is_role: bool = False
 
 
 class DrawnBox(NamedTuple):
@@ -372,6 +376,7 @@ class DrawnScenario(NamedTuple):
     unbound: frozenset[str | None] = frozenset()
     #: Those of `failed` that are zones.
     zones: tuple[str, ...] = ()
+    damage: Damage = Damage()
 
 
 class DrawnPath(NamedTuple):
@@ -483,6 +488,13 @@ class Picture(Sheet):
     #: The layouts of an overview for the first findings.
     case_sheets: dict[Focus, Sheet] = field(default_factory=dict)
     first_error: Finding | None = None
+    #: The state that `DrawOptions.failed` names.
+    asked: int | None = None
+    roles: list[TopicRole] = field(default_factory=list)
+    #: The failover targets of each broker that has any.
+    failover: dict[int, tuple[int, ...]] = field(default_factory=dict)
+    #: Whether the boxes state those roles and targets.
+    shows_roles: bool = False
     expansions: list[Sheet] = field(default_factory=list)
     #: The index of the expansion that the diagram opens with, or None.
     first_expansion: int | None = None
@@ -537,6 +549,8 @@ class DrawOptions(NamedTuple):
     most: int | None = None
     before: Picture | None = None
     has_paths: bool = True
+    #: The names of some elements whose failure the diagram opens with, as the analyser knows them.
+    failed: Sequence[str] = ()
 
 
 class SourceLocations:

@@ -71,18 +71,20 @@ class PageOptions(NamedTuple):
 
     `supposed` is a failure to simulate. `most` limits the number of traced paths, as in `DrawOptions`. `part`
     may name one part of a network, which then gets a diagram of its own. The diagram `is_overview` if it shows a path
-    only for a fault.
+    only for a fault. `failed` returns the elements of a topology whose failure its diagram opens with.
     """
 
     supposed: SimulatedFailure | None = None
     most: int | None = None
     part: str | None = None
     is_overview: bool = False
+    failed: Callable[[Opened, LoadedTopology], Sequence[str]] | None = None
 
-    def sight(self, number: int, loaded: LoadedTopology) -> DrawOptions:
+    def sight(self, number: int, loaded: LoadedTopology, opened: Opened | None) -> DrawOptions:
         """Return the drawing options for a topology in the diagram with index `number`."""
         supposed = self.supposed if self.supposed is not None and self.supposed.topology == number else None
-        return DrawOptions(_failure(loaded, supposed), self.most)
+        failed = self.failed(opened, loaded) if self.failed and opened else ()
+        return DrawOptions(_failure(loaded, supposed), self.most, failed=failed)
 
 
 class PageContent(NamedTuple):
@@ -287,6 +289,7 @@ def _diagram(
     findings = [finding for finding, owner in zip(report.findings, content.findings, strict=True) if owner == number]
     findings += (mask_finding(repeat, report.sources) for owner, repeat in content.repeats if owner == number)
     has_paths = not looking.is_overview or _may_have_faults(content, number)
+    opened = content.places.unit_of(parts[0])
     pictures = [
         _picture(
             loaded,
@@ -294,16 +297,18 @@ def _diagram(
             report=report,
             seconds=options.timeout or _SECONDS,
             wanted=wanted,
-            sight=looking.sight(number, loaded)._replace(before=before, has_paths=has_paths),
+            sight=looking.sight(number, loaded, opened)._replace(before=before, has_paths=has_paths),
             places=content.places,
         )
         for loaded in parts
     ]
-    picture, opened = pictures[0], content.places.unit_of(parts[0])
+    picture = pictures[0]
     topologies = [loaded.topology for loaded in parts if loaded.topology is not None]
     if opened is not None and len(parts) > 1:
         groups = {group.name for topology in topologies for group in topology.groups}
         picture = merged(opened.network_name(topologies[0]), pictures, groups)
+    if picture.asked is not None:
+        picture.asked = _tolerated_twin(picture, picture.asked)
     mark_faults(picture, findings)
     add_worst_cases(picture, findings, report, content.unfiltered[number])
     add_service_levels(picture, topologies)
@@ -323,6 +328,16 @@ def _diagram(
     index = Index(picture) if drawn else None
     arrange(picture, [case_of(finding, index).focus for finding in drawn] if index else [])
     return picture
+
+
+def _tolerated_twin(picture: Picture, state: int) -> int:
+    """Return the tolerated scenario with the failures of a simulated one, which the verdict covers, or else that."""
+    asked = picture.states[state]
+    for number, other in enumerate(picture.states):
+        is_same = (other.links, other.brokers, other.members) == (asked.links, asked.brokers, asked.members)
+        if is_same and other.kind == "promised":
+            return number
+    return state
 
 
 def _may_have_faults(content: PageContent, number: int) -> bool:

@@ -45,7 +45,32 @@ def groups(picture: Picture) -> tuple[list[list[int]], list[list[int]]]:
     links = [
         sorted(same) for members in brokers for same in zip(*(attached[member] for member in members), strict=True)
     ]
-    return _with_singles(brokers, len(picture.brokers)), _with_singles(links, len(picture.links))
+    lines = _with_opposites(picture, _with_singles(links, len(picture.links)))
+    return _with_singles(brokers, len(picture.brokers)), lines
+
+
+def _with_opposites(picture: Picture, lines: Sequence[list[int]]) -> list[list[int]]:
+    """Join each line of one-way links between brokers with a line that mirrors it."""
+    joined: list[list[int]] = []
+    waiting: dict[object, list[int]] = {}
+    for line in lines:
+        links = [picture.links[number] for number in line]
+        first = links[0]
+        ends = picture.brokers[first.tail], picture.brokers[first.head]
+        if not first.one_way or any(end.shape not in ("broker", "member") for end in ends):
+            joined.append(line)
+            continue
+        filters = "\n".join(first.filters)
+        if len(line) == 1:  # A mirror adds the name of its source.
+            filters = filters.replace(f"→ {ends[0].id}.", "→ ….")
+        traits = first.kind, first.connection, first.fault, first.latency, filters
+        opposite = waiting.pop((traits, frozenset((link.head, link.tail) for link in links)), None)
+        if opposite is None:
+            joined.append([*line])
+            waiting[traits, frozenset((link.tail, link.head) for link in links)] = joined[-1]
+        else:
+            opposite += line
+    return joined
 
 
 def framed_sites(picture: Picture) -> set[str]:
@@ -71,6 +96,7 @@ def _link_key(picture: Picture, number: int, broker: int) -> tuple[int, bool, bo
     """Return the properties that links must share to be drawn as one, starting with the neighbouring broker."""
     link = picture.links[number]
     filters = filter_shape("\n".join(link.filters), picture.brokers[broker].id)
+    filters += link.connection
     outgoing = link.tail == broker
     return link.head if outgoing else link.tail, link.one_way, link.one_way and outgoing, link.fault, link.kind, filters
 

@@ -12,6 +12,7 @@ from momlint.base.escaping import printable
 from momlint.base.phrasing import listed
 from momlint.base.rendering import template
 from momlint.findings.masking import mask
+from momlint.tools.view.damage import described, harms_of, tags_of
 from momlint.tools.view.finding_cases import RISK, FindingCase, case_of, failure_of
 from momlint.tools.view.form import Focus, Picture, Sheet
 from momlint.tools.view.labels import CHARACTER
@@ -49,6 +50,8 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
     if finding is not None and case.ways:
         faulty_links = {link for path in case.ways for link in path.cables}.difference(failure.links)
         faulty_brokers = stops if case.goal is None else {*stops, case.goal}
+    harms = harms_of(picture, failure.damage)
+    faulty_brokers = faulty_brokers.union(*(harm.brokers for harm in harms))
     risky_brokers = {number for number, broker in enumerate(picture.brokers) if broker.fault == "risk"}
     links_with: dict[Stroke, Collection[int]] = {
         "used": case.used,
@@ -63,7 +66,8 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
     strokes = [_stroke(connector, links_with) for connector in sheet.connectors]
     amber_brokers = risky_brokers.difference(faulty_brokers, failure.brokers)
     has_amber = "risk" in strokes or _has_amber_box(picture, sheet, amber_brokers, faulty_brokers)
-    width = max(sheet.width, _CAPTION_WIDTH if finding else 0)
+    has_caption = finding is not None or bool(harms) or (state is not None and state == picture.asked)
+    width = max(sheet.width, _CAPTION_WIDTH if has_caption else 0)
     # The template needs only the names and the attributes of the elements.
     elements = Picture(picture.name, picture.file, picture.kind, picture.brokers, picture.links, noun=picture.noun)
     elements = replace(elements, parts=picture.parts, part_links=picture.part_links, clients=picture.clients)
@@ -71,7 +75,8 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
         picture=_printable(masked(elements)),
         sheet=sheet,
         width=width,
-        caption=_caption(finding, case, failure, picture, width) if finding else [],
+        caption=_caption(finding, case, failure, picture, width) if has_caption else [],
+        tags=tags_of(sheet.boxes, harms),
         case=case,
         signs=_signs(case, strokes, has_amber=has_amber),
         strokes=strokes,
@@ -165,17 +170,26 @@ def _sheet_for(picture: Picture, case: FindingCase, failure: DrawnScenario) -> S
 
 
 def _caption(
-    finding: Finding, case: FindingCase, failure: DrawnScenario, picture: Picture, width: float
+    finding: Finding | None, case: FindingCase, failure: DrawnScenario, picture: Picture, width: float
 ) -> list[tuple[str, bool]]:
     """Return the lines of the caption, each with whether it belongs to the finding's own message."""
     characters = int((width - 2 * _MARGIN) / CHARACTER)
-    message = textwrap.shorten(finding.message.replace("`", ""), _MAX_MESSAGE, placeholder=" …")
-    headline = f"{finding.code} at {finding.file}:{finding.span.start.line}: {message}"
+    headline = ""
+    if finding is not None:
+        message = textwrap.shorten(finding.message.replace("`", ""), _MAX_MESSAGE, placeholder=" …")
+        headline = f"{finding.code} at {finding.file}:{finding.span.start.line}: {message}"
     failed = [f"zone {name}" if name in failure.zones else name for name in failure.failed]
     failed = failed or [picture.links[link].id for link in failure.links]
     if not failure.failed:
         failed += (picture.brokers[broker].id for broker in failure.brokers)
-    details = f"Failed: {listed(failed, 6, plain=True)}. {case.says}" if failed else case.says
+    sentences = [f"Failed: {listed(failed, 6, plain=True)}."] if failed else []
+    moves = []
+    for home, target, clients in failure.takeover:
+        moves.append(f"{picture.brokers[target].id} takes over the {clients} of {picture.brokers[home].id}")
+    if moves:
+        sentences.append(f"{listed(moves, 3, plain=True)}.")
+    sentences += (described(picture, failure.damage), case.says if finding else failure.says)
+    details = " ".join(filter(None, sentences))
     lines = []
     for text in (headline, details):
         wrapped = textwrap.wrap(printable(mask(text)), characters, break_on_hyphens=False)

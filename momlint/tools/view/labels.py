@@ -16,10 +16,11 @@ _MAX_CHARACTERS, MAX_LINES = 44, 4
 
 
 class Label(NamedTuple):
-    """The lines of a label, and those among them that are at fault."""
+    """The lines of a label, and those among them that are at fault or state a role."""
 
     lines: Sequence[str]
     faulty: Collection[str] = ()
+    roles: Collection[str] = ()
 
     def size(self, padding: Point) -> Point:
         """Return the width and height in pixels."""
@@ -29,7 +30,9 @@ class Label(NamedTuple):
         """Return the lines around a centre."""
         top = centre[1] - (len(self.lines) - 1) * _LINE / 2
         return [
-            TextLine(line, centre[0], round(top + row * _LINE, 1), _width(line), line in self.faulty)
+            TextLine(
+                line, centre[0], round(top + row * _LINE, 1), _width(line), line in self.faulty, line in self.roles
+            )
             for row, line in enumerate(self.lines)
         ]
 

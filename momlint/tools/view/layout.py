@@ -41,6 +41,7 @@ _OTHER_ROOT = 1.5
 _ROOMS_IN_LAYER, _ROOMS_BETWEEN_LAYERS = (7, 4.5, 2.4, 1.6), (2, 1.4)
 #: The share of the width that such a layout may fill.
 _ROOMY = 0.96
+_FEW_BOXES = 6
 _STDERR, _STDERR_LOCK = 2, threading.Lock()
 
 
@@ -296,7 +297,8 @@ def _layered(sizes: Sequence[Point], edges: Sequence[Edge], frames: Sequence[Fra
 
     # `dot` shifts parallel links sideways without avoiding boxes, so each gets its own waypoint.
     parallel = Counter(frozenset((edge.tail, edge.head)) for edge in edges)
-    spacing = 0.4 if any(edge.label for edge in edges) else 0.6
+    # A label takes a layer of its own. A small diagram has room to show more of each link beside it.
+    spacing = 0.4 if any(edge.label for edge in edges) and len(sizes) > _FEW_BOXES else 0.6
     gaps = f"nodesep={0.25 * style.room[0]:g} ranksep={spacing * style.room[1]:g}"
     statements = [f"graph [rankdir={style.direction} {gaps} nslimit=8]", "edge [dir=none]"]
     statements += [node(box, sizes[box]) for box in order]

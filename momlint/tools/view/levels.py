@@ -24,6 +24,8 @@ _FEW_BOXES = 40
 _MAX_EXPANDED = 2_000
 #: A diagram with at most this many boxes keeps its layers and labels, even if it then needs more than one screen.
 _NEVER_COMPACT = 8
+#: A diagram with more boxes has no room for their roles.
+_MAX_WITH_ROLES = 24
 #: An entry that is divided among more stacks than this is drawn as one line instead.
 _MAX_LABELS_OF_ENTRY = 3
 
@@ -52,10 +54,21 @@ def arrange(picture: Picture, foci: Sequence[Focus]) -> None:
         return
     picture.broker_sets.clear()
     may_compact = len(brokers) > _NEVER_COMPACT and not picture.clients and not picture.parts
-    layout = Arrangement(picture, brokers, links, ()).fill(picture, height, may_compact=may_compact)
+    for shows_roles in _role_choices(picture, len(brokers)):
+        picture.shows_roles = shows_roles
+        arrangement = Arrangement(picture, brokers, links, ())
+        layout = arrangement.fill(picture, height, may_compact=may_compact and not shows_roles)
+        if layout.fits(height):
+            break
     _add_notes(picture, layout)
     if layout.routed:
         _add_expansions(picture, brokers, links, layout)
+
+
+def _role_choices(picture: Picture, boxes: int) -> tuple[bool, ...]:
+    """Return the values of `Picture.shows_roles` to try until a layout fits. Drawn clients show the roles already."""
+    has_roles = bool(picture.roles or picture.failover) and not picture.clients
+    return (True, False) if has_roles and boxes <= _MAX_WITH_ROLES else (False,)
 
 
 def case_sheet(picture: Picture, focus: Focus) -> Sheet:
@@ -97,7 +110,11 @@ def _fill_overview(picture: Picture, height: float) -> DiagramLayout:
         overview = Overview(picture, level, Focus())
         if level != levels[-1] and len(overview.between) > _OF_OVERVIEW.lines:
             continue
-        layout = OverviewArrangement(picture, overview, is_brief=False).fill(picture, height)
+        for shows_roles in _role_choices(picture, len(overview.boxes)):
+            picture.shows_roles = shows_roles
+            layout = OverviewArrangement(picture, overview, is_brief=False).fill(picture, height)
+            if layout.fits(height):
+                break
         if _is_clear(picture, layout, _OF_OVERVIEW, height) and not _repeats_entry(picture):
             return layout
     if layout.fits(height):

@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from momlint.tools.view.damage import joined_damage
 from momlint.tools.view.form import (
     DrawnFlows,
     DrawnPath,
@@ -44,6 +45,8 @@ def merged(name: str, pictures: Sequence[Picture], groups: Collection[str]) -> P
         part.add_to(whole)
     whole.links.sort(key=lambda link: link.kind == "standby")
     whole.states = [_joined_scenario(parts, number, key) for number, key in enumerate(keys)]
+    if any(picture.asked is not None for picture in pictures):
+        whole.asked = keys.index(_ScenarioKey("supposed"))
     whole.lacks_pairs = any(picture.lacks_pairs for picture in pictures)
     whole.flows = _joined_flows(parts)
     whole.notes = [*dict.fromkeys(note for picture in pictures for note in picture.notes)]
@@ -130,6 +133,9 @@ class _Part:
             if own in picture.route_counts:
                 whole.route_counts.setdefault(number, Counter()).update(picture.route_counts[own])
         whole.spares |= frozenset(self.brokers(picture.spares))
+        whole.roles += (role._replace(brokers=self.brokers(role.brokers)) for role in picture.roles)
+        for broker, targets in picture.failover.items():
+            whole.failover[self.first_broker + broker] = self.brokers(targets)
         whole.teams += ([*self.brokers(team)] for team in picture.teams)
         for name, (unit_links, unit_brokers) in picture.failure_units.items():
             links_before, brokers_before = whole.failure_units.get(name, ((), ()))
@@ -206,6 +212,7 @@ def _joined_scenario(parts: Sequence[_Part], number: int, key: _ScenarioKey) -> 
         failed=failed,
         unbound=frozenset().union(*(state.unbound for _, state in drawn)),
         lost=lost,
+        damage=joined_damage([(part.first_broker, state.damage) for part, state in drawn]),
         lacks_pairs=is_partial or any(state.lacks_pairs for _, state in drawn),
         lacks_routes=is_partial or any(state.lacks_routes for _, state in drawn),
     )

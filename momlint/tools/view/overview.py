@@ -86,7 +86,7 @@ class Overview:
             if not link.one_way:
                 ends.sort()
             if any(self.boxes[end].within for end in ends):
-                lines[*ends, link.one_way, link.kind, number in focus.failed_links].append(number)
+                lines[*ends, link.one_way, link.kind, link.connection, number in focus.failed_links].append(number)
             else:
                 lines[number].append(number)
         self.between: list[list[int]] = []
@@ -107,7 +107,7 @@ class Overview:
                 joined.append(line)
                 continue
             labels = frozenset((link.filters, link.latency) for link in links if link.kind != "standby")
-            traits = first.kind, line[0] in focus.failed_links, labels
+            traits = first.kind, first.connection, line[0] in focus.failed_links, labels
             opposite = waiting.pop((traits, frozenset((link.head, link.tail) for link in links)), None)
             if opposite is None:
                 joined.append(line)
@@ -142,9 +142,10 @@ class Overview:
                 inside += (self._picture.links[link] for link in line)
         if inside:
             is_complete = len(_pairs(inside)) == len(members) * (len(members) - 1) // 2
-            links = f"{_link_range(_degrees(members, inside), 'link')} each inside"
+            noun = _noun(inside)
+            links = f"{_link_range(_degrees(members, inside), noun)} each inside"
             if is_complete and len(members) <= MAX_NAMED:
-                links = "linked"
+                links = "linked" if noun == "link" else f"linked by {noun}s"
             texts.append(f"({', '.join([links, *_times(inside)])})")
         return Label([*map(shortened, texts)])
 
@@ -156,6 +157,8 @@ class Overview:
         counts = self._counts(links)
         if is_brief or links[0].kind == "standby":
             return label_of(counts[:1])
+        if not counts and links[0].connection:
+            counts = [links[0].connection]
         filters = self._filter_label(links)
         # A case needs only the latencies along its path.
         is_timed = not self.focus.brokers or {links[0].tail, links[0].head} <= self.focus.brokers
@@ -171,7 +174,7 @@ class Overview:
         sizes = [len(box.members) for box in ends]
         if len(_pairs(links)) == sizes[0] * sizes[1] and (max(sizes) <= MAX_NAMED or links[0].kind == "standby"):
             return []
-        noun = "standby" if links[0].kind == "standby" else "link"
+        noun = "standby" if links[0].kind == "standby" else _noun(links)
         nouns = [box.within.noun for box in ends if box.within]
         of_all, of_some = [], []
         for members, within in sorted(ends, key=lambda box: -len(box.members)):
@@ -207,6 +210,14 @@ class Overview:
             merged[shape] = common_text(texts) if is_aligned else shape
         default = ["all topics"] if merged and not all(link.filters for link in links) else []
         return label_of([*merged.values(), *default], {merged[shape] for shape in faulty})
+
+
+def _noun(links: Sequence[DrawnLink]) -> str:
+    """Return the noun with which to count some links."""
+    connection, *others = {link.connection for link in links}
+    if others or not connection:
+        return "link"
+    return f"{connection} link" if connection in ("leaf", "federation") else connection
 
 
 def _pairs(links: Iterable[DrawnLink]) -> set[frozenset[int]]:

@@ -9,7 +9,8 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Hashable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from momlint.base import resources
@@ -22,7 +23,9 @@ from momlint.model.facts.forwarding import LINK_KINDS
 from momlint.report.causes import by_cause, summary_by_cause
 from momlint.report.requirements import worst_first
 from momlint.report.wording import verdict_lines
+from momlint.tools.view.damage import described, harms_of
 from momlint.tools.view.finding_cases import RISK, FindingCase, case_of
+from momlint.tools.view.grouping import common_text
 from momlint.tools.view.image import svg  # noqa: F401  earlier releases have it here
 from momlint.tools.view.masking import masked
 from momlint.tools.view.showing import Index
@@ -146,7 +149,10 @@ def _deployments(report: Report) -> list[tuple[str, str]]:
 
 
 def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
-    """List the requirements of the verdict, worst first, each with its findings and its routes in a diagram."""
+    """List the requirements of the verdict, worst first, each with its findings and its routes in a diagram.
+
+    Those of one written entry share a ``card``, and the ``pattern`` of their names.
+    """
     drawn = {
         id(requirement.record): (number, requirement)
         for number, picture in enumerate(gathered.pictures)
@@ -156,7 +162,12 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
     for number, shown_finding in enumerate(by_cause(gathered.report.findings)):
         for finding in (shown_finding, *shown_finding.repeats):
             findings.setdefault((finding.code, finding.file, finding.span.start.line), number)
+    written_entries = {}
+    for picture in gathered.pictures:
+        for _, name, (file, start), _ in picture.roles:
+            written_entries[file, start.line, name] = file, start
     entries = []
+    by_card: dict[Hashable, list[dict[str, Any]]] = defaultdict(list)
     for record in worst_first(gathered.report.verdict.requirements):
         entry: dict[str, Any] = {
             "topic": mask(record.topic),
@@ -178,6 +189,12 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
                 cited = gathered.report.findings[requirement.worst.finding]
                 entry["worst"]["finding"] = findings[cited.code, cited.file, cited.span.start.line]
         entries.append(entry)
+        written = written_entries.get((record.file, record.line, record.topic), id(record))
+        by_card[entry.get("estate"), written].append(entry)
+    for number, members in enumerate(by_card.values()):
+        name = common_text([member["topic"] for member in members])
+        for member in members:
+            member |= {"card": number, "pattern": name} if members[1:] else {"card": number}
     return entries
 
 
@@ -208,7 +225,8 @@ def _topology(picture: Picture, deployment_name: str) -> dict[str, Any]:
         "brokers": [broker._asdict() for broker in picture.brokers],
         "links": [link._asdict() for link in picture.links],
         "topics": [topic._asdict() for topic in picture.topics],
-        **_states(picture.states),
+        **_states(picture),
+        "asked": picture.asked,
         # Lists are smaller than objects, and there are many paths.
         "ways": [list(path) for path in picture.ways],
         "pairs": [*map(_pair, picture.pairs)],
@@ -218,11 +236,13 @@ def _topology(picture: Picture, deployment_name: str) -> dict[str, Any]:
     }
 
 
-def _states(states: Sequence[DrawnScenario]) -> dict[str, Any]:
+def _states(picture: Picture) -> dict[str, Any]:
     """Serialise the scenarios. Many share their `unbound` topics, so each has only an index into a list of those."""
     numbers: dict[frozenset[str | None], int] = {}
-    entries = [_set_fields(state) for state in states]
+    entries = [_set_fields(state) for state in picture.states]
     for entry in entries:
+        if damage := entry.pop("damage", None):
+            entry |= {"harms": harms_of(picture, damage), "damage": described(picture, damage)}
         if "unbound" in entry:
             entry["unbound"] = numbers.setdefault(entry["unbound"], len(numbers))
     unbound = [sorted(mask(key) for key in keys if key is not None) for keys in numbers]

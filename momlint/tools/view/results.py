@@ -6,7 +6,9 @@ from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
     from momlint.analysers.answers import Length
+    from momlint.findings import Position
     from momlint.findings.verdict import RequirementState
+    from momlint.model.topology.takeover import Role
 
 #: The result of a requirement in one scenario. ``open`` means that the verdict neither proves nor refutes it there.
 Result: TypeAlias = Literal["holds", "fails", "exempt", "open"]
@@ -25,6 +27,15 @@ class WorstCase(NamedTuple):
     way: int | None = None
     links: tuple[int, ...] = ()
     brokers: tuple[int, ...] = ()
+
+
+class TopicRole(NamedTuple):
+    """The `brokers` that publish a topic, or that subscribe to it. `entry` is where its written entry starts."""
+
+    role: Role
+    name: str
+    entry: tuple[str, Position]
+    brokers: tuple[int, ...]
 
 
 class LostMessage(NamedTuple):

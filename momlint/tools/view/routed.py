@@ -14,6 +14,7 @@ from momlint.analysers.routed.answers.routes import RoutedAnswers
 from momlint.base.decimals import written
 from momlint.report.changes import describe_overruns
 from momlint.tools.flow.wording import describe_choice, describe_end, have_failed
+from momlint.tools.view.damage import add_damage
 from momlint.tools.view.drawing import add_topics, drawn
 from momlint.tools.view.form import (
     DrawnPath,
@@ -46,6 +47,8 @@ FEW_AT_ONCE = 3
 MAX_PROMISED = 2_000
 #: If they are too many, the page offers this many.
 _SAMPLED = 6
+#: The number of scenarios that get their damage if each needs next hops of its own.
+_MAX_UNPREPARED = 4
 
 
 def draw(
@@ -73,6 +76,8 @@ def draw(
         picture.notes.append("The page traces the routes of a sample of the brokers. The verdict covers all.")
     answers = RoutedAnswers(topology)
     supposed = None if sight.failure is None else Failure.of(*sight.failure)
+    if sight.failed:
+        supposed = answers.scenario(sight.failed).failure
     most_pairs = _most_pairs(answers)
     listed = _listed_scenarios(answers, picture, supposed, sight.most, most_pairs)
     if picture.tolerated == "some" and sight.most is None:
@@ -90,6 +95,8 @@ def draw(
         picture.states = [
             state._replace(is_open=number not in scenarios) for number, state in enumerate(picture.states)
         ]
+    if sight.failed:
+        picture.asked = next(state for state, scenario in scenarios.items() if scenario.failure == supposed)
     picture.needed = bool(topology.topics)
     if not sight.has_paths:
         return picture
@@ -107,6 +114,10 @@ def draw(
     _PairDrawer(loaded, picture, places, answers).add(routes, scenarios)
     if results is not None:
         results.add_requirements(sampled_topics(whole, topology))
+    if topology is whole and topics:
+        add_damage(picture, answers, scenarios, findings)
+    else:
+        add_damage(picture, RoutedAnswers(whole), scenarios, findings, most=_MAX_UNPREPARED)
     if len(records) > MAX_REQUIREMENTS:
         picture.notes.append(f"The table of topics has the worst {len(topics):,} of {len(records):,} requirements.")
     # The studio redraws after each edit, so it does not repeat the search of the check.

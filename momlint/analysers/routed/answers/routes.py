@@ -49,6 +49,8 @@ class RoutedAnswers(Scenarios, Answers):
         super().__init__(topology)
         self._topics = RouteTopics(topology.topics)
         self._walks: Walks | None = None
+        #: The names of the topics whose routes are all in the table of those walks.
+        self._prepared: set[str] = set()
 
     def routes(self) -> Iterator[Route]:
         """Yield the routes of each topic. A topology without topics requires all pairs."""
@@ -86,10 +88,12 @@ class RoutedAnswers(Scenarios, Answers):
     def prepare(self, routes: Iterable[Route], scenarios: Sequence[Scenario], topics: Sequence[Topic] = ()) -> None:
         """Compute the next hops for some routes and for all routes of some `topics`, in some scenarios."""
         self.use(RouteTable.of(self.topology, routes, scenarios, topics))
+        self._prepared = {topic.name for topic in topics}
 
     def use(self, table: RouteTable) -> None:
         """Answer from a table of the same topology."""
         self._walks = Walks(table)
+        self._prepared = set()
 
     def walks_for(self, route: Route, scenario: Scenario) -> Walks:
         """Return the walks of a table that has a route and a scenario."""
@@ -176,7 +180,7 @@ class RoutedAnswers(Scenarios, Answers):
         return tallies
 
     def damage(self, scenario: Scenario, skipped: Container[str | None] = ()) -> Damage:
-        """Sum up the violated routes of a scenario, except those of the `skipped` topics. This needs no `prepare`."""
+        """Sum up the violated routes of a scenario, except those of the `skipped` topics."""
         topology, failure = self.topology, scenario.failure
         brokers = tuple(range(len(topology.brokers)))
         topics = topology.topics or [Topic("", topology.brokers[0].place, brokers, brokers)]
@@ -187,8 +191,13 @@ class RoutedAnswers(Scenarios, Answers):
             {home: server_of(topology.takeover, home, role, failure.brokers.__contains__) for home in failure.brokers}
             for role in ROLES
         )
+        example = Route(topics[0].publishers[0], topics[0].subscribers[0])
+        is_prepared = self._prepared.issuperset(topic.name for topic in topics)
+        if not (is_prepared and self._walks is not None and self._walks.table.has(example, scenario)):
+            self.prepare((), [scenario], topics)
+        assert self._walks is not None
         violated: list[ViolatedRoutes] = []
-        for routes in Tallies(RouteTable.of(topology, (), [scenario], topics), topics).violated(scenario):
+        for routes in Tallies(self._walks.table, topics).violated(scenario):
             dest = subscribers_at.get(routes.dest)
             violated += routes._replace(dest=routes.dest if dest is None else dest).served(publishers_at)
         arcs = []

@@ -1,0 +1,135 @@
+"""Show all the brokers that the violated routes of a scenario affect. The path of a finding is only one example."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.answers import Damage
+from momlint.base.errors import InputTooLarge, ReplayError, TooLarge
+from momlint.base.phrasing import counted
+from momlint.tools.view.labels import CHARACTER
+
+if TYPE_CHECKING:
+    from momlint.analysers.answers import Answers, Scenario
+    from momlint.findings import Finding
+    from momlint.tools.view.form import DrawnBox, Picture
+
+#: A page has the damage of this many scenarios.
+MAX_SCENARIOS = 200
+_TAG_PADDING = 10
+
+
+class Harm(NamedTuple):
+    """Some brokers, and the words of their tag."""
+
+    words: str
+    brokers: tuple[int, ...]
+
+
+class Tag(NamedTuple):
+    """The text on the lower border of an affected box, with its centre and width in pixels."""
+
+    text: str
+    x: float
+    y: float
+    width: float
+
+
+def add_damage(
+    picture: Picture,
+    answers: Answers,
+    scenarios: Mapping[int, Scenario],
+    findings: Sequence[Finding],
+    most: int = MAX_SCENARIOS,
+) -> None:
+    """Set the damage of each state. `scenarios` maps each traced state. Draw the requirements first."""
+    for state, scenario, skipped in islice(_damaged(picture, answers, scenarios, findings), most):
+        try:
+            damage = answers.damage(scenario, skipped)
+        except (InputTooLarge, ReplayError, TooLarge):
+            picture.notes.append("The diagram marks only some affected brokers: the search space is too large.")
+            return
+        picture.states[state] = picture.states[state]._replace(damage=damage)
+
+
+def _damaged(
+    picture: Picture, answers: Answers, scenarios: Mapping[int, Scenario], findings: Sequence[Finding]
+) -> Iterator[tuple[int, Scenario, set[str]]]:
+    """Yield the states with violations, the most useful first, each with the entries that are not drawn as failing."""
+    errors = [finding for finding in findings if finding.severity == "error" and finding.witness]
+    witnesses = {(error.witness.colour, error.witness.cut): error.witness for error in errors if error.witness}
+    named = filter(None, map(answers.witnessed, islice(witnesses.values(), MAX_SCENARIOS)))
+    reported = {(scenario.failure, scenario.colour) for scenario in named}
+    if picture.asked in scenarios:
+        reported.add((scenarios[picture.asked].failure, scenarios[picture.asked].colour))
+    cutting = {error.data.get("colour") for error in errors if error.code == "MOM506"}
+
+    def is_reported(state: int) -> bool:
+        return (scenarios[state].failure, scenarios[state].colour) in reported
+
+    for state in sorted(scenarios, key=lambda state: (state != picture.asked, not is_reported(state))):
+        if picture.states[state].kind == "colour" and picture.states[state].name in cutting:
+            yield state, scenarios[state]._replace(accepts_cuts=False), set()
+            continue
+        results = {drawn.record.topic: drawn.others.get(state, drawn.usual).result for drawn in picture.requirements}
+        if "fails" in results.values() or is_reported(state):
+            # The requirements of a large routed topology may have only a sample of their routes.
+            is_sampled = picture.kind == "routed" and picture.lacks_pairs and is_reported(state)
+            skipped = {topic for topic, result in results.items() if result != "fails" and not is_sampled}
+            yield state, scenarios[state], skipped
+
+
+def joined_damage(damages: Sequence[tuple[int, Damage]]) -> Damage:
+    """Join the damage of the parts of a network. Each comes with the index of its first broker in the whole."""
+    return Damage(
+        cut_routes=sum(damage.cut_routes for _, damage in damages),
+        cut_off=tuple(first + broker for first, damage in damages for broker in damage.cut_off),
+        losing=tuple(first + broker for first, damage in damages for broker in damage.losing),
+        late=tuple(first + broker for first, damage in damages for broker in damage.late),
+        leaked_to=tuple(first + broker for first, damage in damages for broker in damage.leaked_to),
+    )
+
+
+def harms_of(picture: Picture, damage: Damage) -> list[Harm]:
+    """Return the affected brokers, each under its worst harm."""
+    groups = {"cut off": damage.cut_off}
+    if not picture.clients:  # Otherwise the clients and the stores have the marks.
+        groups |= {"wrongly reached": damage.leaked_to, "losing messages": damage.losing, "over budget": damage.late}
+    harms = []
+    seen: set[int] = set()
+    for words, brokers in groups.items():
+        if own := tuple(broker for broker in brokers if broker not in seen):
+            harms.append(Harm(words, own))
+            seen.update(own)
+    return harms
+
+
+def described(picture: Picture, damage: Damage) -> str:
+    """Count the brokers that are cut off, and those that get forbidden messages."""
+
+    def brokers(affected: Sequence[int]) -> str:
+        return counted(len(affected), picture.noun.singular, picture.noun.plural)
+
+    sentences = []
+    if damage.cut_off:
+        sentences.append(f"Cut off: {brokers(damage.cut_off)} and {counted(damage.cut_routes, 'route')}.")
+    if damage.leaked_to and not picture.clients:
+        sentences.append(f"Forbidden messages reach {brokers(damage.leaked_to)}.")
+    return " ".join(sentences)
+
+
+def tags_of(boxes: Sequence[DrawnBox], harms: Sequence[Harm]) -> list[Tag]:
+    """Return the tag of each affected box. That of a stack has counts. ``view.signs.js`` applies the same rule."""
+    affected = [(harm.words, set(harm.brokers)) for harm in harms]
+    tags = []
+    for box in boxes:
+        texts = []
+        for words, brokers in affected:
+            if count := len(brokers.intersection(box.members)):
+                texts.append(f"{count:,} {words}" if box.members[1:] else words)
+        if text := ", ".join(texts):
+            y = round(box.y + box.height / 2 + 4, 1)
+            tags.append(Tag(text, box.x, y, round(len(text) * CHARACTER * 0.9 + _TAG_PADDING, 1)))
+    return tags

@@ -1,0 +1,93 @@
+"""Say in a box what its brokers are for: what they publish and subscribe to, and where their clients fail over."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Final
+
+from momlint.base.phrasing import counted
+from momlint.findings.masking import mask
+from momlint.tools.view.grouping import common_text
+from momlint.tools.view.labels import shortened
+from momlint.tools.view.results import TopicRole
+
+if TYPE_CHECKING:
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.takeover import Role
+    from momlint.tools.view.form import Picture, SourceLocations
+
+#: The verb of each role, for one broker and for several.
+_VERBS: Final[dict[Role, tuple[str, str]]] = {
+    "publishers": ("publishes", "publish"),
+    "subscribers": ("subscribes to", "subscribe to"),
+}
+#: A box counts its topics if their names need more characters than this.
+_MAX_CHARACTERS = 24
+#: It lists its failover targets in at most this many.
+_MAX_LISTED = 16
+
+
+def add_roles(picture: Picture, loaded: LoadedTopology, places: SourceLocations) -> None:
+    """Record the publishers, the subscribers and the failover targets of a topology."""
+    topology = loaded.topology
+    assert topology is not None
+    for topic in topology.topics:
+        entry = places.position(loaded, (topic.written_entry or topic.place).key)
+        picture.roles.append(TopicRole("publishers", topic.name, entry, topic.publishers))
+        picture.roles.append(TopicRole("subscribers", topic.name, entry, topic.subscribers))
+    picture.failover = {broker: targets.brokers for broker, targets in topology.takeover.items()}
+
+
+def role_lines(picture: Picture, members: Sequence[int]) -> list[str]:
+    """Describe the roles of the brokers in one box."""
+    return [*map(shortened, (*_topic_lines(picture, set(members)), *_failover_lines(picture, members)))]
+
+
+def _topic_lines(picture: Picture, members: set[int]) -> Iterator[str]:
+    for role, (singular, plural) in _VERBS.items():
+        names_by_entry: dict[object, list[str]] = defaultdict(list)
+        active: set[int] = set()
+        for topic in picture.roles:
+            if topic.role == role and (own := members.intersection(topic.brokers)):
+                names_by_entry[topic.entry].append(topic.name)
+                active |= own
+        if active:
+            verb = plural if len(active) > 1 else singular
+            yield f"{_subject(len(active), len(members))}{verb} {_topics([*names_by_entry.values()])}"
+
+
+def _topics(entries: Sequence[Sequence[str]]) -> str:
+    """Name the topics of some written entries, or count them."""
+    total = sum(map(len, entries))
+    if len(entries) <= _MAX_CHARACTERS:
+        text = ", ".join(common_text([*map(mask, names)]) for names in entries)
+        if len(text) <= _MAX_CHARACTERS or total == 1:
+            return shortened(text, _MAX_CHARACTERS)
+    return counted(total, "topic")
+
+
+def _failover_lines(picture: Picture, members: Sequence[int]) -> Iterator[str]:
+    moving = [member for member in members if picture.failover.get(member)]
+    targets = dict.fromkeys(target for member in moving for target in picture.failover[member])
+    if not targets:
+        return
+    names = [mask(picture.brokers[target].id) for target in targets]
+    if targets.keys() <= set(members):
+        destination = "each other" if len(targets) > 1 else names[0]
+    else:
+        destination = _targets(names)
+    yield f"{_subject(len(moving), len(members))}{'fail' if moving[1:] else 'fails'} over to {destination}"
+
+
+def _targets(names: Sequence[str]) -> str:
+    """List some failover targets, or give the pattern of their names if that is shorter."""
+    text, pattern = ", ".join(names), common_text(names)
+    if len(text) <= _MAX_LISTED or len(names) == 1:
+        return text
+    return f"{names[0]} or {len(names) - 1:,} more" if pattern.startswith("…") else pattern
+
+
+def _subject(count: int, total: int) -> str:
+    """Return the number of brokers with a role, unless all brokers of the box have it."""
+    return "" if count == total else f"{count:,} "
