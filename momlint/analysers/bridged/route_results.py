@@ -59,6 +59,15 @@ class RouteSet(NamedTuple):
     subscriber: Subscriber
     is_forbidden: bool = False
 
+    @property
+    def uncounted_publisher(self) -> int:
+        """Return the set with the subscriber's own broker, if the verdict does not count the route within it."""
+        if self.is_forbidden or self.client is not None or not self.publishers >> self.subscriber.broker & 1:
+            return 0
+        topic = self.requirement.topic
+        required = RequiredRoutes(topic.name, self.publishers, self.requirement.subscribers, from_client=False)
+        return 1 << self.subscriber.broker if required.omits_local(self.subscriber) else 0
+
     def route_from(self, publisher: int) -> Requirement:
         """Return the requirement with only the route from one of the `publishers`."""
         writers = () if self.client is None else (self.client,)

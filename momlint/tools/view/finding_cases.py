@@ -114,13 +114,13 @@ def case_of(finding: Finding, index: Index) -> FindingCase:
     alone.update(end for link in case.used for end in (picture.links[link].tail, picture.links[link].head))
     alone = alone or _culprits(finding, highlight, index)
     focus = Focus(frozenset(alone), frozenset(failure.links), frozenset(failure.brokers))
-    says = mask(" ".join(_sentences(case, picture)))
-    if says and _has_further_victims(failure, alone):
-        says = f"For example, {says[0].lower()}{says[1:]}"
-    return case._replace(says=says, focus=focus)
+    sentences = [*_sentences(case, picture)]
+    if sentences and ways and _affects_others(failure, alone):
+        sentences[-1] = f"For example, {sentences[-1][0].lower()}{sentences[-1][1:]}"
+    return case._replace(says=mask(" ".join(sentences)), focus=focus)
 
 
-def _has_further_victims(failure: DrawnScenario, shown_brokers: set[int]) -> bool:
+def _affects_others(failure: DrawnScenario, shown_brokers: set[int]) -> bool:
     """Return whether a scenario affects other brokers than those on the path of its finding."""
     damage = failure.damage
     return not shown_brokers.issuperset((*damage.cut_off, *damage.losing, *damage.late, *damage.leaked_to))

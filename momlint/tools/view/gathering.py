@@ -10,6 +10,7 @@ A page has these limits:
 - Tolerated failures of a routed topology: Six, if it has too many to trace.
 - Routes of a routed topology: Those of about 200 brokers, if brokers times subscribing brokers exceed 5,000,000.
 - Rows of the table of a routed topology: 5,000.
+- Scenarios whose affected brokers are all marked: 200, or four if a routed topology has only a sample or no topics.
 """
 
 from __future__ import annotations

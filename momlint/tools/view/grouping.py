@@ -57,7 +57,9 @@ def _with_opposites(picture: Picture, lines: Sequence[list[int]]) -> list[list[i
         links = [picture.links[number] for number in line]
         first = links[0]
         ends = picture.brokers[first.tail], picture.brokers[first.head]
-        if not first.one_way or any(end.shape not in ("broker", "member") for end in ends):
+        is_between_brokers = all(end.shape in ("broker", "member") for end in ends)
+        # A loop between two brokers is clearer with a line for each direction.
+        if not first.one_way or not is_between_brokers or first.fault == "fault":
             joined.append(line)
             continue
         filters = "\n".join(first.filters)

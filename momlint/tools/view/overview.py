@@ -13,6 +13,7 @@ The labels of an overview:
 - ``2 standbys per edge``: Each broker of the box ``edge`` has two standby addresses in the other box.
 - ``(7 links each inside)``: Each broker has seven links within its own box.
 - ``(linked)``: The two or three listed brokers are all linked to each other.
+- ``2 gateways per hub``, ``(linked by routes)``: The links have that ``kind``.
 - No count: Each broker of one box is linked to each broker of the other.
 
 A stack is an entry of ``brokers``, or a part of one. Without ``for_each``, it is a cluster, or brokers with similar

@@ -194,7 +194,7 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
     for number, members in enumerate(by_card.values()):
         name = common_text([member["topic"] for member in members])
         for member in members:
-            member |= {"card": number, "pattern": name} if members[1:] else {"card": number}
+            member.update({"card": number, "pattern": name} if members[1:] else {"card": number})
     return entries
 
 

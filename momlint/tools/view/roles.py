@@ -90,4 +90,4 @@ def _targets(names: Sequence[str]) -> str:
 
 def _subject(count: int, total: int) -> str:
     """Return the number of brokers with a role, unless all brokers of the box have it."""
-    return "" if count == total else f"{count:,} "
+    return "" if count == total else f"{count:,} of {total:,} "

@@ -1,6 +1,6 @@
 """Measure the displayed diagram in a browser, independently of the code that lays it out."""
 
-#: Return the flaws of the picture as sentences. A link may touch only the label that its own opaque background covers.
+#: Return the flaws of the picture as sentences. A link may touch only its own label and tags, which are opaque.
 FLAWS = """
 const all = (selector) => [...document.querySelectorAll(selector)];
 const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
@@ -24,7 +24,8 @@ for (const path of all("#drawing .link")) {
     const { x, y } = path.getPointAtLength(at).matrixTransform(screen);
     for (const { node, text, area } of labels) {
       const isCrossed = overlap({ left: x, right: x, top: y, bottom: y }, area);
-      if (isCrossed && node.parentNode !== path.parentNode) flaws.add(`a link crosses ${text}`);
+      const isCovered = node.parentNode === path.parentNode || node.closest(".tag");
+      if (isCrossed && !isCovered) flaws.add(`a link crosses ${text}`);
     }
   }
 }

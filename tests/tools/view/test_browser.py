@@ -105,7 +105,8 @@ def test_a_link_is_clicked_and_fails(show: Open) -> None:
     fails.click()
     assert links(browser, "failed") == {2}
     # Broker 2 also subscribes to topic A and still receives it.
-    assert "Simulated failure of link 2--4. No path is left: 4 topics, A, B, C and D." in text(browser, "#failed")
+    assert text(browser, "#failed").startswith("Simulated failure of link 2--4. Cut off: 5 brokers and 4 routes.")
+    assert "No path is left: 4 topics, A, B, C and D." in text(browser, "#failed")
 
 
 def test_filters(show: Open) -> None:

@@ -68,7 +68,7 @@ def test_each_link_has_its_label_and_a_default_has_none(estate):
 
 def test_the_brokers_of_a_city_lie_together(estate):
     (picture,) = estate("bank", has_mistake=False)[0].pictures
-    assert "lon-primary / lon-backup / (linked, 1 ms)" in texts(picture.boxes)
+    assert any(label.startswith("lon-primary / lon-backup / (linked, 1 ms)") for label in texts(picture.boxes))
     (frame,) = picture.sites
     assert {picture.brokers[member].id for member in frame.members} == {"syd-primary", "syd-backup", "syd-dr"}
     assert texts(picture.connectors) == [*["1 ms"] * 3, "100 ms", "100 ms", "35 ms", "60 ms", "60 ms", "95 ms"]

@@ -83,11 +83,12 @@ def assert_readable(browser: Browser) -> None:
 def test_a_spreadsheet_is_one_box(tmp_path: Path) -> None:
     boxes = {"hq", "hub-*", "8 brokers", "store-*", "48 brokers"}
     lines = {"1 link per hub", "5 ms", "2 links per store", "12 links per hub", "1–49 ms"}
-    assert labels(tmp_path, STORES) == boxes | lines
+    assert labels(tmp_path, STORES) == boxes | lines | {"publishes prices", "subscribe to prices"}
 
 
 def test_a_first_variable_with_few_values_has_a_box_for_each(tmp_path: Path) -> None:
     boxes = {"plant-east", "plant-far-west", "line-east-*", "line-far-west-*", "11 brokers"}
+    boxes |= {"subscribes to data/1/#", "1 of 11 publishes data/1/#"}
     assert labels(tmp_path, PLANTS) == boxes | {"1 link per line-east", "1 link per line-far-west", "data/…/#"}
 
 
@@ -106,7 +107,8 @@ def test_listed_brokers_share_a_box_by_their_first_word(tmp_path: Path) -> None:
     brokers = [*sorted({name for link in links for name in link}), "leaf-99"]
     topics = {"t": {"publishers": ["leaf-0"], "subscribers": ["hub-0"]}}
     drawn = labels(tmp_path, json.dumps({"momlint": 1, "brokers": brokers, "links": links, "topics": topics}))
-    assert drawn == {"hub-…", "12 brokers", "leaf-…", "61 brokers", "5 links per hub", "1 link per leaf (60 of 61)"}
+    boxes = {"hub-…", "12 brokers", "1 of 12 subscribes to t", "leaf-…", "61 brokers", "1 of 61 publishes t"}
+    assert drawn == boxes | {"5 links per hub", "1 link per leaf (60 of 61)"}
 
 
 @pytest.mark.parametrize(
@@ -150,7 +152,8 @@ def test_a_cell_draws_its_worst_failure(
     normal, worst = find(browser, "#case-table button")
     assert (normal.text, worst.text) == ("holds\n6 of 60 ms", "holds\n54 of 60 ms\nhub-8 failed")
     worst.click()
-    assert (text(browser, ".broker.on text"), text(browser, ".broker.failed text")) == ("hq hub-1 store-47", "hub-8")
+    assert text(browser, ".broker.on text:not(.role)") == "hq hub-1 store-47"
+    assert text(browser, ".broker.failed text") == "hub-8"
     assert_readable(browser)
 
 

@@ -165,7 +165,7 @@ def test_the_topic_filter_lists_only_declared_topics(browser: Browser, tmp_path:
     assert texts(browser, "#topic option") == ["all", "telemetry/#"]
 
 
-#: Reads the page as it opens, and then the result of each requirement in each scenario.
+#: Reads the page as it opens, and then the topics of each card with its result in each scenario.
 _READ_JOURNEY = """
 const all = (selector) => [...document.querySelectorAll(selector)];
 const names = (selector) => all(`#drawing :is(${selector}) text:first-of-type`).map((node) => node.textContent).sort();
@@ -177,12 +177,14 @@ const opening = {
   zones: names(".zone.failed"),
   results: all("#requirements .here").map((node) => node.dataset.result),
 };
-const results = Object.fromEntries(all("#requirements button > code").map((node) => [node.textContent, []]));
+const { requirements } = momlint.now().data;
+const results = all("#requirements button").map((node) => {
+  const { card } = requirements[node.dataset.requirement];
+  return [requirements.filter((other) => other.card === card).map(({ topic }) => topic), []];
+});
 for (const { value } of momlint.$("state").options) {
   Object.assign(momlint.$("state"), { value }).dispatchEvent(new Event("change"));
-  for (const node of all("#requirements button")) {
-    results[node.querySelector("code").textContent].push(node.querySelector(".here").dataset.result);
-  }
+  all("#requirements .here").forEach((node, position) => results[position][1].push(node.dataset.result));
 }
 return [opening, results];
 """
@@ -258,9 +260,13 @@ def test_a_journey_opens_on_its_failure_and_agrees_with_the_verdict(
     assert opening["status"] == verdict.status == ("failed" if case.red else "proved")
     assert opening["headline"].startswith("Error at") == ("fails" in opening["results"]) == bool(case.red)
     assert [tuple(opening[key]) for key in ("red", "failed", "zones")] == [case.red, case.failed, case.zones]
-    for record in verdict.requirements:
-        assert ("fails" in results[record.topic]) == (record.state == "fails")
-        assert {*results[record.topic]} <= {"holds", "exempt", "fails"}
+    assert sorted(topic for topics, _ in results for topic in topics) == sorted(
+        record.topic for record in verdict.requirements
+    )
+    failing = {record.topic for record in verdict.requirements if record.state == "fails"}
+    for topics, by_scenario in results:
+        assert ("fails" in by_scenario) == (not failing.isdisjoint(topics))
+        assert {*by_scenario} <= {"holds", "exempt", "fails"}
     assert browser.get_log("browser") == []
 
 

@@ -7,7 +7,7 @@ is an integer with one bit per broker.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Hashable, Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from functools import cached_property
@@ -42,6 +42,7 @@ _STATUSES: Final[dict[Result, Status]] = {
     "leaks": "leaks",
     "unknown": "in doubt",
 }
+_WORST_FIRST: Final[tuple[Status, ...]] = ("leaks", "lost", "late", "in doubt", "holds", "blocked", "exempt", "down")
 _IF_UNBOUND: Final[dict[Status, Status]] = {"lost": "exempt", "late": "holds"}
 
 
@@ -130,10 +131,20 @@ class ScenarioAnswers:
                 yield from ViolatedRoutes(status, publishers, dest).served(moved.publishers)
 
     def counts(self) -> dict[str | None, Counter[Status]]:
-        """Count the routes of each entry of ``topics`` with each status. None stands for ``subscriptions``."""
+        """Count the routes of each entry of ``topics`` with each status. None stands for ``subscriptions``.
+
+        A route that the verdict does not count is included only if it is violated.
+        """
         counts: dict[str | None, Counter[Status]] = defaultdict(Counter)
-        for group, status, publishers in self.statuses():
-            counts[self._checker.sets[group].requirement.entry][status] += publishers.bit_count()
+        # Several topics of other entries may take one route, which counts once with its worst status.
+        counted_from: dict[Hashable, int] = defaultdict(int)
+        for group, status, publishers in sorted(self.statuses(), key=lambda item: _WORST_FIRST.index(item[1])):
+            routes = self._checker.sets[group]
+            key = routes.requirement.entry, routes.client, routes.subscriber, routes.is_forbidden
+            uncounted = 0 if status in VIOLATIONS else routes.uncounted_publisher
+            if count := (publishers & ~uncounted & ~counted_from[key]).bit_count():
+                counts[routes.requirement.entry][status] += count
+            counted_from[key] |= publishers
         for requirement in self._checker.requirements:
             if blocked := self._checker.unlisted[requirement.topic.name]:
                 counts[requirement.entry]["blocked"] += blocked
