@@ -164,8 +164,9 @@ def _requirements(gathered: PageContent) -> list[dict[str, Any]]:
             findings.setdefault((finding.code, finding.file, finding.span.start.line), number)
     written_entries = {}
     for picture in gathered.pictures:
-        for _, name, (file, start), _ in picture.roles:
-            written_entries[file, start.line, name] = file, start
+        for role in picture.roles:
+            file, start = role.entry
+            written_entries[file, start.line, role.key] = role.entry
     entries = []
     by_card: dict[Hashable, list[dict[str, Any]]] = defaultdict(list)
     for record in worst_first(gathered.report.verdict.requirements):

@@ -33,6 +33,8 @@ class TopicRole(NamedTuple):
     """The `brokers` that publish a topic, or that subscribe to it. `entry` is where its written entry starts."""
 
     role: Role
+    key: str
+    #: The topic or filter. The key may be only a label.
     name: str
     entry: tuple[str, Position]
     brokers: tuple[int, ...]

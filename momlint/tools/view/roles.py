@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.phrasing import counted
@@ -34,8 +34,8 @@ def add_roles(picture: Picture, loaded: LoadedTopology, places: SourceLocations)
     assert topology is not None
     for topic in topology.topics:
         entry = places.position(loaded, (topic.written_entry or topic.place).key)
-        picture.roles.append(TopicRole("publishers", topic.name, entry, topic.publishers))
-        picture.roles.append(TopicRole("subscribers", topic.name, entry, topic.subscribers))
+        picture.roles.append(TopicRole("publishers", topic.name, topic.filter, entry, topic.publishers))
+        picture.roles.append(TopicRole("subscribers", topic.name, topic.filter, entry, topic.subscribers))
     picture.failover = {broker: targets.brokers for broker, targets in topology.takeover.items()}
 
 
@@ -46,22 +46,22 @@ def role_lines(picture: Picture, members: Sequence[int]) -> list[str]:
 
 def _topic_lines(picture: Picture, members: set[int]) -> Iterator[str]:
     for role, (singular, plural) in _VERBS.items():
-        names_by_entry: dict[object, list[str]] = defaultdict(list)
+        names_by_entry: dict[object, dict[str, None]] = defaultdict(dict)
         active: set[int] = set()
         for topic in picture.roles:
             if topic.role == role and (own := members.intersection(topic.brokers)):
-                names_by_entry[topic.entry].append(topic.name)
+                names_by_entry[topic.entry][topic.name] = None
                 active |= own
         if active:
             verb = plural if len(active) > 1 else singular
             yield f"{_subject(len(active), len(members))}{verb} {_topics([*names_by_entry.values()])}"
 
 
-def _topics(entries: Sequence[Sequence[str]]) -> str:
+def _topics(entries: Sequence[Collection[str]]) -> str:
     """Name the topics of some written entries, or count them."""
-    total = sum(map(len, entries))
+    total = len(set().union(*entries))
     if len(entries) <= _MAX_CHARACTERS:
-        text = ", ".join(common_text([*map(mask, names)]) for names in entries)
+        text = ", ".join(dict.fromkeys(common_text([*map(mask, names)]) for names in entries))
         if len(text) <= _MAX_CHARACTERS or total == 1:
             return shortened(text, _MAX_CHARACTERS)
     return counted(total, "topic")
