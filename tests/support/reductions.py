@@ -49,6 +49,8 @@ THRESHOLDS = {
     f"{_BRIDGED}.search.following._FEW": 0,
     f"{_BRIDGED}.search.scope.FEW": 0,
     f"{_BRIDGED}.specifications.paths.STAND_IN_FROM": 0,
+    "momlint.lint.trials.narrowing.NARROW_FROM": 0,
+    "momlint.lint.trials.narrowing.NARROW_SHARE": 1,
     f"{_ROUTED}.analyser.MANY_BROKERS": 0,
     f"{_ROUTED}.budgets.search.has_dense_routes": _is_half_dense,
     f"{_ROUTED}.checks.find_cut_beyond_uplink.MANY_UNPROTECTED": 0,

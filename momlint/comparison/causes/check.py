@@ -27,7 +27,9 @@ from momlint.lint.searches import find_root_causes
 from momlint.lint.selection import CHANGE_RULES
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.comparison import Comparison, is_fault
+from momlint.lint.trials.narrowing import narrowing_of
 from momlint.lint.trials.running import Trials, trial_options
+from momlint.model.opened import Opened
 from momlint.revisions.changed_texts import ChangedTexts
 from momlint.units.reopening import open_regrouped
 
@@ -74,7 +76,7 @@ class ChangedLines:
             return
         opened = open_input(unit, self._options, ALONE)
         pointers: list[tuple[list[int], RootCause]] = []
-        for explanation in self._search(subject, is_rendered=opened.is_rendered):
+        for explanation in self._search(subject, opened):
             quoter = Quoter(explanation, self._texts, result, opened)
             cause = cause_of(explanation, quoter, required_lines(opened), is_deployment=subject.is_deployment)
             if cause.line is None:
@@ -94,7 +96,7 @@ class ChangedLines:
         reported -= self._spare_causes.keys()
         return [finding for finding in result.findings if _identity(finding) in reported and not finding.root_cause]
 
-    def _search(self, subject: Subject, *, is_rendered: bool) -> list[Explanation]:
+    def _search(self, subject: Subject, opened: Opened) -> list[Explanation]:
         texts, results = self._texts, (subject.result, *subject.pieces)
         files = [file for file in subject.files if len(texts.lines(file)) <= _MAX_LINES]
         hunks = [hunk for file in files for hunk in texts.hunks(file)]
@@ -107,12 +109,13 @@ class ChangedLines:
             return []
         self._searches += 1
         size = sum(len(line) + 1 for file in files for line in texts.lines(file))
-        most = min(_MAX_RENDERINGS if is_rendered else _MAX_TRIALS, self._characters_left // (size + 1))
+        most = min(_MAX_RENDERINGS if opened.is_rendered else _MAX_TRIALS, self._characters_left // (size + 1))
         allowed = max(most, _MIN_TRIALS)
         budget = Budget(trials=allowed, steps=_MAX_STEPS, assured=_MIN_TRIALS)
         reopen = partial(open_regrouped, kinds={file: self._kinds[file] for file in files if file in self._kinds})
-        trials = Trials(subject.unit, trial_options(self._options), budget, reopen=reopen)
         whole = replace(subject.result, findings=[finding for result in results for finding in result.findings])
+        narrowing = narrowing_of(whole, opened, self._options)
+        trials = Trials(subject.unit, trial_options(self._options), budget, reopen=reopen, narrowing=narrowing)
         search = Search(trials, change, whole, old_faults, subject.lost_routes, has_all_rules=not self._options.select)
         explanations = search.explain(findings)
         self._characters_left -= size * int(allowed - budget.trials)

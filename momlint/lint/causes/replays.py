@@ -14,6 +14,7 @@ from momlint.lint.causes.editing import Edits
 from momlint.lint.causes.miniature import shortened_ranges
 from momlint.lint.causes.reach import Graph
 from momlint.lint.trials.budget import Budget
+from momlint.lint.trials.narrowing import narrowing_of, with_topology
 from momlint.lint.trials.outcome import Outcome
 from momlint.lint.trials.running import Trials, trial_options
 from momlint.model.topology.resolved import Group, Tolerate, Topology
@@ -47,10 +48,12 @@ class EditChecks:
         self._opened = opened
         self.is_small = size_of(estate.topology) <= SMALL
         self._of_run = None if options.select else Outcome.of(result, opened)
+        self._narrowing = narrowing = narrowing_of(result, opened, options)
         options = replace(trial_options(options), ignore=(*options.ignore, *_NOTES))
         file = opened.source.file
-        self._replays = Trials(file, options, Budget(steps=_REPLAY_STEPS, assured=_MIN_READINGS))
-        self._confirmations = Trials(file, options, Budget(trials=_WHOLE_CHECKS if self.is_small else 1), effort=4)
+        self._replays = Trials(file, options, Budget(steps=_REPLAY_STEPS, assured=_MIN_READINGS), narrowing=narrowing)
+        whole_checks = Budget(trials=_WHOLE_CHECKS if self.is_small else 1)
+        self._confirmations = Trials(file, options, whole_checks, effort=4, narrowing=narrowing)
         self._dearest_check = 0.0
         self._most_links = _GROWTH * len(estate.topology.links) + _MORE_LINKS
         #: Whether a whole check costs little more than a replay, so that their budget can pay for further ones.
@@ -76,6 +79,10 @@ class EditChecks:
     def may_check(self) -> bool:
         """Return whether the budget allows another check of the whole topology."""
         return not self._confirmations.budget.is_spent or (self._has_cheap_checks and not self.is_exhausted)
+
+    def affects_few_topics(self, edited: Opened) -> bool:
+        """Return whether a check of an edited topology in all failures needs only a few of its topics."""
+        return self._narrowing is not None and self._narrowing.part_of(edited) is not None
 
     def read(self, edits: Edits) -> Opened | None:
         """Start a replay, and read the files after some edits. Return None if that is impossible."""
@@ -115,7 +122,7 @@ class EditChecks:
         """Check another version of the whole topology. Return None if a large one has had its check."""
         if not (self._confirmations.budget.start_trial() or self.is_small):
             return None
-        return self._confirmations.check(_with_topology(self._opened, topology))
+        return self._confirmations.check(with_topology(self._opened, topology))
 
     def remember(self, edits: Edits, outcome: Outcome | None) -> None:
         """Keep a check of the whole topology that has run for another reason."""
@@ -164,7 +171,8 @@ class Replay:
         opened = self._checks.read((*self._shortening, *edits))
         if opened is None or self._has_new_problem(opened) or self._is_still_cut(topology_of(opened)):
             return None
-        narrowed = self._narrowed(opened)
+        is_quick = not self._shortening and self._checks.affects_few_topics(opened)
+        narrowed = opened if is_quick else self._narrowed(opened)
         if narrowed is opened and not self._shortening:
             after = self._checks.check(opened)
             self._checks.remember(edits, after)
@@ -216,11 +224,7 @@ class Replay:
         if groups:
             exempt, entries = tolerate.unprotected, tolerate.unprotected_entries
             narrow = Tolerate(groups=1, place=tolerate.place, unprotected=exempt, unprotected_entries=entries)
-        return _with_topology(opened, replace(topology, groups=groups, tolerate=narrow))
-
-
-def _with_topology(opened: Opened, topology: Topology) -> Opened:
-    return replace(opened, topologies=[replace(opened.topologies[0], topology=topology)])
+        return with_topology(opened, replace(topology, groups=groups, tolerate=narrow))
 
 
 def topology_of(opened: Opened) -> Topology:

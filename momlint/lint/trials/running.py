@@ -25,6 +25,7 @@ from momlint.units.reopening import open_edited
 
 if TYPE_CHECKING:
     from momlint.lint.options import Options
+    from momlint.lint.trials.narrowing import Narrowing
     from momlint.model.opened import Opened
     from momlint.model.units import Unit
     from momlint.source.workspace import Workspace
@@ -75,16 +76,25 @@ def unit_of(opened: Opened) -> Unit:
 class Trials:
     """Tries edits to one unit, within a `budget`. `effort` multiplies the limit of each check.
 
-    `reopen` reads the unit after an edit, in place of `open_edited`.
+    `reopen` reads the unit after an edit, in place of `open_edited`. With a `narrowing`, a check repeats only the
+    topics that its edit can affect.
     """
 
     def __init__(
-        self, unit: Unit, options: Options, budget: Budget, *, effort: int = 1, reopen: Reopen | None = None
+        self,
+        unit: Unit,
+        options: Options,
+        budget: Budget,
+        *,
+        effort: int = 1,
+        reopen: Reopen | None = None,
+        narrowing: Narrowing | None = None,
     ) -> None:
         self.unit = unit
         self.options = options
         self.budget = budget
         self._effort, self._reopen = effort, reopen
+        self._narrowing = narrowing
 
     def run(self, contents: Mapping[str, bytes], depth: Depth = Depth.TOPOLOGIES) -> Outcome | None:
         """Read and check the unit with `contents` in place of those files. Return None if either step gives none."""
@@ -130,6 +140,16 @@ class Trials:
         `options` replace those of the trials. `only_delivery` is as in `Request`, and needs `Depth.TOPOLOGIES`.
         """
         options = options or self.options
+        check = partial(self._check, depth=depth, options=options, only_delivery=only_delivery)
+        if self._narrowing is not None and not options.is_replay and only_delivery is None:
+            outcome = self._narrowing.outcome(opened, check)
+            if outcome is not None:
+                return outcome
+        return check(opened)
+
+    def _check(
+        self, opened: Opened, depth: Depth, options: Options, only_delivery: tuple[str, ...] | None
+    ) -> Outcome | None:
         if options.is_trial and not options.is_replay and only_delivery is None and _needs_solver(opened):
             options = replace(options, engine="auto")
         size = _size(opened)
