@@ -24,6 +24,7 @@ from momlint.base.read_cache import real_path
 from momlint.base.recording import paused
 from momlint.base.shell_words import shell_word
 from momlint.comparison.causes.subjects import subjects_of
+from momlint.comparison.opened_files import OpenedFiles
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs
 from momlint.comparison.proofs.former import FormerProofs, topology_file_of
 from momlint.comparison.proofs.losses import PROOF_LOST
@@ -220,8 +221,13 @@ class BaseComparison:
 
     def _lost_proofs(self, texts: ChangedTexts, options: Options) -> LostProofs:
         has_other_settings = bool(self._edited_settings(texts.edited, options))
-        formers = cache(lambda: FormerProofs(self._copied(), options, has_other_settings=has_other_settings))
-        return LostProofs(formers, texts, options, has_other_settings=has_other_settings)
+        olds, news = self._opened_files()
+        formers = cache(lambda: FormerProofs(self._copied(), options, olds, has_other_settings=has_other_settings))
+        return LostProofs(formers, texts, options, news, has_other_settings=has_other_settings)
+
+    def _opened_files(self) -> tuple[OpenedFiles, OpenedFiles]:
+        """Return the files that the search for weaker promises has read in the base, and in the work tree."""
+        return (OpenedFiles(), OpenedFiles()) if self._promises is None else self._promises.opened
 
     def _find_changed_lines(
         self, checked: Sequence[CheckedUnit], own: FileResult, proofs: LostProofs, texts: ChangedTexts, options: Options
@@ -233,7 +239,8 @@ class BaseComparison:
         if subjects := [*subjects_of(checked, proofs, old_units, texts, options.workspace())]:
             from momlint.comparison.causes.check import ChangedLines
 
-            ChangedLines(texts, self._kinds, options).explain(subjects, (entry.result for entry in checked), own)
+            _, news = self._opened_files()
+            ChangedLines(texts, self._kinds, options, news).explain(subjects, (entry.result for entry in checked), own)
         return FileResult()
 
     def _edited_settings(self, edited: EditedFiles, options: Options) -> list[str]:

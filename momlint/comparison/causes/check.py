@@ -12,13 +12,13 @@ from momlint.comparison.causes.quoting import Quoter
 from momlint.comparison.causes.search import Change, Explanation, Search
 from momlint.comparison.causes.subjects import Subject
 from momlint.comparison.causes.wording import cause_of
+from momlint.comparison.opened_files import OpenedFiles
 from momlint.comparison.proofs.losses import PROOF_LOST
 from momlint.compat.wording import without_lines
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
 from momlint.findings.root_causes import RootCause
 from momlint.lint.merging import reported_alone
-from momlint.lint.opening import open_input
 from momlint.lint.options import Options
 from momlint.lint.pipeline import ALONE
 from momlint.lint.required_lines import required_lines
@@ -51,8 +51,9 @@ _MAX_LINES: Final = 50_000
 class ChangedLines:
     """Searches the units of one run. `kinds` has the run's inputs."""
 
-    def __init__(self, texts: ChangedTexts, kinds: Mapping[str, str], options: Options) -> None:
+    def __init__(self, texts: ChangedTexts, kinds: Mapping[str, str], options: Options, files: OpenedFiles) -> None:
         self._texts, self._kinds, self._options = texts, kinds, options
+        self._files = files
         self._searches = 0
         self._characters_left = _MAX_CHARACTERS
         #: The causes so far. Deployments that share a file share its findings.
@@ -74,7 +75,7 @@ class ChangedLines:
             self._share(part)
         if not self._unexplained(result):
             return
-        opened = open_input(unit, self._options, ALONE)
+        opened = self._files.open(unit, self._options)
         pointers: list[tuple[list[int], RootCause]] = []
         for explanation in self._search(subject, opened):
             quoter = Quoter(explanation, self._texts, result, opened)

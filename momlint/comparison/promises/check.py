@@ -12,6 +12,7 @@ from typing import Final
 from momlint.base.old_files import old_name
 from momlint.comparison.causes.read_values import ReadValues
 from momlint.comparison.causes.search import contents_with
+from momlint.comparison.opened_files import OpenedFiles
 from momlint.comparison.promises.locating import EditSearch, at_edit
 from momlint.comparison.promises.records import Weakening
 from momlint.comparison.promises.weakening import weaker_promises
@@ -66,6 +67,11 @@ class WeakerPromises:
         for file in self._old_topologies:
             for weakening in self._weakenings(file, self._new_topologies):
                 self._files.setdefault(weakening, file)
+
+    @property
+    def opened(self) -> tuple[OpenedFiles, OpenedFiles]:
+        """Return the files that were read in the base, and those of the work tree."""
+        return OpenedFiles(self._olds), OpenedFiles(self._news)
 
     def notes(self) -> FileResult:
         """Return a note for each weaker promise. It is at the entry that identifies it in baselines and comments."""

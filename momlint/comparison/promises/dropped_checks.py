@@ -65,7 +65,10 @@ class DroppedChecks:
                 yield _weakening(phrase("topology-excluded", file=file), self._excluding_line(file, settings_files))
 
     def _dropped_keys(self, former_file: str, file: str) -> Iterator[Weakening]:
-        old, new = self._source(old_name(former_file)), self._source(file)
+        old = self._source(old_name(former_file))
+        if not (_entries(old, "deployment") or _entries(old, "design")):
+            return
+        new = self._source(file)
         if new.unreadable:
             return  # The check reports that.
         for key, message in (("deployment", phrase("deployment-dropped")), ("design", phrase("design-dropped"))):

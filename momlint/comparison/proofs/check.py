@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import phrase
+from momlint.comparison.opened_files import OpenedFiles
 from momlint.comparison.proofs.former import FormerProof, FormerProofs, predecessor, topology_file_of
 from momlint.comparison.proofs.gaps import GapsInProof
 from momlint.comparison.proofs.losses import PROOF_LOST, Losses, losses_between, may_have_lost
@@ -16,9 +17,7 @@ from momlint.findings import Finding, Position, Problem, Severity, Span
 from momlint.findings.root_causes import LostProof
 from momlint.findings.verdict import Evidence, State, Verdict
 from momlint.lint.merging import reported_alone, verdict_alone
-from momlint.lint.opening import open_input
 from momlint.lint.options import Options
-from momlint.lint.pipeline import ALONE
 from momlint.lint.results import FileResult, add_problem
 from momlint.lint.selection import configured_severity, selectors_of
 from momlint.model.units import Unit
@@ -43,8 +42,15 @@ class LostProofs:
     """Compares the proofs of a run with those of its base. `formers` copies the base when it is first needed."""
 
     def __init__(
-        self, formers: Callable[[], FormerProofs], texts: ChangedTexts, options: Options, *, has_other_settings: bool
+        self,
+        formers: Callable[[], FormerProofs],
+        texts: ChangedTexts,
+        options: Options,
+        files: OpenedFiles,
+        *,
+        has_other_settings: bool,
     ) -> None:
+        self._files = files
         self._formers, self._texts, self._options = formers, texts, options
         self._has_other_settings = has_other_settings
         self._own = FileResult()
@@ -82,7 +88,7 @@ class LostProofs:
         used_files = self._formers().files_of(former_unit)
         if not is_touched and edited.paths.isdisjoint(used_files):
             return
-        former = self._formers().checked(former_unit)
+        former = self._checked_in_part(unit, result, former_unit) or self._formers().checked(former_unit)
         self.former_results[id(result)] = former.result
         if former.obstacle:
             self._note_uncompared(file, former.obstacle)
@@ -93,6 +99,17 @@ class LostProofs:
             self._report(CheckedUnit(unit, result), losses, gaps)
         if not self._has_new_error(result, former):
             self._report_routes(CheckedUnit(unit, result), former, gaps)
+
+    def _checked_in_part(self, unit: Unit, result: FileResult, former_unit: Unit) -> FormerProof | None:
+        """Return the base's result from a check of the affected topics, if the change needs no comparison of routes."""
+        opened = self._files.known(unit)
+        if opened is None:
+            return None
+        from momlint.lint.trials.narrowing import narrowing_of
+
+        narrowing = narrowing_of(result, opened, self._options)
+        former = None if narrowing is None else self._formers().checked_in_part(former_unit, narrowing)
+        return former if former is not None and self._has_new_error(result, former) else None
 
     def _has_new_error(self, result: FileResult, former: FormerProof) -> bool:
         from momlint.lint.trials.comparison import Comparison
@@ -109,7 +126,7 @@ class LostProofs:
         if not (may_lose_routes(result) or may_repeat_messages(result)):
             return
         assert former.opened is not None
-        old, new = Version(former.opened, former.result), Version(open_input(unit, self._options, ALONE), result)
+        old, new = Version(former.opened, former.result), Version(self._files.open(unit, self._options), result)
         routes = RouteFindings(old, new, {(gap.file, gap.span) for gap in gaps}, self._options)
         if not routes.find():
             help_ = "repair the old fault, or compare single failures with `momlint diff --scenario`"

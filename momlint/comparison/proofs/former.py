@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import cache, cached_property, partial
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.errors import UsageError
+from momlint.comparison.opened_files import OpenedFiles
 from momlint.findings import Severity
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import Status, Verdict
 from momlint.lint.failures import guarded
 from momlint.lint.merging import verdict_alone
-from momlint.lint.opening import open_input
 from momlint.lint.options import Options
-from momlint.lint.pipeline import ALONE, check_opened
+from momlint.lint.pipeline import check_opened
 from momlint.lint.results import FileResult
 from momlint.model.opened import Opened
 from momlint.model.units import Deployment, Unit, first_file
@@ -23,6 +23,9 @@ from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.revisions.affected import names_in
 from momlint.revisions.base_copy import BaseCopy
 from momlint.units.listing import units_of
+
+if TYPE_CHECKING:
+    from momlint.lint.trials.narrowing import Narrowing
 
 
 class FormerProof(NamedTuple):
@@ -51,7 +54,8 @@ class FormerProof(NamedTuple):
 class FormerProofs:
     """The topology files of a base. With `has_other_settings`, the change edits the settings file."""
 
-    def __init__(self, base: BaseCopy, options: Options, *, has_other_settings: bool) -> None:
+    def __init__(self, base: BaseCopy, options: Options, files: OpenedFiles, *, has_other_settings: bool) -> None:
+        self._files = OpenedFiles() if has_other_settings else files
         self._base, self._run_options, self._has_other_settings = base, options, has_other_settings
         self.units = cache(self._units)
 
@@ -94,8 +98,30 @@ class FormerProofs:
                 result = FileResult(failure=str(error))
             return FormerProof(result, verdict_alone(result, self._options), read[0] if read else None)
 
+    def checked_in_part(self, unit: Unit, narrowing: Narrowing) -> FormerProof | None:
+        """Like `checked`, but repeat only the topics that the change can affect. Return None if that is impossible.
+
+        The result has no notes, and the other requirements have their locations in the work tree.
+        """
+        from momlint.lint.trials.outcome import Outcome
+
+        opened = self._files.known(unit)
+        part = None if opened is None else narrowing.part_of(opened)
+        # The claims of the base are those of the run only if `topics` is the same.
+        if opened is None or part is None or part.has_edited_topics:
+            return None
+
+        def check(version: Opened) -> Outcome:
+            return Outcome.of(check_opened(version, replace(self._options, engine="graph")), version)
+
+        with self._base.entered():
+            outcome = narrowing.outcome(opened, check, needs_locations=True)
+            if outcome is None or not outcome.is_decided:
+                return None
+            return FormerProof(outcome.result, verdict_alone(outcome.result, self._options), opened)
+
     def _check(self, unit: Unit, read: list[Opened]) -> FileResult:
-        opened = open_input(unit, self._options, ALONE)
+        opened = self._files.open(unit, self._options)
         read.append(opened)
         # The solver would mostly just confirm the result.
         result = check_opened(opened, replace(self._options, engine="graph"))

@@ -60,8 +60,13 @@ class Narrowing:
             return None
         return part
 
-    def outcome(self, edited: Opened, check: Callable[[Opened], Outcome | None]) -> Outcome | None:
-        """Return the outcome of a whole edited input from a `check` of its part, or None if that cannot show it."""
+    def outcome(
+        self, edited: Opened, check: Callable[[Opened], Outcome | None], *, needs_locations: bool = False
+    ) -> Outcome | None:
+        """Return the outcome of a whole edited input from a `check` of its part, or None if that cannot show it.
+
+        Its faults about other topics are at their lines in the run, unless the caller `needs_locations`.
+        """
         part = self.part_of(edited)
         if part is None:
             return None
@@ -72,7 +77,7 @@ class Narrowing:
         comparison = before.compared_with(self._run)
         elsewhere = comparison.removed
         spurious = comparison.added
-        if not _may_differ_by(elsewhere, spurious, part):
+        if (elsewhere and needs_locations) or not _may_differ_by(elsewhere, spurious, part):
             return None
         after = check(with_topology(edited, part.after))
         if after is None or any(fault.code in _OF_FILTERS for fault in after.compared_with(before).added):
@@ -87,7 +92,7 @@ class Narrowing:
         checked = {entry.topic for entry in before.result.proof.requirements}
         others = [entry for entry in run_proof.requirements if entry.topic not in checked]
         proof = replace(
-            after.result.proof,
+            run_proof,
             requirements=(*after.result.proof.requirements, *others),
             exempt_routes=after.exempt_routes + run_proof.exempt_routes - before.exempt_routes,
         )
