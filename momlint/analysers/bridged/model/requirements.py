@@ -273,8 +273,10 @@ class Requirement(NamedTuple):
 
 def requirements_of(relay: Relay, topics: Iterable[Topic] | None = None) -> list[Requirement]:
     """Return the entries of ``topics``, or of some `topics`, with publishers, and subscribers or forbidden brokers."""
+    if topics is None:
+        topics = relay.topology.topics
     requirements = []
-    for topic in relay.topology.topics if topics is None else topics:
+    for topic in topics:
         subscribers, readers = _subscribers(topic), tuple(_readers(relay, topic))
         if topic.publishers and (subscribers or topic.never or readers):
             writers = tuple(topic.clients_in("publishers"))
