@@ -23,7 +23,7 @@ def screen_ahead(
     `outcomes` must be a copy that no check uses, because it gets time limits of its own.
     """
     relay = outcomes.relay
-    if outcomes.engine != "auto" or relay.has_choices or not FailureModel.covers(relay):
+    if outcomes.engine != "auto" or not FailureModel.covers(relay):
         return None
     if are_few(outcomes) or is_hard_for_solver(outcomes) or outcomes.fails_with_loop or outcomes.limits.overdue:
         return None
