@@ -80,10 +80,15 @@ def test_the_assured_trials_need_no_steps():
 
 
 @pytest.mark.slow
-def test_a_check_ends_at_its_limit_and_pays_for_its_steps():
-    budget = Budget(steps=100_000)
-    assert tried(GROWING_NAMES, budget) is None
-    assert -200_000 < budget.steps < 0
+def test_a_check_ends_at_its_limit_and_pays_for_its_steps(monkeypatch):
+    monkeypatch.setattr("momlint.lint.trials.running._LIMIT_PER_ELEMENT", 0)
+    steps_left = []
+    for limit in (500, 3_000):
+        monkeypatch.setattr("momlint.lint.trials.running._LIMIT", limit)
+        budget = Budget(steps=100_000)
+        assert tried(GROWING_NAMES, budget) is None
+        steps_left.append(budget.steps)
+    assert 100_000 > steps_left[0] > steps_left[1]
 
 
 def test_a_meter_ends_its_action_and_not_that_of_an_enclosing_meter():
