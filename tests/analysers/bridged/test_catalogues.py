@@ -8,7 +8,11 @@ import pytest
 
 from bench.topologies.catalogues import SHAPES, Size, as_text, write
 from bench.topologies.plain_catalogue import broken_topics
+from momlint.analysers.interface import FleetServices
+from momlint.base.access import Access
 from momlint.lint import Options
+from momlint.lint.passes import check_variant
+from momlint.units.opening import open_bytes
 from tests.support.budget import seeds
 from tests.support.checking import lint_files
 
@@ -20,9 +24,11 @@ LOSSES = {"MOM803", "MOM502"}
 
 
 def check(estate, folder):
+    """Check an estate, without the search for a correction, which would repeat the check many times."""
     file = folder / "topology.yaml"
     file.write_text(as_text(estate))
-    return lint_files([str(file)], Options())
+    opened = open_bytes(file.read_bytes(), str(file), Access.of(str(file)))
+    return check_variant(opened, Options(), FleetServices())
 
 
 def failing_topics(result):
