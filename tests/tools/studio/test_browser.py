@@ -106,7 +106,7 @@ def fill(browser: Browser, form: str, **values: Any) -> None:
 def test_a_link_fails_topics_are_lost_a_link_is_added_and_all_is_saved(browser: Browser, file: Path) -> None:
     mode(browser, "fail")
     click(browser, '[data-link="1"] .hit')
-    says(browser, "Simulated failure of link b--c. No path is left: 1 topic, t.")
+    says(browser, "Simulated failure of link b--c. Cut off: 1 broker and 1 route. No path is left: 1 topic, t.")
     assert links(browser, "failed") == {1}
     # Fail a second element at the same time.
     click(browser, '[data-link="0"] .hit')
@@ -301,11 +301,8 @@ def test_bridged_links_fail_with_their_connection(browser: Browser, file: Path) 
     )
     mode(browser, "fail")
     click(browser, '[data-link="0"] .hit')
-    says(
-        browser,
-        "Simulated failure of link edge->hub. "
-        "Lost: cloud no longer receives plant/a from edge and hub no longer receives plant/# from edge.",
-    )
+    says(browser, "Simulated failure of link edge->hub.")
+    says(browser, "Lost: cloud no longer receives plant/a from edge and hub no longer receives plant/# from edge.")
     click(browser, '[data-link="0"] .hit')
     says(browser, "Failures cleared.")
     # Both links of one connection fail, and work again, together.
@@ -316,10 +313,8 @@ def test_bridged_links_fail_with_their_connection(browser: Browser, file: Path) 
     find(browser, "#elements summary")[0].click()
     press_first(browser, "#elements button", "hub->cloud")
     details(browser, "Simulate failure")
-    says(
-        browser,
-        "Simulated failure of link hub->cloud and link cloud->hub. Lost: cloud no longer receives plant/a from edge.",
-    )
+    says(browser, "Simulated failure of link hub->cloud and link cloud->hub.")
+    says(browser, "Lost: cloud no longer receives plant/a from edge.")
     assert links(browser, "failed") == {1, 2}
     details(browser, "Restore")
     says(browser, "Failures cleared.")
