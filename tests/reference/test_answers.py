@@ -76,5 +76,7 @@ def test_check_agrees_with_the_bridged_answers(seed, has_levels):
 @pytest.mark.parametrize("kind", damage_series.KINDS)
 def test_the_counts_of_cut_off_brokers_agree_with_the_reference(kind):
     seen = Counter()
-    assert [(seed, line) for seed in seeds(4) for line in damage_series.disagreements(kind, seed, seen)] == []
+    # In fleet 20, some unprotected shops have no path in normal operation.
+    sample = [*seeds(3), 20]
+    assert [(seed, line) for seed in sample for line in damage_series.disagreements(kind, seed, seen)] == []
     assert seen["blocks with more than their examples"]

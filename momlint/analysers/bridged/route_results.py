@@ -17,6 +17,7 @@ from typing import Literal, NamedTuple, TypeAlias, TypeVar
 from momlint.analysers.bridged.deliveries.client_findings import stopped_client
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.fault_tolerance.exemptions import RequiredRoutes, ScenarioExemptions
+from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
 from momlint.analysers.bridged.lowering.listing import RequirementList
 from momlint.analysers.bridged.matching.patterns import TooLarge, TopicSets
 from momlint.analysers.bridged.model.form import relay_of
@@ -196,17 +197,22 @@ class RouteResults(StalledRouteSearch):
         violated = verdict.undelivered, stalled, verdict.too_far, verdict.too_slow, verdict.cut_beyond
         violations = _Violations(*map(_by_receiver, violated))
         self._list_leaks(scenario, results.verdict)
+        connected = self.connected_in(scenario)
         for routes in self.sets:
             if routes.is_forbidden:
                 parts = self._forbidden(routes, scenario, results.verdict)
             else:
-                parts = self._delivery(routes, scenario, exemptions, results, violations)
+                parts = self._delivery(routes, scenario, exemptions, connected, results, violations)
             results.publishers.append(_divided(routes.publishers, parts))
         return results
 
     @cached_property
     def _usual(self) -> DeliveryVerdict:
         return _with_refusals(self.normally())
+
+    @cached_property
+    def _usual_sources(self) -> Mapping[int, int] | Sequence[int]:
+        return ScenarioExemptions(Scenario(self._relay, ())).sources
 
     def _verdict_of(self, scenario: Scenario) -> DeliveryVerdict:
         if not scenario.failed:
@@ -228,6 +234,7 @@ class RouteResults(StalledRouteSearch):
         routes: RouteSet,
         scenario: Scenario,
         exemptions: ScenarioExemptions | None,
+        connected: RequiredPublishers | None,
         results: ScenarioResults,
         violations: _Violations,
     ) -> Iterator[tuple[Result, int]]:
@@ -252,7 +259,11 @@ class RouteResults(StalledRouteSearch):
 
         if exemptions is not None and scenario.colour is None:
             yield "lost", senders(violations.cut_beyond)
-            yield "exempt", exemptions.cut_off(everyone, routes.subscriber.broker)
+            cut_off = exemptions.cut_off(everyone, routes.subscriber.broker)
+            # `cut_beyond` omits the routes that have no links in normal operation either.
+            if connected is not None and (always_cut := cut_off & ~self._usual_sources[routes.subscriber.broker]):
+                yield "lost", always_cut & _senders(routes, connected(key, successor.broker), moved)
+            yield "exempt", cut_off
         elif exemptions is not None:
             yield "exempt", exemptions.split(everyone, routes.subscriber)[0]
         yield "exempt", bit_set(broker for broker, target in moved.items() if target is None)
