@@ -115,8 +115,8 @@ def view(arguments: Arguments, drawing: Drawing | None, fail: Sequence[str] = ()
         write(text, arguments.output)
     for warning in dict.fromkeys(drawn.warning for drawn in gathered.pictures if drawn.warning):
         complain(f"momlint: warning: {warning}")
-    for failure in gathered.report.failures:
-        complain(f"momlint: error: {failure}")
+    for error in gathered.report.failures:
+        complain(f"momlint: error: {error}")
     return exits.FAULT if gathered.report.failures else exits.OK
 
 

@@ -62,7 +62,7 @@ def _damaged(
     witnesses = {(error.witness.colour, error.witness.cut): error.witness for error in errors if error.witness}
     named = filter(None, map(answers.witnessed, islice(witnesses.values(), MAX_SCENARIOS)))
     reported = {(scenario.failure, scenario.colour) for scenario in named}
-    if picture.asked in scenarios:
+    if picture.asked is not None and picture.asked in scenarios:
         reported.add((scenarios[picture.asked].failure, scenarios[picture.asked].colour))
     cutting = {error.data.get("colour") for error in errors if error.code == "MOM506"}
 

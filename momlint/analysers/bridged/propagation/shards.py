@@ -127,7 +127,7 @@ class Searcher:
 
     def _analyse(self, topic_class: TopicClass, classes: Classes, known: dict[Hashable, ClassOutcome]) -> AnalysedClass:
         """Compute and confirm the outcome of a class. `known` has those of its origin's earlier classes, by steps."""
-        steps = *topic_class.steps.items(), frozenset(topic_class.deep), topic_class.loop
+        steps = (tuple(topic_class.steps.items()), frozenset(topic_class.deep), topic_class.loop)
         outcome = known.get(steps)
         if outcome is None:
             outcome = compute_outcome(self.relay, topic_class, Guards(), MAX_STATES + len(self.relay.arcs))

@@ -104,8 +104,8 @@ class RoutedExemptions:
         numbered = np.ravel_multi_index((source_kind[self._source], dest_kind[self._dest]), shape)
         pairs, pair_of = np.unique(numbered, return_inverse=True)
         profiles = [*numbers]
-        ends = zip(*np.unravel_index(pairs, shape), strict=True)
-        apart = [tolerance.exempting_apart(profiles[source], profiles[dest]) for source, dest in ends]
+        kind_pairs = zip(*np.unravel_index(pairs, shape), strict=True)
+        apart = [tolerance.exempting_apart(profiles[source], profiles[dest]) for source, dest in kind_pairs]
         counts: NDArray[np.object_] = np.array(apart, np.object_)[pair_of]
         for route in self._sharing_a_server().tolist():
             counts[route] = tolerance.exempting(int(self._source[route]), int(self._dest[route]))

@@ -101,7 +101,8 @@ def _listing(valid_keys: Sequence[str], section: str | None) -> str:
     if section not in CORE_KEYS or len(valid_keys) <= _MOST_LISTED:
         return f"valid fields: {', '.join(valid_keys)}"
     core_keys = [key for key in CORE_KEYS[section] if key in valid_keys]
-    return f"common fields: {', '.join(core_keys)}; `momlint schema` lists {len(valid_keys) - len(core_keys)} more"
+    command = f"momlint explain {section}" if section else "momlint schema"
+    return f"common fields: {', '.join(core_keys)}; `{command}` lists the others"
 
 
 def _section_of(parent: Path) -> str | None:
