@@ -150,8 +150,9 @@ def _connections(loaded: LoadedTopology) -> list[str]:
     assert topology is not None
     linked = loaded.designed or loaded.configuration
     by_ends: dict[tuple[str, str], set[str | None]] = defaultdict(set)
-    for declared in linked.network.all_links() if linked else ():
-        by_ends[declared.tail, declared.head].add(declared.route.kind)
+    if linked is not None:
+        for declared in linked.network.all_links():
+            by_ends[declared.tail, declared.head].add(declared.route.kind)
     names = []
     for link in topology.links:
         kinds = by_ends[topology.brokers[link.tail].id, topology.brokers[link.head].id]
