@@ -254,7 +254,9 @@ def test_the_help_lists_only_fields_that_apply(text: str, listed: set[str], unli
 def test_the_help_lists_only_the_core_of_many_fields() -> None:
     (problem,) = expect(f"momlint: 1\n{UNKNOWN_IN_LINK}{RELAY}\n", "MOM102")
     core = "between, from, to, kind, topics, alternatives, max_hops, latency_ms"
-    assert re.fullmatch(rf"common fields: {core}; `momlint explain links` lists the others; if none fits, .*", problem.help)
+    assert re.fullmatch(
+        rf"common fields: {core}; `momlint explain links` lists the others; if none fits, .*", problem.help
+    )
 
 
 def test_a_missing_version_does_not_hide_the_rest() -> None:
