@@ -99,7 +99,7 @@ def test_the_verdict_names_no_failure_that_only_some_routes_survive():
         shutil.copytree(JOURNEYS / "shop", name)
     topology = Path("west/topology.yaml")
     topology.write_text(topology.read_text().partition("failures:")[0])
-    assert "Scope: normal operation and 3 failure scenarios. " in run("check", ".", "--engine", "graph")[1]
+    assert "Scope: normal operation and 3 failure scenarios.\n" in run("check", ".", "--engine", "graph")[1]
 
 
 def test_redpanda_is_not_called_kafka():
