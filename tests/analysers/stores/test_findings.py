@@ -220,6 +220,9 @@ def test_workers_give_the_same_result(links: int) -> None:
         def risks(self, *_):
             return None
 
+        def topics(self, *_):
+            return None
+
         def trials(self, previews, _seconds):
             work = pickle.loads(pickle.dumps(CheckTrials(previews)))
             self.jobs += 1
