@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from functools import cached_property, partial
-from itertools import islice
+from itertools import islice, product
 
 from momlint.analysers.bridged.choices.ways import TrafficEnds
 from momlint.analysers.bridged.matching.patterns import Tokens
 from momlint.analysers.bridged.model.form import Relay
-from momlint.analysers.bridged.model.prefixes import prefix_of
+from momlint.analysers.bridged.model.prefixes import overlap, prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement, forbidden_brokers
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.pruning import Pruner, without_dead_ends
@@ -55,12 +55,40 @@ class Sampler:
             requirement = requirement.moved(scenario.moved)
         has_takeover = scenario.moved.has_takeover
         has_twins = not (has_takeover or requirement.never or requirement.topic.clients or self._relay.has_demand_links)
+        targets = [*_brokers(requirement._replace(publishers=())), *requirement.never]
+        if requirement.never and self._relay.has_demand_links:
+            # Demand from behind a forbidden broker draws the messages there, so the picks on its paths matter too.
+            targets += self._behind_static_links
+            for broker in self._subscribing(requirement):
+                successor = scenario.moved.subscribers.get(broker)
+                targets.append(broker if successor is None else successor)
         return TrafficEnds(
             requirement.with_picks().publishers,
-            [*_brokers(requirement._replace(publishers=())), *requirement.never],
+            targets,
             partial(self._sampled_ends, number, scenario) if has_twins else None,
             requirement.accepts_other_names,
         )
+
+    def _subscribing(self, requirement: Requirement) -> Iterator[int]:
+        """Yield the brokers with a subscription that may ask for the topics of a requirement."""
+        relay = self._relay
+        if self._has_renaming:
+            yield from relay.wanted_at
+            return
+        prefixes = {prefix_of(requirement.published(relay, broker)) for broker in requirement.publishers}
+        for broker in relay.wanted_at:
+            needs = relay.wanted_index.along_any(broker, prefixes)
+            if any(overlap(prefix_of(need.pattern), prefix) for need, prefix in product(needs, prefixes)):
+                yield broker
+
+    @cached_property
+    def _behind_static_links(self) -> list[int]:
+        """Return the brokers that a link without ``demand_hops`` leads to. Such a link subscribes to its filters."""
+        return sorted({arc.head for arc in self._relay.arcs if arc.demand_hops is None})
+
+    @cached_property
+    def _has_renaming(self) -> bool:
+        return any(entry.strip or entry.add for arc in self._relay.arcs for entry in arc.entries)
 
     def _sampled_ends(self, number: int, scenario: Scenario) -> tuple[list[int], list[int]]:
         return [*self._samples(number, scenario, publishing=True)], [*self._samples(number, scenario, publishing=False)]
