@@ -1,18 +1,14 @@
 """Tests that many colours or service levels repeat only the work that each needs."""
 
-import json
-
 import pytest
 
 import momlint
 from momlint.analysers.bridged.fault_tolerance import failures, survival
 from momlint.analysers.routed.query_runner import QueryRunner
 from momlint.model.topology.short_forms import expansion
+from tests.analysers.many_scenarios import BRIDGED, PLANTS, sites, standbys
 
 pytestmark = pytest.mark.slow
-
-HUBS = 7
-PLANTS = 28
 
 
 def calls_of(monkeypatch, owner, name):
@@ -31,25 +27,6 @@ def check(text):
     return momlint.check_text(text, "topology.yaml", ignore=["MOM501"])
 
 
-def standbys(first_plant_has=3):
-    """Each plant tries three hubs in turn, and each pair of hubs fails in one colour."""
-    hubs = [f"hub-{number}" for number in range(HUBS)]
-    links, topics = [{"from": "hub-*", "to": "office"}], {}
-    for number in range(PLANTS):
-        first, *others = (hubs[(number + step) % HUBS] for step in range(3 if number else first_plant_has))
-        links.append({"from": f"plant-{number}", "to": first, "alternatives": {first: others}})
-        topics[f"data/{number}"] = {"publishers": [f"plant-{number}"], "subscribers": ["office"]}
-    sections = {
-        "momlint": 1,
-        "routing": {"product": "mosquitto"},
-        "brokers": ["office", *hubs, *(f"plant-{number}" for number in range(PLANTS))],
-        "links": links,
-        "topics": topics,
-        "colours": {f"{one}-{other}": [one, other] for one in hubs for other in hubs if one < other},
-    }
-    return "".join(f"{key}: {json.dumps(value)}\n" for key, value in sections.items())
-
-
 def test_harmless_colours_search_no_topic(monkeypatch):
     searches = calls_of(monkeypatch, survival, "check_requirements")
     report = check(standbys())
@@ -65,29 +42,6 @@ def test_a_colour_that_cuts_a_route_searches_only_its_topic(monkeypatch):
     assert [(finding.code, finding.data["colour"]) for finding in report.findings] == [("MOM506", "hub-0-hub-1")]
     assert report.proof.exempt_routes == 1
     assert [len(search["requirements"]) for search in searches] == [PLANTS, 1]
-
-
-def sites(routing, *, among="gw-{n}-*", single_site=None):
-    """Each site reaches `hq` over two gateways, except the single site, which has no link to its second one."""
-    arrow = "{{from: {}, to: {}}}" if routing else "[{}, {}]"
-    links = [arrow.format('"gw-*"', "hq")]
-    for number in range(1, 11):
-        links.append(arrow.format(f"site-{number}", f'"gw-{number}-{"a" if number == single_site else "*"}"'))
-    allow = "duplicates: allow, " if routing else ""
-    return f"""momlint: 1
-{routing}
-brokers:
-  hq:
-  "gw-{{n}}-{{i}}": {{for_each: {{n: 1..10, i: [a, b]}}}}
-  "site-{{n}}": {{for_each: {{n: 1..10}}}}
-links: [{", ".join(links)}]
-topics:
-  "alarm/{{n}}":
-    {{publishers: ["site-{{n}}"], subscribers: [hq], {allow}tolerate: {{brokers: 1, among: ["{among}"]}}}}
-"""
-
-
-BRIDGED = "routing: {product: mosquitto}"
 
 
 def test_bridged_levels_that_hold_need_no_search_of_their_own(monkeypatch):

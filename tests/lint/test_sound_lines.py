@@ -74,11 +74,12 @@ def fixed(run):
     return Path("topology.yaml").read_text()
 
 
-def test_the_missing_link_comes_before_an_edit_that_undoes_the_design(run):
+def test_an_edit_that_undoes_the_design_is_conditional_and_the_missing_link_follows(run):
     write({"topology.yaml": HUBS_WITHOUT_LINK})
     cause = only_cause(momlint.check("topology.yaml"))
     assert cause.line is None
-    assert 0 < cause.help.index("link") < cause.help.index("`transit`")
+    assert cause.help.startswith("if it may relay messages, change `transit`")
+    assert cause.help.endswith("add a link between `hub-a` and `hub-b`")
     assert fixed(run) == HUBS_WITHOUT_LINK
 
 
@@ -129,7 +130,8 @@ topics:
     write({"topology.yaml": topology})
     cause = only_cause(momlint.check("topology.yaml"))
     assert cause.line is None
-    assert cause.help.startswith("allow more time")
+    assert cause.help.startswith("if the number is a mistake, ")
+    assert "if the mistake is elsewhere, allow more time" in cause.help
 
 
 @pytest.mark.parametrize(

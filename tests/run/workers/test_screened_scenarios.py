@@ -5,7 +5,7 @@ import pytest
 from momlint.lint import Options
 from momlint.run.workers import ShardLimits
 from momlint.run.workers.processes import Processes
-from tests.analysers.test_many_scenarios import BRIDGED, sites, standbys
+from tests.analysers.many_scenarios import BRIDGED, sites, standbys
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.support.checking import check_files, lint_files
