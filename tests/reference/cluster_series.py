@@ -24,7 +24,10 @@ CLUSTER_KINDS = KINDS | {
 #: Warnings about a part of the file that has no effect. The reference does not define them.
 ADVICE = {("MOM205", "warning"), ("MOM503", "warning"), ("MOM805", "warning")}
 #: z3 itself decides this query, which is about links and whole brokers. It must confirm all others.
-SOLVED_ALONE = "the tolerated failures, which the solver alone decided"
+SOLVED_ALONE = {
+    "the tolerated failures, which the solver alone decided",
+    "the failure scenarios that the solver alone decided",
+}
 #: A kind of fault that gets no finding, and the limit that a proof must state instead.
 NOT_COVERED = "outage-during-failure"
 #: One mistake gets one finding. So a kind of fault needs none beside a finding of these kinds.
@@ -44,7 +47,7 @@ def disagreements(design, report):
         if faults:
             return [f"false proof: {' and '.join(sorted(expected))}"]
         proof = report.proof
-        solved = proof.decided_twice + proof.unconfirmed.count(SOLVED_ALONE)
+        solved = proof.decided_twice + sum(query in SOLVED_ALONE for query in proof.unconfirmed)
         return [] if solved == proof.questions else ["z3 did not confirm the proof"]
     lines = [f"failure: {failure}" for failure in report.failures]
     findings = {(finding.code, finding.severity.value) for finding in report.findings if finding.severity != "note"}

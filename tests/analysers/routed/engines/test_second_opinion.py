@@ -3,6 +3,7 @@
 import pytest
 
 import momlint
+from momlint.analysers.routed import listed_failures
 from momlint.analysers.routed.budgets import failures, model, twins
 from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.checks import find_failure_not_tolerated
@@ -78,11 +79,11 @@ BUGS = {
         SQUARE + "routing: {tables: {c: {a: [d]}}}\n",
         (Choices, "lost_path", lambda _, **__: None),
     ),
-    "static rows need no failures": (STATIC, (implied, "implied_failures", no_failures)),
-    "failover needs no failures": (FAILOVER, (implied, "failover_failures", no_failures)),
+    "static rows need no failures": (STATIC, (listed_failures, "implied_failures", no_failures)),
+    "failover needs no failures": (FAILOVER, (listed_failures, "failover_failures", no_failures)),
     "targets never fail too": (
         SQUARE + "failures: {tolerate: {brokers: 2, among: [a, b]}, takeover: {a: b}}\n",
-        (implied, "failover_failures", no_failures),
+        (listed_failures, "failover_failures", no_failures),
     ),
     "parallel links never fail together": (
         PARALLEL,
