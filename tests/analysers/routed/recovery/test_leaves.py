@@ -30,8 +30,8 @@ from momlint.analysers.routed.recovery.shortening import short_tables
 from momlint.analysers.routed.recovery.write import short_yaml_rows
 from momlint.analysers.routed.requests import decide_routing
 from momlint.base.access import Access
-from momlint.base.progress import LISTENERS
 from momlint.cli import main
+from momlint.cli.console import Progress
 from momlint.model.topology import Topology, load_source
 from momlint.source import read_source
 from tests.analysers.routed.certificate.models import COSTS, Entry, Model, damage
@@ -217,14 +217,11 @@ def test_a_leaf_gets_default_routes_in_csv() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--output", "t.csv"), ("--output", "t.parquet")])
-def test_the_plan_is_proved_with_progress(options: tuple[str, ...], capsys: pytest.CaptureFixture[str]) -> None:
-    steps: list[str] = []
-    LISTENERS.append(steps.append)
-    try:
-        write_plan(STORES, *options)
-        assert main(["check", "--strict", "--certificate", "t.cert", str(FILE)]) == 0
-    finally:
-        LISTENERS.pop()
+def test_the_plan_is_proved_with_progress(options, capsys, monkeypatch):
+    steps = []
+    monkeypatch.setattr(Progress, "__call__", lambda _, doing: steps.append(doing))
+    write_plan(STORES, *options)
+    assert main(["check", "--strict", "--certificate", "t.cert", str(FILE)]) == 0
     output = capsys.readouterr()
     assert "Proved" in output.out
     assert {"condensing table 17 of 17", "checking MOM406", "verifying scenario 34 of 34"} <= set(steps)
