@@ -84,6 +84,41 @@ class Dependence:
         inner = (name for groups in self.inner_groups([source], [target]) for names in groups for name in names)
         return {*self.sending.get(source, ()), *inner, *self.receiving.get(target, ())}
 
+    @cached_property
+    def drawing_choices(self) -> list[str]:
+        """Return the choices that can draw a message towards a subscriber, although it does not cross their links.
+
+        In the chain ``a → b → c``, a subscription may travel over only one link. Then ``c`` gets a message only if
+        ``b`` has other demand, such as that of a link which picks ``b``.
+        """
+        ports = [*self._ports_beyond_range()]
+        seen = set(ports)
+        names: set[str] = set()
+        for port in ports:
+            names |= self._choices_of(self._leaving[port])
+            for channel in self._leaving[port]:
+                if self._union.arcs[channel.arc].demand_hops is not None and channel.head not in seen:
+                    seen.add(channel.head)
+                    ports.append(channel.head)
+        return sorted(names)
+
+    def _ports_beyond_range(self) -> set[int]:
+        """Return the head of each demand link after which a message may go further than the link sees subscriptions."""
+        arcs = self._union.arcs
+        on_demand = [channel for channel in self._channels if arcs[channel.arc].demand_hops is not None]
+        longest = _longest_run(self._union)
+        ports: set[int] = set()
+        # The ports from which a message may cross `distance` further demand links.
+        starts = {channel.head for channel in on_demand}
+        ranges = {arcs[channel.arc].demand_hops or 0 for channel in on_demand}
+        for distance in range(1, 1 + max((hops for hops in ranges if hops < longest), default=0)):
+            tails = {channel.tail for channel in on_demand if channel.head in starts}
+            starts = set(filter(self._passes_on, tails))
+            for channel in on_demand:
+                if arcs[channel.arc].demand_hops == distance and channel.head in starts:
+                    ports.add(channel.head)
+        return ports
+
     def _choices_by_fixed_end(self) -> dict[int, set[str]]:
         """Group the choices whose links all have the same broker at their other end, and no rivals elsewhere."""
         ends: dict[str, set[int | None]] = defaultdict(set)
@@ -199,6 +234,15 @@ class Dependence:
         for channel in self._channels:
             graph.add_state(junctions[channel.head], arrival_group(union, union.arcs[channel.arc]))
         return graph
+
+
+def _longest_run(relay: Relay) -> int:
+    """Return a bound on the consecutive demand links that a message crosses on its first way to a broker."""
+    arcs = [arc for arc in relay.arcs if arc.demand_hops is not None]
+    longest = len(relay.names) - 1
+    if len({arc.counter for arc in arcs}) > 1 or any(arc.forgets or arc.unguarded for arc in arcs):
+        return longest
+    return min(longest, max((longest if arc.max_hops is None else arc.max_hops for arc in arcs), default=0))
 
 
 def _gathered(

@@ -73,16 +73,25 @@ class Ways:
         """Return ways that have every combination of picks that some message depends on. Raises `TooLarge`."""
         if not self.choices:
             return []
-        return _without_first_picks(_packed(way for messages in traffic for way in self._of(messages)))
+        ways = _without_first_picks(_packed(way for messages in traffic for way in self._of(messages)))
+        if not self._relay.has_demand_links:
+            return ways
+        return self._with_every_pick(ways, [[name] for name in self.dependence.drawing_choices])
 
     def with_ways_to_core(self, ways: Sequence[Way]) -> list[Way]:
         """Combine some ways with the picks that may join an unprotected broker to the core. Raises `TooLarge`.
 
         Such a pick decides whether a lost route is exempt, although no message of that route may cross its link.
         """
-        if not self._groups_near_core:
+        return self._with_every_pick(ways, self._groups_near_core)
+
+    def _with_every_pick(self, ways: Sequence[Way], groups: Sequence[Sequence[str]]) -> list[Way]:
+        """Combine some ways with each way in which the choices of a group pick alike. Raises `TooLarge`."""
+        if not groups:
             return [*ways]
-        combined = [{**way, **picks} for way in ({}, *ways) for picks in self._combinations(self._groups_near_core)]
+        combined: list[Way] = []
+        for picks in self._combinations(groups):
+            combined += ({**way, **picks} for way in ({}, *ways))
         distinct = {frozenset(way.items()): way for way in _without_first_picks([*ways, *combined])}
         if len(distinct) > MAX_WAYS:
             raise TooLarge
