@@ -64,6 +64,27 @@ def test_a_name_with_the_prefix_of_another_cluster_fails_alone(tmp_path):
     assert failing_topics(check(estate, tmp_path)) == {name}
 
 
+def test_the_default_prefixes_add_no_filter_for_each_topic(tmp_path):
+    def exclusions(topics):
+        file = write("kafka-prefixes", Size(brokers=8, topics=topics), tmp_path)
+        (loaded,) = open_bytes(file.read_bytes(), str(file), Access.of(str(file))).topologies
+        return max(sum(entry.deny for entry in link.filters) for link in loaded.topology.links)
+
+    assert exclusions(100) == exclusions(50)
+
+
+@pytest.mark.parametrize("listed", [["other"], ["west.orders"], ["*"]])
+def test_mirrormaker_skips_a_name_with_the_alias_of_its_target_whatever_the_link_lists(tmp_path, listed):
+    estate = {
+        "routing": {"product": "kafka"},
+        "brokers": {"east": {}, "west": {}},
+        "links": [{"from": "east", "to": "west", "topics": listed}],
+        "topics": {"west.orders": {"publishers": ["east"], "subscribers": ["west"], "arrives_as": "east.west.orders"}},
+    }
+    (loss,) = [finding for finding in check(estate, tmp_path).findings if finding.code == "MOM803"]
+    assert "rename the topic" in loss.help
+
+
 def test_an_exclusion_stops_only_the_topics_with_its_end(tmp_path):
     estate = SHAPES["kafka-lists"](Size(topics=100))
     link = next(link for link in estate["links"] if link["from"] == "hub-a" and len(link["topics"]) > 6)

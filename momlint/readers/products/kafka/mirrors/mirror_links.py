@@ -27,6 +27,7 @@ from momlint.readers.products.linker import Linker
 
 #: The name of each cluster, by broker id and alias.
 Names: TypeAlias = Mapping[NodeId, str]
+_GLOB_CHARACTERS = frozenset([*ALPHABET, *"*?"])
 
 
 @dataclass(slots=True)
@@ -41,27 +42,61 @@ class _LinkedFlow:
     runs: bool
 
 
+class _RequiredTopics:
+    """The topic filters that the manifest or a client names, and the facts about them that each flow needs."""
+
+    def __init__(self, linker: Linker) -> None:
+        manifest = linker.manifest
+        names = dict.fromkeys(manifest.topics)
+        for subscriptions in manifest.subscriptions.values():
+            names.update((pattern, None) for pattern, _ in subscriptions)
+        names.update((request.name, None) for request in linker.requests)
+        self.filters = [*names]
+        self.heartbeats = [topic for topic in names if "heartbeats" in topic]
+        self.has_wildcard = any("*" in topic for topic in names)
+        self.has_replica = any(topic.endswith(".replica") for topic in names)
+        self._publishers: dict[str, set[str]] = defaultdict(set)
+        for broker, topic in manifest.publications:
+            self._publishers[topic].add(broker)
+        self._original = [topic for topic in names if not self._is_name_of_copy(topic)]
+
+    def naming(self, alias: str) -> list[str]:
+        """Return the filters whose text contains an alias."""
+        return [topic for topic in self.filters if alias in topic]
+
+    def sent_towards(self, cluster: str, alias: str) -> list[str]:
+        """Like `naming`, without the prefixed names of copies and the topics that only the cluster publishes."""
+        return [topic for topic in self._original if alias in topic and self._publishers.get(topic) != {cluster}]
+
+    def _is_name_of_copy(self, topic: str) -> bool:
+        """Return whether a filter is a published topic behind some default prefixes, as in ``arrives_as``."""
+        if topic in self._publishers:
+            return False
+        rest = topic
+        while rest and rest not in self._publishers:
+            rest = rest.partition(".")[2]
+        return bool(rest)
+
+
 def link_flows(linker: Linker, mirrors: Sequence[Broker]) -> tuple[Names, set[str]]:
     """Give the mirrors their final routes. Return the names of their clusters, and the clusters that they write to."""
     names = _cluster_names(mirrors, linker.peers.names)
-    flows = [linked for broker in linker.brokers for linked in _linked_flows(broker, names)]
+    flows: list[_LinkedFlow] = []
+    for broker in linker.brokers:
+        flows += _linked_flows(broker, names)
     once = _merge_repeats(flows)
     if once:
         _report_merged_connectors(flows)
-    required_topics = _required_topics(linker)
-    has_wildcard = any("*" in topic for topic in required_topics)
-    heartbeat_topics = [topic for topic in required_topics if "heartbeats" in topic]
+    required = _RequiredTopics(linker)
     for linked in flows:
-        linked.route = _with_required_heartbeats(linked.flow, heartbeat_topics)
-    linker.guard = {"once": once, **_loop_prevention(flows, names, required_topics)}
+        linked.route = _with_required_heartbeats(linked.flow, required.heartbeats)
+    linker.guard = {"once": once, **_loop_prevention(flows, names, required)}
     _skip_local_copies(flows)
     for broker in linker.brokers:
         broker.routes.clear()
     for linked in flows:
         if linked.runs:
-            linked.broker.routes.append(
-                linked.route._replace(selector=_own_denials(linked, required_topics, has_wildcard))
-            )
+            linked.broker.routes.append(linked.route._replace(selector=_own_denials(linked, required)))
     _report_twin_sites(linker.brokers)
     return names, {linked.target for linked in flows}
 
@@ -94,12 +129,11 @@ def _cluster_names(brokers: Sequence[Broker], names: Mapping[str, str]) -> Names
     return by_node
 
 
-def _loop_prevention(flows: list[_LinkedFlow], names: Names, required_topics: Sequence[str]) -> dict[str, object]:
+def _loop_prevention(flows: list[_LinkedFlow], names: Names, required: _RequiredTopics) -> dict[str, object]:
     """Return the deployment's loop prevention, and add deny filters to `flows` where it depends on topic names.
 
     If every flow adds a prefix and each cluster has a single alias, a message never returns to a cluster. Otherwise
-    each flow blocks only the topics whose names contain its own alias for the target. `required_topics` holds the
-    topic filters of the requirements and clients.
+    each flow blocks only the topics whose names contain its own alias for the target.
     """
     separators = {linked.flow.separator for linked in flows}
     has_one_separator = len(separators) == 1 and None not in separators
@@ -107,10 +141,10 @@ def _loop_prevention(flows: list[_LinkedFlow], names: Names, required_topics: Se
     has_plain_aliases = all(name == alias and separator not in alias for (_, alias), name in names.items())
     if has_one_separator and has_plain_aliases and not any(linked.flow.overrides_alias for linked in flows):
         # A wildcard always matches some skipped name, so no such requirement could hold without this assumption.
-        assumes = () if set("".join(required_topics)) <= set(ALPHABET) else ("topic-names",)
+        assumes = () if set("".join(required.filters)) <= set(ALPHABET) else ("topic-names",)
         max_hops = max(len(set(names.values())) - 1, 1)
         for linked in flows:
-            filters = (*_skipped_topics(linked.flow, separator, required_topics), *linked.route.filters)
+            filters = (*_skipped_topics(linked, separator, required), *linked.route.filters)
             linked.route = linked.route._replace(max_hops=max_hops, filters=filters, assumes=assumes)
         return {"visited": "broker"}
     for linked in flows:
@@ -120,42 +154,47 @@ def _loop_prevention(flows: list[_LinkedFlow], names: Names, required_topics: Se
     return {}
 
 
-def _skipped_topics(flow: MirrorFlow, separator: str, required_topics: Sequence[str]) -> Iterator[Filter]:
+def _skipped_topics(linked: _LinkedFlow, separator: str, required: _RequiredTopics) -> Iterator[Filter]:
     """Yield deny filters for the listed and required topics whose own names contain the target's alias.
 
-    A filter for all such names would multiply the topic patterns for each cluster.
+    A filter for all such names would multiply the topic patterns for each cluster. If a flow lists only names, the
+    filter for an unlisted topic merely explains a loss, so only the topics that may need the flow get one.
     """
+    flow = linked.flow
 
     def is_skipped(glob: str) -> bool:
-        return flow.target in glob.split(separator)[:-1] and set(glob) <= {*ALPHABET, *"*?"}
+        return flow.target in glob.split(separator)[:-1] and _GLOB_CHARACTERS.issuperset(glob)
 
-    patterns = [entry.pattern for entry in flow.route.filters if not entry.denied and is_skipped(entry.pattern)]
-    for topic in filter(is_skipped, [topic for topic in required_topics if flow.target in topic]):
+    listed = [entry.pattern for entry in linked.route.filters if not entry.denied]
+    lists_only_names = bool(listed) and set("".join(listed)) <= set(ALPHABET)
+    candidates = required.sent_towards(linked.target, flow.target) if lists_only_names else required.naming(flow.target)
+    patterns = [*filter(is_skipped, listed)]
+    for topic in filter(is_skipped, candidates):
         patterns += [topic, f"*{separator}{topic}"]  # Earlier flows add their prefixes.
     for pattern in dict.fromkeys(patterns):
         yield Filter(pattern, "", "", flow.route.at, denied=True)
 
 
-def _own_denials(linked: _LinkedFlow, required_topics: Sequence[str], has_wildcard: bool) -> LinkSelector | None:
+def _own_denials(linked: _LinkedFlow, required: _RequiredTopics) -> LinkSelector | None:
     """Explain the filters with which MirrorMaker itself skips topics, if a topology requires any topic."""
     flow = linked.flow
     written = {entry.pattern for entry in flow.route.filters if entry.denied and not entry.is_built_in}
     denied = {entry.pattern for entry in linked.route.filters if entry.denied} - written
-    if not has_wildcard:
+    if not required.has_wildcard:
         # A `topics.exclude` may repeat a default. The user can then edit that entry.
         denied -= {entry.pattern for entry in flow.route.filters if _repeats_default(entry, flow)}
-    if not required_topics or not denied:
+    if not required.filters or not denied:
         return None
     skipped = "an internal topic"
     if flow.separator is not None:
         skipped += f", or one that has the target's alias `{flow.target}` before a `{flow.separator}`"
     advice = f"rename the topic, because no filter makes MirrorMaker copy {skipped}"
-    if "*.replica" in denied and any(topic.endswith(".replica") for topic in required_topics):
+    if "*.replica" in denied and required.has_replica:
         advice = (
             "rename the topic, or replace the default of `topics.exclude`, which has `*.replica`; in a design, any "
             f"filter with `deny` replaces it; MirrorMaker never copies {skipped}"
         )
-    elif has_wildcard:
+    elif required.has_wildcard:
         advice = (
             "if only a wildcard requires this name, list the real topics instead; otherwise rename the topic, "
             f"because MirrorMaker skips `*.replica` by default, and always skips {skipped}"
@@ -165,13 +204,6 @@ def _own_denials(linked: _LinkedFlow, required_topics: Sequence[str], has_wildca
 
 def _repeats_default(entry: Filter, flow: MirrorFlow) -> bool:
     return entry.pattern in EXCLUDED_BY_DEFAULT and entry.at != flow.route.at
-
-
-def _required_topics(linker: Linker) -> list[str]:
-    """Return the topic filters that the manifest or a client names."""
-    manifest = linker.manifest
-    subscribed = (pattern for filters in manifest.subscriptions.values() for pattern, _ in filters)
-    return [*dict.fromkeys([*manifest.topics, *subscribed, *(request.name for request in linker.requests)])]
 
 
 def _with_required_heartbeats(flow: MirrorFlow, required_topics: Sequence[str]) -> Route:
