@@ -185,11 +185,11 @@ def returns(fleet: Fleet) -> None:
 
 
 def nats(fleet: Fleet) -> None:
-    """Make the shops leaf nodes of a supercluster. The mistake makes them members of their hubs' cluster."""
+    """Make the shops leaf nodes of a supercluster. The mistake lets only the sales cross their links."""
     fleet.file["routing"] = {"product": "nats"}
     fleet.file["links"] = [
         {"between": ["hq", "hub-*-a"], "kind": "gateway"},
-        {"between": [SHOPS, HUBS], "kind": fleet.either("leaf", "route")},
+        {"between": [SHOPS, HUBS], "kind": "leaf", **fleet.either({}, {"topics": ["sales.>"]})},
         {"between": [HUB, STANDBY], "kind": "route"},
     ]
     fleet.file["topics"] = {"sales.till": fleet.sales, "prices.list": fleet.prices}
