@@ -20,7 +20,7 @@ def standbys(first_plant_has=3):
         "brokers": ["office", *hubs, *(f"plant-{number}" for number in range(PLANTS))],
         "links": links,
         "topics": topics,
-        "colours": {f"{one}-{other}": [one, other] for one in hubs for other in hubs if one < other},
+        "colours": {f"{first}-{second}": [first, second] for first in hubs for second in hubs if first < second},
     }
     return "".join(f"{key}: {json.dumps(value)}\n" for key, value in sections.items())
 

@@ -18,7 +18,7 @@ from momlint.analysers.catalogue import load_rules
 from momlint.analysers.solving.nusmv import run as run_nusmv
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.cli.topologies import BLACK_HOLE, GOOD, LOOP
-from tests.support.commands import Run
+from tests.support.commands import Run, without_progress
 from tests.support.paths import CHECKOUT
 
 pytestmark = pytest.mark.usefixtures("folder")
@@ -459,4 +459,4 @@ def test_a_closed_pipe_is_not_an_error(folder: Path) -> None:
         env=ENVIRONMENT,
         check=False,
     )
-    assert (ran.returncode, ran.stderr) == (1, "")
+    assert (ran.returncode, without_progress(ran.stderr)) == (1, "")

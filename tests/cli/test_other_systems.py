@@ -15,6 +15,7 @@ from momlint.base import cores, spreading
 from momlint.base.lifeline import guarded_process
 from momlint.base.memory import is_near_memory_limit
 from momlint.readers.formats.kubernetes.rendering import programs
+from tests.support.commands import without_progress
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
@@ -58,7 +59,7 @@ def test_a_check_is_proved_and_confirmed(system: str, jobs: int, tmp_path: Path)
         check=False,
         timeout=HANG_SECONDS,
     )
-    assert (ran.returncode, ran.stderr) == (0, "")
+    assert (ran.returncode, without_progress(ran.stderr)) == (0, "")
     assert "Proved" in ran.stdout
     assert "z3 confirmed" in ran.stdout
     assert len([*tmp_path.glob("*.started")]) >= jobs

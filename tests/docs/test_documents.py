@@ -15,7 +15,7 @@ import pytest
 
 from momlint.model.topology.sections.protocol_keys import CORE_KEYS
 from tests.docs.pages import DOCUMENTS, blocks, commands, name
-from tests.support.commands import Run
+from tests.support.commands import Run, without_progress
 from tests.support.paths import CHECKOUT
 from tests.support.renderers import require_renderers
 from tests.support.timing import HANG_SECONDS
@@ -67,7 +67,7 @@ def test_generated_pages_are_current(script: str) -> None:
         check=False,
         timeout=HANG_SECONDS,
     )
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, without_progress(done.stderr)) == (0, "")
 
 
 def test_every_dependency_is_documented() -> None:

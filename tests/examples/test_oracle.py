@@ -12,6 +12,7 @@ import networkx as nx
 import pytest
 
 from tests.examples.oracle import EXAMPLES, Topology, read, super_paths
+from tests.support.commands import without_progress
 from tests.support.timing import HANG_SECONDS
 
 FIFTY = EXAMPLES / "fifty-brokers"
@@ -155,7 +156,7 @@ def test_generated_examples_are_up_to_date(script: str) -> None:
         check=False,
         timeout=HANG_SECONDS,
     )
-    assert (done.returncode, done.stderr) == (0, "")
+    assert (done.returncode, without_progress(done.stderr)) == (0, "")
 
 
 @pytest.mark.slow

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.installation.installing import done, run
+from tests.support.commands import without_progress
 from tests.support.first_use import EDITS, tolerate_zones
 from tests.support.paths import CHECKOUT
 from tests.support.verdicts import verdict_in
@@ -85,7 +86,7 @@ def test_the_installed_program(momlint: Path, tmp_path: Path) -> None:
     (tmp_path / "misrouted.yaml").write_text(bad, encoding="utf-8")
     for engine in ("auto", "graph", "smt"):
         ran = run(momlint, "check", "--engine", engine, "misrouted.yaml", cwd=tmp_path)
-        assert (ran.returncode, ran.stderr) == (1, "")
+        assert (ran.returncode, without_progress(ran.stderr)) == (1, "")
         assert "error[MOM303] black-hole" in ran.stdout
 
 

@@ -1,5 +1,6 @@
-"""The types of the fixture `run`, which runs the command line in the test's process."""
+"""Helps tests to run the command line: in their own process with the fixture `run`, or as another process."""
 
+import re
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -11,3 +12,8 @@ class Ran(NamedTuple):
 
 
 Run = Callable[..., Ran]
+
+
+def without_progress(stderr: str) -> str:
+    """Remove the lines of progress, which a process writes if a busy machine makes it take half a minute."""
+    return re.sub(r"^momlint: .* \([0-9]+ s[^()]*\)\n", "", stderr, flags=re.MULTILINE)

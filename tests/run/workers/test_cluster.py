@@ -28,6 +28,7 @@ from tests.run.workers.processes import INTERRUPTIBLE, descendants
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import planned, write_many
 from tests.support.checking import check_files, lint_files
+from tests.support.commands import without_progress
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS, scaled
 
@@ -96,7 +97,7 @@ def test_a_standalone_cluster_gives_the_same_report(cluster: Cluster, many: Path
     assert ran.stdout == expected
     assert ran.returncode == 1
     # Standard error holds only notes, and nothing from Java.
-    choice, division, *_, shards, workers = notes = ran.stderr.splitlines()
+    choice, division, *_, shards, workers = notes = without_progress(ran.stderr).splitlines()
     assert all(note.startswith("momlint: note: ") for note in notes)
     assert choice.endswith(f"{COUNT} files: Spark, as requested")
     assert "dividing the 4 largest topologies" in division

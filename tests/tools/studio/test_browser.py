@@ -447,8 +447,8 @@ def test_a_link_needs_a_latency_if_others_have_one(browser: Browser, file: Path)
 
 def shown(browser: Browser, form: str) -> set[str]:
     """Return the names of the visible fields of a form, and of its filters."""
-    script = """return [...arguments[0].elements].filter((one) => one.offsetParent)
-        .map((one) => one.name || one.dataset.filter)"""
+    script = """return [...arguments[0].elements].filter((field) => field.offsetParent)
+        .map((field) => field.name || field.dataset.filter)"""
     return set(browser.execute_script(script, find(browser, f"#{form}")[0])) - {None}
 
 
@@ -486,7 +486,7 @@ def test_the_forms_follow_the_product(browser: Browser, file: Path) -> None:
     # The fields stand in two columns of one width.
     boxes = browser.execute_script(
         "return [...document.querySelectorAll('#forms input[type=text], #forms select')]"
-        ".filter((one) => one.offsetParent).map((one) => one.getBoundingClientRect())"
+        ".filter((field) => field.offsetParent).map((field) => field.getBoundingClientRect())"
     )
     assert (len({round(box["x"]) for box in boxes}), len({round(box["width"]) for box in boxes})) == (2, 1)
 

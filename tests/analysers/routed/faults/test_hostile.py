@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.commands import without_progress
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS, work_seconds
 
@@ -52,7 +53,7 @@ def test_latin_1_recovery_table_is_an_input_error(options: list[str], tmp_path: 
     (tmp_path / "z.mom.yaml").write_text("momlint: 1\nbrokers: 3\n")
     pytest.importorskip("pyarrow")
     ran = momlint("check", ".", "--format", "json", *options, cwd=tmp_path)
-    assert (ran.returncode, ran.stderr) == (1, "")
+    assert (ran.returncode, without_progress(ran.stderr)) == (1, "")
     found = [finding for finding in json.loads(ran.stdout)["findings"] if finding["severity"] == "error"]
     assert [(finding["code"], finding["file"]) for finding in found] == [
         ("MOM102", "latin-1.mom.yaml"),

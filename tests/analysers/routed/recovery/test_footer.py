@@ -14,6 +14,7 @@ import pytest
 
 from momlint.analysers.routed.recovery.footer import NoFooterError, group_sizes
 from momlint.lint import Options, lint_unit
+from tests.support.commands import without_progress
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
@@ -91,7 +92,7 @@ def test_a_footer_that_crashes_pyarrow(tmp_path: Path) -> None:
         timeout=HANG_SECONDS,
         check=False,
     )
-    assert (ran.returncode, ran.stderr) == (1, "")
+    assert (ran.returncode, without_progress(ran.stderr)) == (1, "")
     messages = [finding["message"] for finding in json.loads(ran.stdout)["findings"] if finding["code"] == "MOM102"]
     assert len(messages) == 1
     assert "is not valid Parquet" in messages[0]
@@ -171,7 +172,7 @@ def test_indices_past_their_dictionary(column: str, version: str, tmp_path: Path
         timeout=HANG_SECONDS,
         check=False,
     )
-    assert (ran.returncode, ran.stderr) == (1, "")
+    assert (ran.returncode, without_progress(ran.stderr)) == (1, "")
     declared = [finding for finding in json.loads(ran.stdout)["findings"] if "t.parquet" in finding["message"]]
     assert [finding["code"] for finding in declared] == ["MOM102"]
     assert "is not valid Parquet: " in declared[0]["message"]
