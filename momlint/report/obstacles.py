@@ -154,13 +154,15 @@ def incomplete(report: Report) -> tuple[str, list[str]]:
         return f"{start}some input could not be read", []
     # `momlint.report.census` names the unread brokers.
     others = [gap for gap in gaps if reason_of(gap.message) != "broker-not-read"]
+    has_unknown_input = any(FaultTrait.ONLY_DURABILITY not in fault_of(gap.message).traits for gap in gaps)
     lines = []
     if others:
         first = f"{others[0].file}:{others[0].span.start.line}: {others[0].message}"
         lines = [f"Gap: {first}."]
         if len({(gap.file, gap.span) for gap in others}) > 1:
-            lines = [f"First gap: {first}.", "`momlint inspect` lists the files."]
-    has_unknown_input = any(FaultTrait.ONLY_DURABILITY not in fault_of(gap.message).traits for gap in gaps)
+            lines = [f"First gap: {first}."]
+            if has_unknown_input:
+                lines.append("`momlint inspect` lists the files.")
     if has_unknown_input and claims.holds(report.verdict, Property.LOOP_FREEDOM):
         lines.append("No message can loop, whatever the unknown filters match.")
     places = {(gap.file, gap.span) for gap in gaps}

@@ -44,7 +44,7 @@ kinds:
     why: >-
       The link uses the first entry that matches, so it never uses this one.
     remedy: >-
-      Move the filter above the entry that shadows it, or remove it.
+      Move the filter above the entry that shadows it, or remove it. Mosquitto tries the filters with a prefix first.
     file: mosquitto.conf
     bad: |
       connection hub

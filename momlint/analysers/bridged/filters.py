@@ -26,11 +26,15 @@ from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.syntaxes import SEPARATORS, Syntax
 
 
-def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda place: place) -> Iterator[Draft]:
+def dead_filters(
+    outcomes: Outcomes,
+    locate: Callable[[Place], object] = lambda place: place,
+    is_above: Callable[[Place, Place], bool] = lambda _first, _second: False,
+) -> Iterator[Draft]:
     """Yield MOM805 for each filter that an earlier entry shadows or that matches no published topic.
 
     `locate` maps a place to its source location. A line that expands to several entries of an arc counts as used if any
-    of them is used.
+    of them is used. `is_above` tells whether one place is written before another.
     """
     relay, usage = outcomes.relay, FilterUsage(outcomes)
     fed_otherwise, after_takeover = _fed_otherwise(relay), _TakeoverUsage(outcomes)
@@ -69,11 +73,14 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                 renames_alike = (first.strip, first.add, first.whole) == (entry.strip, entry.add, entry.whole)
                 is_harmless = is_two_way and not first.deny and renames_alike
                 remedy = "limit it to the other direction" if is_two_way else "remove it"
+                help_ = f"move this filter above the earlier entry, or {remedy}"
+                if _renames(first) and not _renames(entry) and is_above(entry.place, first.place):
+                    help_ = f"a filter without a prefix comes last wherever it stands; {remedy}, or narrow the other"
                 yield Draft(
                     "MOM805",
                     entry.place,
                     phrase("shadowed-filter", filter=entry.given.filter, earlier=takes),
-                    help=f"move this filter above the earlier entry, or {remedy}",
+                    help=help_,
                     related=(RelatedDraft(first.place, "this entry matches first"),),
                     label="used only in the other direction" if is_two_way else "never used",
                     noted=is_harmless,
@@ -98,6 +105,10 @@ def dead_filters(outcomes: Outcomes, locate: Callable[[Place], object] = lambda 
                     label="never used",
                     data={"filter": entry.given.filter},
                 )
+
+
+def _renames(entry: ArcFilter) -> bool:
+    return bool(entry.strip or entry.add or entry.whole)
 
 
 def _used_lines(relay: Relay, usage: FilterUsage, locate: Callable[[Place], object]) -> set[object]:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from momlint.analysers.bridged import filters
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft
+from momlint.findings import Draft, Place
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
@@ -17,4 +17,7 @@ def find(context: BridgedContext) -> Iterator[Draft]:
 
 
 def _dead_filters(context: BridgedContext) -> Iterable[Draft]:
-    return filters.dead_filters(context.outcomes, context.where)
+    def is_above(first: Place, second: Place) -> bool:
+        return context.loaded.locate(first)[:2] < context.loaded.locate(second)[:2]
+
+    return filters.dead_filters(context.outcomes, context.where, is_above)
