@@ -60,6 +60,14 @@ def test_a_certificate_verifies_although_its_release_split_the_kafka_clusters(ru
     assert result.out.count("1 required route delivers") == 2
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("product", ["kafka", "nats"])
+def test_a_certificate_of_a_design_verifies(product: str, run: Run) -> None:
+    result = run("verify", str(RELEASES / f"certificates/{product}-design/c3e3acc61.cert"))
+    assert result.code == 0, result.out
+    assert "required routes deliver" in result.out
+
+
 @only_f68b5ad
 def test_a_certificate_that_assumes_static_routes_heal_is_refused(release: str, run: Run) -> None:
     """The static route from a to b uses the failed link, so messages are lost."""

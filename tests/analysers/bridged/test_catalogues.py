@@ -112,7 +112,8 @@ def calls_of_check(shape, topics, folder):
 @pytest.mark.release
 @pytest.mark.parametrize("shape", [*LISTS, "kafka-prefixes", "kafka-regexes", "kafka-members"])
 def test_the_calls_of_a_check_grow_with_its_topics_and_no_faster(tmp_path, shape):
-    calls_of_check(shape, 300, tmp_path)  # The first check also imports modules.
-    small, medium, large = (calls_of_check(shape, topics, tmp_path) for topics in (300, 600, 900))
+    # The first check also imports modules. A catalogue of 300 topics takes other paths than the larger ones.
+    calls_of_check(shape, 600, tmp_path)
+    small, medium, large = (calls_of_check(shape, topics, tmp_path) for topics in (600, 1200, 1800))
     # With quadratic growth, the second step would be five thirds of the first.
     assert large - medium < 1.2 * (medium - small)

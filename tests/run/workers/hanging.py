@@ -16,14 +16,16 @@ def hang(event, arguments):
         if not any(frame.f_code.co_name in ("units_of", "_mentions") for frame, _ in traceback.walk_stack(None)):
             time.sleep(10_000)
 
-def hang_on_text(path, resolve=os.path.realpath, **options):
-    # A Spark worker receives the text, and opens no file.
-    if str(path).endswith({HANGING!r}) and sys._getframe(1).f_code.co_name == "open_bytes":
-        time.sleep(10_000)
-    return resolve(path, **options)
+def hang_on_text(path, split=os.path.split):
+    # A Spark worker receives the text, and opens no file. It still resolves the path.
+    if str(path).endswith({HANGING!r}):
+        callers = [frame.f_code.co_name for frame, _ in traceback.walk_stack(sys._getframe())]
+        if "open_bytes" in callers and "check_on_worker" in callers:
+            time.sleep(10_000)
+    return split(path)
 
 sys.addaudithook(hang)
-os.path.realpath = hang_on_text
+os.path.split = hang_on_text
 """
 
 
