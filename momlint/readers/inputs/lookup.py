@@ -115,8 +115,16 @@ def with_main_file(name: str, path: str, deployments: Sequence[Deployment]) -> l
         is_renamed = not os.path.lexists(wanted) and os.path.dirname(wanted) in map(os.path.dirname, main_files)
         if wanted in main_files or is_renamed:
             selected.append(deployment)
+    # The main file of a chart is Chart.yaml if Helm renders it, and otherwise its values. Either name must work.
+    selected = selected or [deployment for deployment in deployments if _reads_beside_main_file(deployment, wanted)]
     same_variant = [deployment for deployment in selected if deployment.name.partition(":")[2] == variant]
     return same_variant if variant or same_variant else selected
+
+
+def _reads_beside_main_file(deployment: Deployment, real_file: str) -> bool:
+    """Return whether a deployment reads a file that is in the folder of one of its main files."""
+    folders = {os.path.dirname(real_path(file)) for file in deployment.main_files}
+    return os.path.dirname(real_file) in folders and real_file in map(real_path, deployment.files)
 
 
 def _called(name: str, deployments: Sequence[Deployment], *, with_folders: bool) -> list[Deployment]:

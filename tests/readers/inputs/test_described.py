@@ -257,6 +257,15 @@ def test_adding_the_file_removes_no_finding_in_any_packaging(product, seed):
             assert {code for code, _, _ in located(before)} <= {code for code, _, _ in located(after)}, folder
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["./Chart.yaml", "./values.yaml"])
+def test_a_chart_is_found_under_the_name_that_it_has_with_and_without_helm(name):
+    write(PRODUCTS["nats"](random_network(random.Random(0)))["chart values"], "chart")
+    write({"topology.yaml": f"momlint: 1\ndeployment: {{path: chart, name: {name}}}\n"})
+    named, found = check("topology.yaml"), check("chart")
+    assert (codes(named), named.summary.brokers) == (codes(found), found.summary.brokers)
+
+
 def manifest_of(deployments, folder):
     brokers = {
         broker["name"]: {"config": os.path.relpath(broker["files"][0], folder), "kind": broker["kind"]}
