@@ -229,7 +229,7 @@ def test_an_interrupt_leaves_nothing_running(cluster: Cluster, tmp_path: Path) -
         process.kill()
     assert process.returncode == 130
     assert err.endswith("momlint: interrupted\n")
-    assert all(line.startswith("momlint: note: ") for line in err.splitlines()[:-1])
+    assert all(line.startswith("momlint: note: ") for line in without_progress(err).splitlines()[:-1])
     until = time.monotonic() + HANG_SECONDS
     while time.monotonic() < until and (cluster.executors() or any(Path(f"/proc/{pid}").exists() for pid in below)):
         time.sleep(0.2)

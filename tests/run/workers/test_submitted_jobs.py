@@ -17,6 +17,7 @@ import pytest
 
 from tests.run.workers.estates import bridged_estate, routed_estate
 from tests.run.workers.processes import descendants
+from tests.support.commands import without_progress
 from tests.support.paths import CHECKOUT
 from tests.support.timing import HANG_SECONDS
 
@@ -121,4 +122,4 @@ def test_spark_submit_with_a_killed_executor(estates: Estates, tmp_path: Path) -
 
 def test_spark_connect_without_java_on_the_client(connect_url: str, estates: Estates, tmp_path: Path) -> None:
     log = run_job([sys.executable], estates, tmp_path, lambda: None, SPARK_REMOTE=connect_url, JAVA_HOME=str(tmp_path))
-    assert all(line.startswith("momlint: note: ") for line in log.splitlines())
+    assert all(line.startswith("momlint: note: ") for line in without_progress(log).splitlines())
