@@ -249,8 +249,12 @@ class Arrangement:
         texts = [*map(common_text, zip(*(link.filters for link in links), strict=False))]
         faulty = {texts[row] for link in links for row in link.faulty if row < len(texts)}
         if len(links) == 2:  # Two opposite links, whose filters may differ in the name of the source.
-            texts = [text for both in zip(*(link.filters for link in links), strict=True) for text in both]
-            faulty = {link.filters[row] for link in links for row in link.faulty if row < len(link.filters)}
+            texts = []
+            for both in zip(links[0].filters, links[1].filters, strict=True):
+                texts += both
+            faulty = set()
+            for link in links:
+                faulty.update(link.filters[row] for row in link.faulty if row < len(link.filters))
         if first.connection:
             texts.insert(0, first.connection)
         if all(link.latency for link in links):

@@ -81,7 +81,9 @@ def find_keys(path: str) -> list[TopologyKey]:
     first, *others = path.split(".")
     found = [key for key in all_keys() if key.name == first]
     for name in others:
-        found = [child for key in found for child in key.children() if child.name == name]
+        parents, found = found, []
+        for parent in parents:
+            found += (child for child in parent.children() if child.name == name)
     return list(dict.fromkeys(found))
 
 

@@ -37,7 +37,10 @@ def declared_clusters(context: ResolutionContext, locate: Locate) -> list[Cluste
         voters = [member for name in joined for member in members_of[name] if member.votes]
         quorums.update(dict.fromkeys(joined, quorum_of(product, voters)))
     assumes = CLUSTERING[product].assumes
-    unprotected = {name for _, model in context.models if model.failures for name in model.failures.unprotected or ()}
+    unprotected: set[str] = set()
+    for _, model in context.models:
+        if model.failures:
+            unprotected.update(model.failures.unprotected or ())
     return [
         cluster._replace(
             product=product,
