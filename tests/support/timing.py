@@ -14,6 +14,8 @@ from typing import NoReturn
 HANG_SECONDS = 900
 #: The CPU seconds that the loop in `slowness` takes on the reference machine.
 _REFERENCE_SECONDS = 0.09
+#: One stall during the short sample of `stretched` must not cause a wait of an hour.
+_MAX_LOAD = 20
 
 
 @cache
@@ -49,7 +51,7 @@ def stretched(seconds: float) -> float:
     """
     sample, started = 0.05, time.monotonic()
     use_cpu(sample)
-    load = (time.monotonic() - started) / sample
+    load = min((time.monotonic() - started) / sample, _MAX_LOAD)
     return scaled(seconds) * load
 
 
