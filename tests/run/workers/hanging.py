@@ -20,7 +20,7 @@ def hang_on_text(path, split=os.path.split):
     # A Spark worker receives the text, and opens no file. It still resolves the path.
     if str(path).endswith({HANGING!r}):
         callers = [frame.f_code.co_name for frame, _ in traceback.walk_stack(sys._getframe())]
-        if "open_bytes" in callers and "check_on_worker" in callers:
+        if "check_on_worker" in callers:
             time.sleep(10_000)
     return split(path)
 
