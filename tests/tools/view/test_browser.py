@@ -271,7 +271,8 @@ def test_five_hundred_brokers_stay_responsive(show: Open, tmp_path: Path) -> Non
     file = tmp_path / "large.yaml"
     file.write_text("\n".join([*lines, "routing: {protocol: shortest-path}", "failures: {tolerate: single-link}", ""]))
     browser = show(file)
-    assert len(find(browser, ".broker")) == n
+    assert "500 brokers" in find(browser, "body")[0].text
+    assert 0 < len(find(browser, ".broker")) < 13  # The page opens as an overview.
     browser.execute_cdp_cmd("Performance.enable", {"timeDomain": "threadTicks"})
 
     def worked() -> float:
@@ -283,7 +284,7 @@ def test_five_hundred_brokers_stay_responsive(show: Open, tmp_path: Path) -> Non
     clicks = browser.execute_script(
         "const all = [...document.querySelectorAll('#findings button')].slice(0, 9);"
         "const state = document.getElementById('state');"
-        "for (const one of all) { one.click(); document.body.offsetHeight; }"
+        "for (const button of all) { button.click(); document.body.offsetHeight; }"
         "for (let i = 0; i < 9; i += 1) {"
         " state.value = i; state.dispatchEvent(new Event('change')); document.body.offsetHeight; }"
         "document.getElementById('play').click(); return all.length + 9;"
