@@ -4,6 +4,7 @@ import pytest
 
 import momlint
 from bench.topologies.bench_features import EXEMPT_KEYS, FEATURES, FLEETS, fleet_with, save
+from momlint.analysers.bridged.failure_search import suspects
 from momlint.model.topology.model import TopicEntry
 from momlint.model.topology.sections.failures_model import FailuresEntry, TolerateEntry
 from momlint.model.topology.sections.link_model import ChoiceEntry, FilterEntry, LinkEntry
@@ -70,3 +71,14 @@ def test_only_the_sound_file_is_proved(name, tmp_path):
         config = tmp_path / "momlint.toml" if fleet.rules else None
         report = momlint.check_text(path.read_text(encoding="utf-8"), path.name, config=config)
         assert (report.verdict.status is momlint.Status.PROVED) != has_mistake
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("limit", "asks_solver"), [(500, True), (5, False)])
+def test_a_fleet_with_many_choices_gets_no_costly_second_opinion(limit, asks_solver, tmp_path, monkeypatch):
+    opened, open_query = [], suspects.Suspects._open
+    monkeypatch.setattr(suspects, "MAX_CONFIRMED_CHOICES", limit)
+    monkeypatch.setattr(suspects.Suspects, "_open", lambda self: opened.append(self) or open_query(self))
+    path = save(fleet_with("bridged/choice", 9), tmp_path)
+    assert momlint.check_text(path.read_text(encoding="utf-8"), path.name).verdict.status is momlint.Status.PROVED
+    assert bool(opened) == asks_solver

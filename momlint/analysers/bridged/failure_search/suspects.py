@@ -41,7 +41,8 @@ FEW_FAILURES = 12
 #: Loops make the solver's queries hard. Once one has failed the run, the graph engine also searches each failure if
 #: their number times the size of the topology is at most this.
 _MAX_LOOPING_SIZE = 50_000
-#: The solver gives a second opinion on a topology with at most this many address choices. Each is a free variable.
+#: The solver gives a second opinion on a topology with at most this many address choices and arcs with a ``choice``.
+#: Each is a free variable.
 MAX_CONFIRMED_CHOICES = 500
 #: The same for the arcs that forward on demand. The solver must rule out a detour through each of their brokers.
 _MAX_CONFIRMED_DEMAND = 200
@@ -122,7 +123,7 @@ class Suspects:
 
         Raises `ReplayError` if the solver finds a violation in an exact graph.
         """
-        if len(self._outcomes.ways.choices) > MAX_CONFIRMED_CHOICES:
+        if len(self._outcomes.ways.choices) + len(self._outcomes.relay.forks.groups) > MAX_CONFIRMED_CHOICES:
             return False
         if sum(arc.demand_hops is not None for arc in self._outcomes.relay.arcs) > _MAX_CONFIRMED_DEMAND:
             return False
