@@ -111,7 +111,8 @@ class Dependence:
         # The ports from which a message may cross `distance` further demand links.
         starts = {channel.head for channel in on_demand}
         ranges = {arcs[channel.arc].demand_hops or 0 for channel in on_demand}
-        for distance in range(1, 1 + max((hops for hops in ranges if hops < longest), default=0)):
+        short_ranges = [hops for hops in ranges if hops < longest]
+        for distance in range(1, max(short_ranges, default=0) + 1):
             tails = {channel.tail for channel in on_demand if channel.head in starts}
             starts = set(filter(self._passes_on, tails))
             for channel in on_demand:
