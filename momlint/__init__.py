@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from momlint.api import check, check_text, inventory
     from momlint.base.errors import MomlintError, UsageError
     from momlint.findings import Finding, Position, Related, Report, Severity, Span, Summary, Witness
+    from momlint.findings.settings import Acknowledgement, Setting, SettingScope
     from momlint.findings.verdict import (
         Assumption,
         Coverage,
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     )
 
 __all__ = [
+    "Acknowledgement",
     "Assumption",
     "Coverage",
     "Evidence",
@@ -46,6 +48,8 @@ __all__ = [
     "Report",
     "RequiredClient",
     "RequirementState",
+    "Setting",
+    "SettingScope",
     "Severity",
     "Span",
     "State",
@@ -68,6 +72,7 @@ _ELSEWHERE = {
         ("Verdict", "Status", "State", "Property", "PropertyState", "RequirementState"), "findings.verdict"
     ),
     **dict.fromkeys(("Assumption", "Coverage", "Evidence", "Limit", "Omission", "RequiredClient"), "findings.verdict"),
+    **dict.fromkeys(("Acknowledgement", "Setting", "SettingScope"), "findings.settings"),
 }
 
 

@@ -22,6 +22,7 @@ from momlint.findings.locations import Span as Span
 from momlint.findings.locations import span_object as span_object
 from momlint.findings.meaning import Meaning
 from momlint.findings.root_causes import LostProof, RootCause
+from momlint.findings.settings import Acknowledgement, Setting
 from momlint.findings.summary import Summary as Summary
 from momlint.findings.verdict import (
     AssumedDetail,
@@ -525,6 +526,9 @@ class Proof:
     limits: frozenset[Limit] = frozenset()
     #: The brokers and settings that some conditions in `assumed` concern.
     assumed_details: frozenset[AssumedDetail] = frozenset()
+    #: The settings that the claims need, and that the input does not settle.
+    settings: frozenset[Setting] = frozenset()
+    acknowledgements: frozenset[Acknowledgement] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

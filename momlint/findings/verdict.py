@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.findings.census import CensusEntry
+from momlint.findings.settings import Acknowledgement, Setting
 
 
 class Status(enum.StrEnum):
@@ -363,3 +364,6 @@ class Verdict(NamedTuple):
     #: The groups of topics of each topology in which an entry has its own ``tolerate``.
     service_levels: tuple[LevelScope, ...] = ()
     limits: tuple[Limit, ...] = ()
+    #: What whoever deploys the input must set. Only a proved verdict has settings.
+    settings: tuple[Setting, ...] = ()
+    acknowledgements: tuple[Acknowledgement, ...] = ()

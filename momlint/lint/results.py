@@ -210,6 +210,8 @@ def add_proof(total: Proof, part: Proof) -> None:
     total.allowing_duplicates |= part.allowing_duplicates
     total.assumed_details |= part.assumed_details
     total.limits |= part.limits
+    total.settings |= part.settings
+    total.acknowledgements |= part.acknowledgements
     total.tolerated |= part.tolerated
     total.slowest_ms = max(total.slowest_ms, part.slowest_ms)
     add_credits(total.credits, part.credits)

@@ -23,6 +23,7 @@ from momlint.base.faults import FaultTrait, fault_of
 from momlint.findings import CheckedRequirement, Finding, Proof, RequirementId, Severity, Summary
 from momlint.findings.citations import citation
 from momlint.findings.meaning import FindingRole
+from momlint.findings.settings import merged_settings
 from momlint.findings.verdict import (
     REQUIRED,
     Assumption,
@@ -75,6 +76,8 @@ def decide(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Verdi
         unprotected=tuple(sorted(set(proof.unprotected))),
         service_levels=proof.service_levels,
         limits=merged_limits(proof.limits),
+        settings=merged_settings(proof.settings) if status is Status.PROVED else (),
+        acknowledgements=tuple(sorted(proof.acknowledgements)),
     )
 
 
@@ -267,6 +270,8 @@ def combine(verdicts: Sequence[Verdict]) -> Verdict:
     exemptions = [route for verdict in verdicts for route in verdict.exemptions]
     exemptions.sort(key=_exemption_order)
     unprotected = {broker for verdict in verdicts for broker in verdict.unprotected}
+    settings = [setting for verdict in verdicts for setting in verdict.settings]
+    acknowledgements = {claim for verdict in verdicts for claim in verdict.acknowledgements}
     return Verdict(
         status,
         properties,
@@ -277,6 +282,8 @@ def combine(verdicts: Sequence[Verdict]) -> Verdict:
         unprotected=tuple(sorted(unprotected)),
         service_levels=tuple(sorted(level for verdict in verdicts for level in verdict.service_levels)),
         limits=merged_limits(limit for verdict in verdicts for limit in verdict.limits),
+        settings=merged_settings(settings) if status is Status.PROVED else (),
+        acknowledgements=tuple(sorted(acknowledgements)),
     )
 
 
@@ -312,8 +319,10 @@ def as_reported(verdict: Verdict, reported: Sequence[Finding], *, fails_on_warni
         ]
         return tuple(sorted(flagged, key=lambda evidence: evidence.is_hidden)[:MAX_EVIDENCE])
 
+    status = _reported_status(verdict.status, reported, fails_on_warnings=fails_on_warnings)
     return verdict._replace(
-        status=_reported_status(verdict.status, reported, fails_on_warnings=fails_on_warnings),
+        status=status,
+        settings=verdict.settings if status is Status.PROVED else (),
         properties=tuple(entry._replace(findings=marked(entry.findings)) for entry in verdict.properties),
         requirements=tuple(entry._replace(findings=marked(entry.findings)) for entry in verdict.requirements),
     )

@@ -14,13 +14,14 @@ from momlint.base.escaping import json_printable
 from momlint.base.old_files import is_old, plain_name
 from momlint.findings import span_object
 from momlint.findings.masking import mask
-from momlint.findings.verdict import LevelScope, Limit, SolverCheck
+from momlint.findings.verdict import LevelScope, Limit, SolverCheck, Status
 from momlint.report.census import census_object
 from momlint.report.requirements import count_by_state
 
 if TYPE_CHECKING:
     from momlint.findings import Affected, Data, Finding, Related, Report, Witness
     from momlint.findings.root_causes import RootCause
+    from momlint.findings.settings import Acknowledgement, Setting
     from momlint.findings.verdict import Coverage, DeploymentState, Evidence, PropertyState, RequirementState, Verdict
 from momlint.report.limits import described_limit
 
@@ -72,6 +73,7 @@ def _verdict_text(verdict: Verdict) -> str:
 
 def verdict_object(verdict: Verdict) -> dict[str, Any]:
     """Convert a verdict to a JSON object."""
+    acknowledgements = [*map(_acknowledgement_object, verdict.acknowledgements)]
     return {
         "status": verdict.status.value,
         "properties": [_property_object(checked) for checked in verdict.properties],
@@ -81,11 +83,39 @@ def verdict_object(verdict: Verdict) -> dict[str, Any]:
         "coverage": coverage_object(verdict.coverage),
         "census": census_object(verdict.census),
         "deployments": [*map(_deployment, verdict.deployments)],
+        **({"settings": [*map(_setting_object, verdict.settings)]} if verdict.status is Status.PROVED else {}),
+        **({"acknowledgements": acknowledgements} if acknowledgements else {}),
         **({"limits": [*map(_limit_object, verdict.limits)]} if verdict.limits else {}),
         **({"exemptions": [route._asdict() for route in verdict.exemptions]} if verdict.exemptions else {}),
         **({"unprotected": list(verdict.unprotected)} if verdict.unprotected else {}),
         **({"service_levels": [*map(_service_level, verdict.service_levels)]} if verdict.service_levels else {}),
     }
+
+
+def _setting_object(setting: Setting) -> dict[str, Any]:
+    """Convert a setting. Omit the optional keys that are empty or false."""
+    where = setting.where
+    required = {
+        "where": {"kind": where.kind, "names": list(where.names), "at": list(where.at)},
+        "name": setting.name,
+        "value": setting.value,
+        "default": setting.default,
+        "condition": setting.condition,
+    }
+    optional = {
+        "product": setting.product,
+        "reason": setting.reason,
+        "only_with": setting.only_with,
+        "default_since": setting.default_since,
+        "minimum": setting.is_minimum,
+        "new": setting.is_new,
+    }
+    return required | {key: value for key, value in optional.items() if value}
+
+
+def _acknowledgement_object(claim: Acknowledgement) -> dict[str, Any]:
+    result = {"topics": list(claim.topics), "cluster": claim.cluster, "survive": not claim.lost_in}
+    return result | ({"lost_in": claim.lost_in} if claim.lost_in else {})
 
 
 def _limit_object(limit: Limit) -> dict[str, Any]:

@@ -29,6 +29,7 @@ from momlint.report.schema_parts import (
     nullable,
     object_of,
 )
+from momlint.report.settings_schema import acknowledgements_schema, settings_schema
 
 _CODE = {"type": "string", "pattern": "^MOM[0-9]{3}$"}
 _SEVERITY = {"enum": [severity.value for severity in Severity]}
@@ -139,6 +140,8 @@ def _verdict() -> dict[str, Any]:
         },
         {
             "coverage": _link_coverage(),
+            "settings": settings_schema(),
+            "acknowledgements": acknowledgements_schema(),
             "limits": {**list_of(limit), "description": "What the claims do not cover."},
             "exemptions": list_of(_exempt_route()),
             "unprotected": TEXTS,

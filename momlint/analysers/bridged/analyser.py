@@ -184,6 +184,8 @@ class _BridgedAnalysis:
                 claims=claims | survivors,
                 assumed=dict.fromkeys(sorted(context.assumed - context.settled), 0),
                 assumed_details=frozenset(context.assumed_details),
+                settings=frozenset(context.settings),
+                acknowledgements=frozenset(context.acknowledgements),
                 limits=frozenset((*context.not_covered, *limits)),
                 checked=frozenset(properties),
                 credits=credits_of(

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
     from momlint.analysers.bridged.loops.advice import Adviser
     from momlint.analysers.bridged.propagation.outcomes import Outcomes
+    from momlint.findings.settings import Acknowledgement, Setting
     from momlint.findings.verdict import AssumedDetail, Limit
     from momlint.model.topology.load import LoadedTopology
 
@@ -62,6 +63,9 @@ class BridgedContext:
         self.assumed: set[str] = set()
         self.assumed_details: set[AssumedDetail] = set()
         self.settled: frozenset[str] = frozenset()
+        #: What the checks need whoever deploys the topology to set, and what they say about acknowledged messages.
+        self.settings: set[Setting] = set()
+        self.acknowledgements: set[Acknowledgement] = set()
         #: What the checks have left out, for the verdict's ``Not covered``.
         self.not_covered: set[Limit] = set()
         #: The MOM816 problems, each of which makes the result incomplete.

@@ -12,6 +12,7 @@ from momlint.compat.wording import rewritten
 from momlint.findings import Finding, Problem, Related, Report
 from momlint.findings.masking.text import MASK, MaskedLines, map_strings, mask, mask_data, mask_lines
 from momlint.findings.root_causes import CutExtent, RootCause
+from momlint.findings.settings import Acknowledgement, with_names
 from momlint.findings.verdict import Verdict
 
 #: The rules for syntax errors. Their messages can quote any text near the error.
@@ -77,6 +78,11 @@ def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
         requirements=requirements,
         assumptions=assumptions,
         limits=tuple(limit._replace(subjects=tuple(map(mask_text, limit.subjects))) for limit in verdict.limits),
+        settings=tuple(with_names(setting, mask_text) for setting in verdict.settings),
+        acknowledgements=tuple(
+            Acknowledgement(tuple(map(mask_text, claim.topics)), mask_text(claim.cluster), mask_text(claim.lost_in))
+            for claim in verdict.acknowledgements
+        ),
         census=census,
         deployments=deployments,
         exemptions=exemptions,
