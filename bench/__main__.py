@@ -44,6 +44,7 @@ SMALL: dict[str, list[list[str]]] = {
     "pubsub": [["--quick"]],
     "smt": [["--quick"], ["--growth", "--quick"]],
     "smv": [["render"]],
+    "specs": [["latency", "--runs", "1"]],
     "startup": [["--runs", "10"]],
     "stores": [["--topics", "1000", "--runs", "1"]],
     "topics": [["growth", "plain", "kafka", "--topics", "100"]],

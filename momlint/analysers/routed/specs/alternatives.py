@@ -12,12 +12,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import lru_cache, partial
 from graphlib import CycleError, TopologicalSorter
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.specs.ctl import by_topic, colour_classes, with_colour
-from momlint.analysers.routed.specs.lasso import Lasso, TracedMessage, trace_of
+from momlint.analysers.routed.specs.lasso import Lasso, PathValues, TracedMessage, trace_of
 from momlint.analysers.routed.uplinks.walks import RouteEnd, RouteGroup, WalkSearch, brokers_of
 from momlint.analysers.temporal.formula import (
     TRUE,
@@ -160,22 +160,30 @@ def _open(formula: Formula, variable: str, brokers: Sequence[int]) -> list[int]:
 
 def violating_path(formula: Formula, choices: Choices) -> tuple[int, ...] | None:
     """Return the brokers of a path on which a formula about `loc` is false. Prefer the path of the overlay."""
+    values = _path_values(formula)
+    if values.holds_on_all(choices.steps):
+        return None
     own = brokers_of(choices.source, choices.own_path())
-    if not Lasso.of(own).holds(formula, 0):
+    if not values.holds(own):
         return own
     next_hops = {broker: choices.next_hops(broker) for broker in choices.steps}
     if all(len(hops) == 1 for hops in next_hops.values()):
         return None
     try:
-        paths = _distinct_paths(formula, next_hops)[choices.source]
+        paths = _distinct_paths(values, next_hops)[choices.source]
     except CycleError:
         paths = _all_paths(next_hops, choices.source)
-    return next((path for path in paths if not Lasso.of(path).holds(formula, 0)), None)
+    return next((path for path in paths if not values.holds(path)), None)
 
 
-def _distinct_paths(formula: Formula, next_hops: dict[int, list[int]]) -> dict[int, Iterator[tuple[int, ...]]]:
+@lru_cache(maxsize=256)
+def _path_values(formula: Formula) -> PathValues:
+    """Return the evaluator of a formula. All routes and failures with that formula share it."""
+    return PathValues(formula)
+
+
+def _distinct_paths(values: PathValues, next_hops: dict[int, list[int]]) -> dict[int, Iterator[tuple[int, ...]]]:
     """Return enough paths from each broker to stand for all. Raise `CycleError` if a message can loop."""
-    parts = list(subformulas(formula))
     onward = {broker: [hop for hop in hops if hop != broker] for broker, hops in next_hops.items()}
     paths: dict[int, list[tuple[int, ...]]] = {}
     for broker in TopologicalSorter(onward).static_order():
@@ -184,8 +192,7 @@ def _distinct_paths(formula: Formula, next_hops: dict[int, list[int]]) -> dict[i
             candidates.append((broker,))
         by_values: dict[tuple[bool, ...], tuple[int, ...]] = {}
         for path in candidates:
-            lasso = Lasso.of(path)
-            by_values.setdefault(tuple(lasso.holds(part, 0) for part in parts), path)
+            by_values.setdefault(values.of_parts(path), path)
         paths[broker] = list(by_values.values())
     return {broker: iter(distinct) for broker, distinct in paths.items()}
 

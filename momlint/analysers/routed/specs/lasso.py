@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.temporal.formula import (
@@ -14,6 +14,7 @@ from momlint.analysers.temporal.formula import (
     TemporalOperation,
     TruthValue,
     VariableIn,
+    subformulas,
 )
 from momlint.analysers.temporal.result import SpecTrace
 from momlint.base.errors import ReplayError
@@ -198,3 +199,39 @@ class Lasso:
                         return max([*(self.needed(operand, k) for k in range(i, j + 1)), self.needed(left, j)])
                 return 2 * len(self.walk) + i
         return i
+
+
+class PathValues:
+    """Evaluates one formula about `loc` on many paths.
+
+    The *label* of a broker says which conditions of the formula it meets. Paths with the same labels have the same
+    values. For ``AG loc != c``, the paths a → b → d and e → f → g therefore need only one evaluation.
+    """
+
+    def __init__(self, formula: Formula) -> None:
+        self._parts = list(subformulas(formula))
+        #: Each label has one bit for each condition. A broker that meets none has no entry.
+        self._labels: dict[int, int] = {}
+        conditions = [part for part in self._parts if isinstance(part, VariableIn)]
+        for bit, condition in enumerate(conditions):
+            for broker in condition.values:
+                self._labels[broker] = self._labels.get(broker, 0) | 1 << bit
+        self._known: dict[tuple[int, tuple[int, ...]], tuple[bool, ...]] = {}
+
+    def of_parts(self, path: Sequence[int]) -> tuple[bool, ...]:
+        """Return the value of each subformula at the start of a path, which is as for `Lasso.of`."""
+        loop = path.index(path[-1])
+        key = loop, tuple([self._labels.get(broker, 0) for broker in path])
+        if key not in self._known:
+            lasso = Lasso.of(path)
+            self._known[key] = tuple(lasso.holds(part, 0) for part in self._parts)
+        return self._known[key]
+
+    def holds(self, path: Sequence[int]) -> bool:
+        """Return whether the formula holds on a path."""
+        return self.of_parts(path)[-1]
+
+    def holds_on_all(self, brokers: Iterable[int]) -> bool:
+        """Return whether some brokers share one label, and the formula holds on every path among them."""
+        examples = {self._labels.get(broker, 0): broker for broker in brokers}
+        return len(examples) == 1 and self.holds([*examples.values()])

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
-from functools import cached_property, partial
+from functools import cached_property, lru_cache, partial
 from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -200,7 +200,7 @@ class ToleratedSearch:
         if servers is None:
             return None, NOTHING_FAILED
         message = TracedMessage(*route, *servers)
-        formula = fold(formula, partial(_with_message, message=message, down=failure.brokers))
+        formula = _for_message(formula, message, self._watched & failure.brokers)
         links: set[int] = set()
         brokers = {*servers, *self._watched}
         if formula == TRUE:
@@ -259,6 +259,12 @@ def _with_homes(atom: Atom, source: int, dest: int) -> Atom:
     if isinstance(atom, VariableIn) and atom.variable in ("src", "dest"):
         return TruthValue((source if atom.variable == "src" else dest) in atom.values)
     return atom
+
+
+@lru_cache(maxsize=16)
+def _for_message(formula: Formula, message: TracedMessage, down: frozenset[int]) -> Formula:
+    """Return what a formula says about the path of a message. Most failures of a route leave that the same."""
+    return fold(formula, partial(_with_message, message=message, down=down))
 
 
 def _with_message(atom: Atom, message: TracedMessage, down: frozenset[int]) -> Atom:
