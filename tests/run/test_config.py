@@ -229,6 +229,30 @@ def test_a_configured_baseline(run: Run, folder: Path) -> None:
     assert (ran.code, "inner/momlint.toml: baseline" in ran.err) == (2, True)
 
 
+@pytest.mark.parametrize("path", ["known.json", "ci/known.json"])
+def test_baseline_write_uses_the_configured_path(run: Run, folder: Path, path: str) -> None:
+    Path("x.mom.yaml").write_text(BROKEN)
+    Path("momlint.toml").write_text(f'baseline = "{path}"\n')
+    assert run("baseline", "write").code == 0
+    assert codes(run) == set()
+    assert not Path("momlint-baseline.json").exists()
+    Path(path).write_text("<<<<<<< ours\n" + Path(path).read_text())
+    assert run("baseline", "write").code == 0
+    assert codes(run) == set()
+
+
+@pytest.mark.parametrize("path", ["../known.json", "notes.txt", "x.mom.yaml"])
+def test_a_configured_baseline_overwrites_no_other_file(run: Run, folder: Path, path: str) -> None:
+    Path("inner").mkdir()
+    files = {"x.mom.yaml": BROKEN, "notes.txt": "notes\n", "momlint.toml": f'baseline = "{path}"\n'}
+    for name, text in files.items():
+        Path("inner", name).write_text(text)
+    ran = run("baseline", "write", "inner")
+    assert (ran.code, "inner/momlint.toml: baseline" in ran.err) == (2, True)
+    assert {name: Path("inner", name).read_text() for name in files} == files
+    assert not Path("known.json").exists()
+
+
 @pytest.mark.parametrize(
     ("text", "said"),
     [

@@ -294,8 +294,14 @@ def write(
     arguments: Arguments,
     paths: FilePaths = None,
     output: Annotated[
-        str, typer.Option("--output", "-o", metavar="FILE", help="The baseline file to write.")
-    ] = "momlint-baseline.json",
+        str | None,
+        typer.Option(
+            "--output",
+            "-o",
+            metavar="FILE",
+            help="The file to write. Defaults to the configured `baseline`, or else to momlint-baseline.json.",
+        ),
+    ] = None,
 ) -> None:
     """Record the current findings in a baseline file.
 
