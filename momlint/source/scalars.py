@@ -78,14 +78,3 @@ def fits(value: ScalarValue, tag: str) -> bool:
             return isinstance(value, (int, float)) and not isinstance(value, bool)
         case _:
             return True
-
-
-class Quoted(str):
-    """A quoted string that looks like a number: ``cost: "3"`` is a string, but ``cost: 3`` is a number."""
-
-    __slots__ = ()
-
-
-def quoted(text: str) -> str:
-    """Return the text of a quoted scalar, marked as `Quoted` if it could pass for a number."""
-    return Quoted(text) if text and text[0] in "+-.0123456789" else text

@@ -9,7 +9,6 @@ from typing import Any
 from momlint.model.network.locations import TOP, At
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.nodes import GeneratedMapping
-from momlint.source.scalars import quoted
 
 
 class PositionedValue:
@@ -36,14 +35,14 @@ def _plain(value: Any) -> object:
     if type(value) is PositionedValue:
         value = value.value
     if isinstance(value, dict):
-        return {key: quoted(item) if type(item) is str else _plain(item) for key, item in value.items()}
+        return {key: item if type(item) is str else _plain(item) for key, item in value.items()}
     if isinstance(value, (list, tuple)):
         return [*map(_plain, value)]
     if isinstance(value, int):
         return str(value).lower()
     if isinstance(value, Mapping):
         return _plain({**value})
-    return None if value is None else quoted(str(value))
+    return None if value is None else str(value)
 
 
 def text_node(text: str, at: At) -> ScalarNode:

@@ -22,10 +22,10 @@ class WrittenMember(NamedTuple):
 
     @property
     def roles(self) -> Sequence[str]:
-        """Return its roles. One cell of a sheet can hold both, with a comma as in Kafka's ``process.roles``."""
+        """Return its roles in lower case. One value can hold both, with a comma as in Kafka's ``process.roles``."""
         if self.entry.roles is None:
             return MEMBER_ROLES
-        return ",".join(self.entry.roles).replace(",", " ").split()
+        return ",".join(self.entry.roles).replace(",", " ").lower().split()
 
 
 def sites_of(members: Sequence[WrittenMember]) -> tuple[str, ...]:

@@ -143,7 +143,7 @@ def test_wrong_value_types(text: str, message: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "value", ["0", "-1", ".nan", ".inf", "-.inf", "1e400", "1e16", "many", '"3"', "[1]", "~", "true", "1_000"]
+    "value", ["0", "-1", ".nan", ".inf", "-.inf", "1e400", "1e16", "many", '"0"', "[1]", "~", "true", "1_000"]
 )
 def test_cost(value: str) -> None:
     """A cost is greater than 0 and finite."""

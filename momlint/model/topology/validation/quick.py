@@ -10,7 +10,6 @@ from collections.abc import Container
 from typing import Any, Final
 
 from momlint.source import MappingNode, Node, ScalarNode, SequenceNode
-from momlint.source.scalars import quoted
 
 
 class NullKey:
@@ -62,10 +61,7 @@ def _scalar(node: ScalarNode) -> str | None:
     text = node.text
     if node.style == "":
         return None if text in NULL_TEXTS else text
-    value = node.value
-    if isinstance(value, str):
-        return quoted(text)
-    return None if value is None else text
+    return None if node.value is None else text
 
 
 def shape(node: Node) -> str:
