@@ -1,15 +1,18 @@
 """The reference for bridged topologies: says which requirements a file breaks.
 
 It reads the long form, in which brokers are a mapping, each link has an ``id``, and no selector occurs. It imports
-nothing from momlint. `bridged_topics` defines filters, and `bridged_flow` defines what links do with a message.
+nothing from momlint. `bridged_topics` defines filters, `bridged_flow` defines what links do with a message, and
+`bridged_outages` defines ``durable``.
 """
 
+import copy as copying
 from collections import defaultdict
 from functools import cached_property, partial
 from itertools import combinations, product
 from typing import NamedTuple
 
 from tests.reference.bridged_flow import MAX_GROWTH, connection_of, ends_of, exact, first_up, networks_of
+from tests.reference.bridged_outages import empty_standbys, losses_in_outages
 from tests.reference.bridged_rules import is_measured, outside_brokers, selected_keys
 from tests.reference.bridged_specs import Specification
 from tests.reference.bridged_topics import (
@@ -25,7 +28,7 @@ ROLES = "publishers", "subscribers"
 SHORT_FORMS = {"none": {}, "single-link": {"links": 1}, "single-broker": {"brokers": 1}}
 #: The kinds of fault that are warnings. All kinds withhold the proof.
 WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut", "standby-leak", "standby-escape"})
-WARNINGS |= {"fragile-specification", "undeclared-loop"}
+WARNINGS |= {"fragile-specification", "undeclared-loop", "unknown-durability"}
 
 
 class Fault(NamedTuple):
@@ -39,6 +42,9 @@ class Fault(NamedTuple):
     | core-cut | The same for an unprotected end that still reaches a protected broker that relays |
     | stranded | A broker fails together with all its failover targets |
     | loop, duplicate, leak, budget | A copy circles, arrives twice, reaches a forbidden broker or arrives late |
+    | not-durable | A ``durable`` route loses a message in the outage of one connection |
+    | unknown-durability | It does so unless a link of unknown durability keeps the message |
+    | empty-standby | The subscribers of such a route fail over to a broker that lacks its earlier messages |
     | standby-leak | A copy reaches a forbidden broker if one connection moves, although no checked failure moves it |
     | escape, standby-escape | The same two for a broker that ``stays-within`` does not allow, or a client there |
     | detour | A copy that a subscriber may keep exceeds ``hops-within`` |
@@ -76,6 +82,9 @@ class Requirement(NamedTuple):
     #: The topic must arrive as it was published. Otherwise, any name that the subscriber matches will do.
     keeps_name: bool = False
     loss: str = "loss"
+
+    def fault(self, kind, failed, broker):
+        return Fault(kind, self.subscriber.key, failed, self.publisher.home, self.topic, broker)
 
 
 def faults_of(document):
@@ -216,6 +225,7 @@ class Reference:
         other = self.entry_of(subscriber)
         # A route that the entry has itself counts only there, unless the other entry asks for more or has no route.
         asks_for_more = "publishers" not in other or "max_hops" in other or "max_latency_ms" in other
+        asks_for_more |= other.get("durable", False)
         # Fewer failures can ask for more too, because `unprotected` then excuses fewer colours.
         asks_for_more |= other.get("tolerate") != entry.get("tolerate")
         return "arrives_as" not in entry and (asks_for_more or subscriber.home not in entry.get("subscribers", ()))
@@ -499,10 +509,22 @@ class Reference:
         for placed, failed in product(places, failures):
             if failed or placed:
                 yield from Scenario(self, failed, placed=placed).faults()
+        yield from self._outage_faults(failures)
         yield from self._interruptions(frozenset().union(*failures)) if "survives" in self.rules else ()
         for placed in self._single_moves(places) if self.prohibitions or self.confined else ():
             for fault in Scenario(self, frozenset(), placed=placed).leaks():
                 yield fault._replace(kind=f"standby-{fault.kind}")
+
+    def _outage_faults(self, failures):
+        """Yield the faults of the ``durable`` routes. The `failures` may have left links at their standbys."""
+        routes = [route for route in self.requirements if self.entry_of(route.subscriber).get("durable")]
+        routes = [route for route in routes if route.loss == "loss"]
+        for placed in self.places if routes else ():
+            normal = Scenario(self, frozenset(), placed=placed)
+            for kind, route, connection in losses_in_outages(normal, routes):
+                yield route.fault(kind, (connection,), route.subscriber.home)
+            for route, target in empty_standbys(normal, routes, [Scenario(self, failed) for failed in failures]):
+                yield route.fault("empty-standby", (route.subscriber.home,), target)
 
     def _places_after_repairs(self, failing):
         """Return each way in which repaired failures may have left links at their standbys. The first leaves none."""
@@ -547,9 +569,7 @@ class Scenario:
         self.reference, self.failed = reference, failed
         self.brokers = reference.document["brokers"]
         self._servers = {
-            (name, role): first_up([name, *self._targets(name, role)], failed)
-            for name in self.brokers
-            for role in ROLES
+            (name, role): first_up([name, *self.targets(name, role)], failed) for name in self.brokers for role in ROLES
         }
         served = [client for client in reference.subscribers if self.server(client, "subscribers")]
         self.subscriptions = [(self.server(client, "subscribers"), self.filter_of(client)) for client in served]
@@ -569,7 +589,20 @@ class Scenario:
         demand = self.subscriptions + [(name, anything) for name in sorted(self._undeclared)]
         self.network = reference.network_of(failed, demand if reference.subscribers else None, placed)
 
-    def _targets(self, broker, role):
+    def with_network(self, network):
+        """Return the same clients on other links."""
+        scenario = copying.copy(self)
+        scenario.network = network
+        return scenario
+
+    def with_subscriber(self, subscriber):
+        """Return the scenario with one more subscription, which creates demand."""
+        if self.network.subscriptions is None:
+            return self
+        demand = [*self.network.subscriptions, (subscriber.home, self.filter_of(subscriber))]
+        return self.with_network(self.reference.network_of(self.failed, demand, self.network.placed))
+
+    def targets(self, broker, role):
         targets = self.reference.failures.get("takeover", {}).get(broker, [])
         return as_list(targets[role] if isinstance(targets, dict) else targets)
 
@@ -665,7 +698,7 @@ class Scenario:
                 yield self._fault("stranded", None, client, "", client.home)
 
     def _is_stranded(self, client):
-        return any(self._targets(client.home, role) and not self._servers[client.home, role] for role in ROLES)
+        return any(self.targets(client.home, role) and not self._servers[client.home, role] for role in ROLES)
 
     def _needs(self, client):
         """Return whether this failure binds the entry of a client, or one that requires its messages."""
@@ -677,7 +710,7 @@ class Scenario:
         for route in routes:
             is_served = self.server(route.publisher, "publishers") and self.server(route.subscriber, "subscribers")
             is_stranded = self._is_stranded(route.publisher) or self._is_stranded(route.subscriber)
-            if is_stranded or (is_served and not self._delivers(route)):
+            if is_stranded or (is_served and not self.delivers(route)):
                 yield self._fault("interruption", None, route.publisher, route.topic, route.subscriber.home)
 
     def leaks(self):
@@ -721,10 +754,10 @@ class Scenario:
             messages = [(publisher, topic) for publisher in publishers for topic in reference.messages[publisher]]
             # One message must arrive under every pick and order. A forbidden one does not count.
             messages = [message for message in messages if not reference.is_forbidden(*message, subscriber.home)]
-            if not any(self._delivers(Requirement(publisher, subscriber, topic)) for publisher, topic in messages):
+            if not any(self.delivers(Requirement(publisher, subscriber, topic)) for publisher, topic in messages):
                 yield Fault("loss", subscriber.key, broker=subscriber.home)
 
-    def _delivers(self, requirement):
+    def delivers(self, requirement):
         runs = self.runs(requirement.publisher, requirement.topic)
         return all(self._received(requirement, run) for run in runs if not run.deprives)
 
@@ -739,7 +772,7 @@ class Scenario:
         if self.failed and destination not in self.network.reachable(source):
             yield from self._cut(requirement, source, destination)
             return
-        if not self._delivers(requirement):
+        if not self.delivers(requirement):
             yield requirement.loss
         if self._exceeds_budget(requirement):
             yield "budget"

@@ -27,8 +27,10 @@ KINDS = {
     ("MOM803", "warning"): {"partial-loss"},
     ("MOM804", "warning"): {"duplicate"},
     ("MOM807", "error"): {"loop"},
+    ("MOM816", "note"): {"unknown-durability"},
     ("MOM819", "error"): {"leak"},
     ("MOM819", "warning"): {"standby-leak"},
+    ("MOM820", "error"): {"not-durable", "empty-standby"},
     ("ACME1", "error"): {"escape"},
     ("ACME1", "warning"): {"standby-escape"},
     ("ACME2", "error"): {"detour"},
@@ -47,10 +49,12 @@ HIDDEN_BY = {
     "detour": {"loss", "cut"},
     "core-cut": {"loss", "cut", "stranded"},
     "duplicate": {"loop"},
+    "empty-standby": {"loss"},
     "partial-loss": {"loss"},
     "standby-leak": {"leak"},
     "standby-escape": {"escape"},
     "undeclared-loop": {"loop"},
+    "unknown-durability": {"not-durable"},
 }
 
 
@@ -106,6 +110,8 @@ def advice_of(report):
 def kinds_of(finding):
     if finding.reason == "undeclared-loop" and "standby" not in finding.data:
         return {"undeclared-loop"}
+    if finding.code == "MOM816" and finding.reason != "durability-unknown":
+        return set()
     return KINDS.get((finding.code, finding.severity.value), set())
 
 

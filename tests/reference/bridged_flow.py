@@ -129,7 +129,7 @@ class Network:
     """
 
     def __init__(self, document, failed=frozenset(), subscriptions=None, placed=None):
-        self._placed = placed or {}
+        self.placed = placed or {}
         self.brokers, self.links = document["brokers"], document["links"]
         self.routing = document["routing"]
         self.syntax = self.routing.get("syntax", "mqtt")
@@ -145,7 +145,7 @@ class Network:
                 self._add_link(number, link, failed)
         arcs = [arc for arcs in self.leaving.values() for arc in arcs]
         self._deduplicating = {arc.receiver for arc in arcs if arc.link.get("deduplicated")}
-        self._combinations = {broker: [*_combinations(self.leaving[broker])] for broker in self.brokers}
+        self._combinations = {broker: [*combinations_of(self.leaving[broker])] for broker in self.brokers}
         self._runs, self._repeats, self._names = {}, {}, {}
 
     def _add_link(self, number, link, failed):
@@ -162,7 +162,7 @@ class Network:
                 self.leaving[sender].append(arc)
 
     def _addresses(self, link, end):
-        return [self._placed.get((link["id"], end), end), end, *link.get("alternatives", {}).get(end, ())]
+        return [self.placed.get((link["id"], end), end), end, *link.get("alternatives", {}).get(end, ())]
 
     def relays(self, broker):
         return self.brokers[broker].get("transit", True)
@@ -410,7 +410,7 @@ def _is_unguarded(link):
     return link.get("unguarded") or link.get("forgets") or link.get("kind") == "shovel"
 
 
-def _group_of(arc):
+def group_of(arc):
     """Return a value that the links share which compete for a message."""
     # The federation links of one exchange consume one queue at the upstream, which is named after the downstream.
     if arc.link.get("kind") == "federation":
@@ -418,11 +418,11 @@ def _group_of(arc):
     return arc.link["choice"]["group"] if "choice" in arc.link else arc.number
 
 
-def _combinations(arcs):
+def combinations_of(arcs):
     """Yield the links that a broker uses under each combination of picks, and whether one of the picks deprives."""
     groups = defaultdict(list)
     for arc in arcs:
-        groups[_group_of(arc)].append(arc)
+        groups[group_of(arc)].append(arc)
     for picks in product(*map(_alternatives, groups.values())):
         picked = sorted((arc for alternative, _ in picks for arc in alternative), key=lambda arc: arc.number)
         yield picked, any(deprives for _, deprives in picks)

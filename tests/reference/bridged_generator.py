@@ -356,7 +356,10 @@ PROMISE_EDITS = [(_specification, 0.25), (_stays_within, 0.2), (_hops_within, 0.
 
 
 def after_edit(document, rng, edit, *, sound):
-    """Return a copy after an edit, if the edit can make it `sound` or faulty as asked. Otherwise return None."""
+    """Return a copy after an edit, if the edit can make it `sound` or faulty as asked. Otherwise return None.
+
+    If `sound` is None, either will do.
+    """
     for _ in range(TRIES if sound else 2):
         edited = copy.deepcopy(document)
         try:
@@ -366,7 +369,7 @@ def after_edit(document, rng, edit, *, sound):
             is_sound = next(faults, None) is None if sound else not [*faults]
         except TooLarge:
             continue
-        if is_sound == sound:
+        if sound in (is_sound, None):
             return edited
     return None
 

@@ -16,8 +16,9 @@ from momlint.base.errors import UsageError
 from tests.reference.bridged import faults_of
 from tests.reference.bridged_comparison import check, disagreements, is_undecided, text_of
 from tests.reference.bridged_flow import TooLarge
-from tests.reference.bridged_generator import combined, features_of, generate, is_reduced
+from tests.reference.bridged_generator import combined, features_of, is_reduced
 from tests.reference.bridged_levels import with_levels
+from tests.reference.bridged_mixed import generate
 from tests.reference.confirmations import confirmation_of
 from tests.reference.shrinking import shrunk
 

@@ -133,6 +133,9 @@ class ClusterReference(Reference):
                     yield Fault(kind, entry, tuple(sorted(outage.down)), route.publisher.home, route.topic, broker)
         yield from (fault for fault in super().faults() if fault.kind != "stranded")
 
+    def _outage_faults(self, failures):
+        return ()  # `_durability_violations` judges the products of these designs.
+
     def _violations(self, route, outage):
         """Yield the kind and the broker of each fault that a route has in an outage."""
         scenario = self._scenario(self.lost_in(outage.down))
@@ -180,7 +183,7 @@ class ClusterReference(Reference):
 
     def _depends_on(self, route, scenario, elements):
         """Return whether a route delivers, but only through some of these clusters or links."""
-        return scenario._delivers(route) and not self._scenario(scenario.failed | elements)._delivers(route)
+        return scenario.delivers(route) and not self._scenario(scenario.failed | elements).delivers(route)
 
     def _durability_violations(self, route, scenario, ends):
         entry = self.entry_of(route.subscriber)
@@ -197,7 +200,7 @@ class ClusterReference(Reference):
         needs_copy = self.product == "kafka" or home in self.clusters or has_all_clients
         if needs_copy and target not in (home, None):
             to_standby = route._replace(subscriber=route.subscriber._replace(home=target))
-            if not self._scenario(without_backlog)._delivers(to_standby):
+            if not self._scenario(without_backlog).delivers(to_standby):
                 yield "empty-standby", target
 
 

@@ -24,6 +24,7 @@ TREE = {
     "topics": {"line/#": {"publishers": ["plant"], "subscribers": ["cloud"]}},
 }
 ENTRY = TREE["topics"]["line/#"]
+DURABLE = {"line/#": ENTRY | {"durable": True}}
 UPLINK, ONWARD = TREE["links"]
 #: For each kind of fault, the sections that give `TREE` that fault and no other.
 FAULTY_SECTIONS = {
@@ -69,6 +70,13 @@ FAULTY_SECTIONS = {
     "budget": {"topics": {"line/#": ENTRY | {"max_hops": 1}}},
     "cut": {"failures": {"tolerate": {"links": 1}}},
     "core-cut": {"failures": {"tolerate": {"links": 1}, "unprotected": ["plant"]}},
+    "not-durable": {"links": [UPLINK | {"durable": True}, ONWARD | {"durable": False}], "topics": DURABLE},
+    "unknown-durability": {"links": [UPLINK | {"durable": True}, ONWARD], "topics": DURABLE},
+    "empty-standby": {
+        "links": [{"id": "down", "from": "hub", "to": "plant"}],
+        "topics": {"line/#": DURABLE["line/#"] | {"subscribers": ["plant"]}},
+        "failures": {"colours": {"red": ["plant"]}, "takeover": {"plant": ["hub"]}},
+    },
     "stranded": {"failures": {"colours": {"red": ["plant", "hub"]}, "takeover": {"plant": ["hub"]}}},
 }
 
@@ -76,6 +84,7 @@ FAULTY_SECTIONS = {
 def test_the_reference_imports_nothing_of_momlint():
     modules = ["bridged", "bridged_flow", "bridged_topics", "bridged_rules", "bridged_specs"]
     modules += ["bridged_copies", "bridged_networks", "bridged_generator", "bridged_levels"]
+    modules += ["bridged_outages", "bridged_mixed"]
     modules += ["clusters", "cluster_stores", "cluster_networks", "cluster_generator"]
     for module in modules:
         nodes = [*ast.walk(ast.parse(Path(__file__).with_name(f"{module}.py").read_text(encoding="utf-8")))]

@@ -21,6 +21,8 @@ class ChoiceCause(NamedTuple):
     is_address: bool = False
     #: The key of a link that creates the choice, in place of a `location`.
     place: Place | None = None
+    #: Whether a fallback gets every message while the ordinary links are down. A dead-letter route does not.
+    takes_over: bool = False
 
     def place_in(self, entry: Place) -> Place:
         """Return the place of the cause. `entry` is the entry of the topology that a setting belongs to."""
@@ -42,6 +44,11 @@ class Choice(NamedTuple):
     fallback: bool = False
     #: One cause for the link, or one for each of its filters. A link in a topology file has none.
     causes: tuple[ChoiceCause, ...] = ()
+
+    @property
+    def takes_over(self) -> bool:
+        """Return whether a fallback gets every message while the ordinary links are down. A written one does."""
+        return not self.causes or any(cause.takes_over for cause in self.causes)
 
     def excludes(self, other: Choice | None) -> bool:
         """Return whether two links from one broker never forward the same copy. Both alternatives must be named."""

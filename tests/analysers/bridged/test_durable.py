@@ -174,3 +174,60 @@ topics:
     states = {entry.topic: entry.state for entry in verdict.requirements}
     assert states == {"sales": "depends-on-gap", "prices": "holds"}
     assert [entry.name for entry in verdict.properties if entry.state != "holds"] == ["durability"]
+
+
+def shop_to_hq(routing: str, *links: str) -> momlint.Report:
+    lines = ["momlint: 1", f"routing: {{protocol: relay, {routing}}}", "brokers: [shop, hq, depot, office]", "links:"]
+    lines += [f"  - {{{link}}}" for link in links]
+    lines += ["topics:", "  orders: {publishers: [shop], subscribers: [hq], durable: true}"]
+    return momlint.check_text("\n".join(lines), ignore=["MOM2", "MOM805"])
+
+
+def outage_faults(report: momlint.Report) -> list[str]:
+    assert report.proof.questions == report.proof.decided_twice
+    return [finding.data["link"] for finding in report.findings if finding.code in ("MOM820", "MOM902")]
+
+
+DIRECT = "id: direct, from: shop, to: hq, durable: true, choice: {group: out}"
+FALLBACK = "id: spare, from: shop, to: depot, durable: false, choice: {group: out, fallback: true}"
+
+
+def test_a_fallback_takes_the_messages_of_a_noticed_outage() -> None:
+    report = shop_to_hq("syntax: mqtt", DIRECT, FALLBACK)
+    assert outage_faults(report) == ["direct"]
+    assert "the link `spare` then takes it" in report.findings[0].message
+
+
+@pytest.mark.parametrize(
+    "further",
+    [
+        pytest.param("from: depot, to: hq, durable: false", id="the fallback leads on"),
+        pytest.param(
+            "id: second, from: shop, to: hq, durable: true, choice: {group: out}", id="an ordinary link is up"
+        ),
+    ],
+)
+def test_a_fallback_need_not_lose_a_durable_message(further: str) -> None:
+    report = shop_to_hq("syntax: mqtt", DIRECT, FALLBACK, further)
+    assert outage_faults(report) == []
+    assert report.verdict.status == "proved"
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "faults"), [(False, False, ["fibre"]), (False, True, ["fibre"]), (True, False, [])]
+)
+def test_once_gives_a_message_to_the_first_link_until_the_outage_is_noticed(
+    first: bool, second: bool, faults: list[str]
+) -> None:
+    links = f"id: fibre, from: shop, to: hq, durable: {first}", f"id: radio, from: shop, to: hq, durable: {second}"
+    assert outage_faults(shop_to_hq("guard: {once: true}", *links)) == faults
+
+
+def test_the_next_link_of_once_must_deliver_too() -> None:
+    report = shop_to_hq(
+        "guard: {once: true, hops: 1}",
+        "id: fibre, from: shop, to: depot, durable: true, unguarded: true",
+        "id: radio, from: shop, to: depot, durable: true",
+        "from: depot, to: hq, durable: true",
+    )
+    assert outage_faults(report) == ["fibre"]

@@ -291,10 +291,10 @@ class CrossCheck:
                 raise GaveUp(phrase("search-too-large"))
             outages = [*claims]
             plain = [outage.claim for outage in outages]
-            flow, first_hop, crossed, numbered = _unroll_claims(relay, found, plain, spare=True)
+            flow, first_hop, crossed, numbered = _unroll_claims(relay, found, plain)
             if relay.has_choices:
                 flow = flow.with_choices(relay, first_hop, crossed)
-            hops = tuple((link(hop.step), tuple(map(link, hop.rivals))) for hop in crossed)
+            hops = tuple(link(hop.step) for hop in crossed)
             stated = tuple(
                 (*nodes, None if outage.connection is None else number(outage.connection), outage.certainly)
                 for outage, nodes in zip(outages, numbered, strict=True)
@@ -514,12 +514,12 @@ def _fingerprint(relay: Relay, topic_class: TopicClass, starts: Iterable[Place],
 
 
 def _unroll_claims(
-    relay: Relay, topic_class: TopicClass, claims: Sequence[ArrivalClaim], *, spare: bool = False
+    relay: Relay, topic_class: TopicClass, claims: Sequence[ArrivalClaim]
 ) -> tuple[HopGraph, int, list[UnrolledHop], list[tuple[Nodes, tuple[Nodes, ...]]]]:
     """Return the flow from the origins of some claims, the node of its first hop, its hops, and the claims as nodes."""
     origins = dict.fromkeys(origin for claim in claims for origin in claim.origins)
     starts = {(origin, _UNCHANGED): node for node, origin in enumerate(origins)}
-    flow, places, _, hops = unroll_hops(relay, topic_class, [*starts], spare=spare)
+    flow, places, _, hops = unroll_hops(relay, topic_class, [*starts])
     nodes = dict(zip(places, flow.places, strict=True))
     nodes.update({place: (node, *nodes.get(place, ())) for place, node in starts.items()})
     numbered = [

@@ -59,7 +59,7 @@ class OutageQuery(NamedTuple):
 
     sources: tuple[Nodes, ...]
     first_hop: int
-    hops: tuple[tuple[OutageLink, tuple[OutageLink, ...]], ...]
+    hops: tuple[OutageLink, ...]
     connections: int
     claims: tuple[tuple[Nodes, tuple[Nodes, ...], int | None, bool], ...]
     decisions: Decisions

@@ -5,8 +5,9 @@ Only the connections on one delivering path can lose it, so the search tries onl
 result for the outage of every connection.
 
 If a broker chooses between links at run time, each alternative needs such a path. It may still choose a link that is
-down, because the link may have taken the message just before. A link that picks among several addresses is
-checked at each of them.
+down, because it may not have noticed the outage yet. The same holds for the first link under ``once``. If the broker
+uses other links once it has noticed, a second search follows those (see `rerouting`). A link that picks among several
+addresses is checked at each of them.
 
 A step's durability is ``kept``, ``lost`` or ``unknown``. A link that lowers a message to QoS 0 also makes later links
 lose it, if they keep only messages with a higher QoS.
@@ -16,7 +17,6 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
 from itertools import chain
 from typing import NamedTuple, TypeAlias
 
@@ -33,9 +33,11 @@ from momlint.analysers.bridged.search.classes import Passed, TopicClass
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
 from momlint.analysers.bridged.search.graph import MAX_STATES, Copy, Guards, sends
 from momlint.analysers.bridged.search.orders import Orders
+from momlint.analysers.bridged.search.races import meets_race
 from momlint.analysers.bridged.search.states import Path, Spot
 from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossCheck, OutageClaim
 from momlint.analysers.bridged.storage.backlogs import backlog_of, moving_failover, standbys_of, with_standby
+from momlint.analysers.bridged.storage.rerouting import Rerouting
 from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
@@ -68,6 +70,19 @@ class Hazard(NamedTuple):
     connections: Sequence[Hashable]
     #: For each arc and filter, whether its messages survive that event.
     durability: Sequence[Sequence[Durability]]
+    #: Whether the event lasts, so that brokers notice it and may use other links.
+    is_noticed: bool = False
+
+
+class _Weakness(NamedTuple):
+    """A step of a path whose outage may lose a message. `cause` is the step to change."""
+
+    path: Path
+    step: Passed
+    cause: Passed
+    durability: Durability
+    #: Whether the loss would occur after the brokers have noticed the outage.
+    after_notice: bool = False
 
 
 class Risks(NamedTuple):
@@ -96,8 +111,9 @@ def check_durability(
     ends = EndNodes(relay, durable)
     client_arcs = ends.relay.arcs[len(relay.arcs) :]
     of_clients = ([end.link.durability] * len(arc.entries) for end, arc in zip(ends.nodes, client_arcs, strict=True))
-    outages = Hazard(
-        [*outages.connections, *(arc.connection for arc in client_arcs)], [*outages.durability, *of_clients]
+    outages = outages._replace(
+        connections=[*outages.connections, *(arc.connection for arc in client_arcs)],
+        durability=[*outages.durability, *of_clients],
     )
     risks = find_risks(ends.relay, [*map(ends.lowered, durable)], outages, cross_check, other_picks(relay, durable))
     for (key, state), link in risks.links.items():
@@ -142,7 +158,7 @@ def outages_of(relay: Relay, configured: Mapping[str, LinkDurability], followed:
             filters = tuple(with_standby(relay.topology.links[arc.link], stated) for stated in filters)
         connections.append(connection)
         durability.append(filters)
-    return Hazard(connections, durability)
+    return Hazard(connections, durability, is_noticed=True)
 
 
 def find_risks(
@@ -173,7 +189,7 @@ def find_risks(
 
 def _checked(relay: Relay, requirements: Sequence[Requirement], hazard: Hazard, cross_check: CrossCheck) -> _Check:
     follower = Follower(with_demand(relay, requirements_of(relay)), requirements)
-    check = _Check(follower.relay, hazard)
+    check = _Check(follower.relay, hazard, cross_check)
     for requirement in requirements:
         for followed in follower.follow(requirement):
             claims = check.add(requirement, followed)
@@ -185,13 +201,17 @@ def _checked(relay: Relay, requirements: Sequence[Requirement], hazard: Hazard, 
 class _Check:
     """Finds the risks of one hazard. Its attributes become the fields of `Risks`."""
 
-    def __init__(self, relay: Relay, hazard: Hazard) -> None:
+    def __init__(self, relay: Relay, hazard: Hazard, cross_check: CrossCheck) -> None:
         self.risks: dict[Hashable, Risk] = {}
         self.at_risk: dict[tuple[str, str], str] = {}
         self.avoided: set[Hashable] = set()
         self._counts: Counter[str] = Counter()
         self._relay = relay
-        self._connections, self._durability = hazard
+        self._connections = hazard.connections
+        self._durability = hazard.durability
+        self.cross_check = cross_check
+        self.rerouting = Rerouting(relay, hazard.connections)
+        self._substitutes = self.rerouting.substitutes if hazard.is_noticed else {}
 
     def _of(self, step: Passed) -> Durability:
         return of_filter(self._durability[step.arc], step.entry)
@@ -205,7 +225,7 @@ class _Check:
         relay, arrivals = self._relay, followed.arrivals
         guarantees = Guarantees(relay, arrivals, followed.accepted) if meets_fork(relay, topic_class) else None
         origins = possible_origins(followed) if guarantees is None else guarantees.origins()
-        if all(self._of(step).state == "kept" for steps in topic_class.steps.values() for step in steps):
+        if all(self._is_safe(step) for steps in topic_class.steps.values() for step in steps):
             return safe_routes(followed, origins, exposed)
         for source in arrivals.senders:
             nearest = arrivals.paths_from(source)
@@ -216,16 +236,18 @@ class _Check:
                 if not origins.get(number, 0) >> source & 1:
                     continue
                 paths = guarantees.paths(source, number, self._lowers) if guarantees else [nearest.to_nearest(spots)]
-                for path, step, cause, stated in chain.from_iterable(map(self._weak_steps, paths)):
+                for path, step, cause, stated, after_notice in chain.from_iterable(map(self._weak_steps, paths)):
                     is_settled = (key, stated.state) in self.at_risk and self._is_settled(cause, stated)
-                    if not is_settled and outages.delivers(step, spots, certainly=True):
+                    if not is_settled and outages.delivers(step, spots, certainly=True, after_notice=after_notice):
                         self.avoided.add(self.connection(step))
                         continue
                     exposed[number] |= 1 << source
                     if is_settled:
                         continue
                     # The loss is in doubt if another path of unknown durability may deliver the message.
-                    is_doubtful = stated.state == "lost" and outages.delivers(step, spots, certainly=False)
+                    is_doubtful = stated.state == "lost" and outages.delivers(
+                        step, spots, certainly=False, after_notice=after_notice
+                    )
                     durability = Durability("unknown", phrase("other-path-unknown")) if is_doubtful else stated
                     self._record(key, step, durability)
                     if self._counts["lost"] >= MAX_FINDINGS or self._is_settled(cause, durability):
@@ -235,6 +257,8 @@ class _Check:
                     risk = Risk(requirement, subscriber, topic, nodes, step, cause, durability)
                     self.risks[_setting(cause, durability)] = risk
                     self._counts[durability.state] += 1
+                    if after_notice:
+                        continue  # The solver has confirmed that search already.
                     lost, connection = ArrivalClaim((source,), (spots,), arrives=False), self.connection(step)
                     claims.append(OutageClaim(lost, connection))
                     if stated.state == "lost":
@@ -253,10 +277,14 @@ class _Check:
             return
         steps = (step for outgoing in topic_class.steps.values() for step in outgoing)
         for connection in dict.fromkeys(map(self.connection, steps)):
-            states = self.follow(topic_class, source, connection, certainly=True)
+            states = self.follow(self._relay, topic_class, source, connection, certainly=True)
             orders = Orders(self._relay, graph_of(states), [copy.spot for copy, _ in states])
             if any(orders.missing(spots) is not None for spots in targets):
                 raise TooLarge
+
+    def _is_safe(self, step: Passed) -> bool:
+        """Return whether a message that would take a step always waits for it in an outage."""
+        return self._of(step).state == "kept" and self.connection(step) not in self._substitutes
 
     def _lowers(self, path: Path) -> bool:
         """Return whether a path may lower a message to QoS 0."""
@@ -270,40 +298,53 @@ class _Check:
         """Return whether a risk needs no finding, because its setting has one or the limit is reached."""
         return _setting(cause, durability) in self.risks or self._counts[durability.state] >= MAX_FINDINGS
 
-    def _weak_steps(self, path: Path) -> Iterator[tuple[Path, Passed, Passed, Durability]]:
-        """Yield a path with each step that may not keep its message, the step that causes this and the reason."""
+    def _weak_steps(self, path: Path) -> Iterator[_Weakness]:
+        """Yield each step of a path that may not keep its message, or may pass it to another link."""
         lowering: Passed | None = None
         for step in path:
             durability = self._of(step)
             if durability.state != "kept":
-                yield path, step, step, durability
+                yield _Weakness(path, step, step, durability)
             elif lowering is not None and durability.needs_qos:
                 earlier = self._of(lowering)
                 if earlier.lowers_qos:
                     link = self._relay.topology.links[self._relay.arcs[lowering.arc].link]
                     earlier = earlier._replace(state="lost", reason=phrase("lowered-qos", link=link.id))
-                yield path, step, lowering, earlier
+                yield _Weakness(path, step, lowering, earlier)
+            for rerouted in self._rerouted_steps(step):
+                substitute = self._relay.arcs[self._substitutes[self.connection(rerouted)]]
+                link = self._relay.topology.links[substitute.link].id
+                advice = f"lead the link `{link}` to the subscriber too, or give the subscriber a link of its own"
+                taken = Durability("lost", phrase("goes-to-other-link", link=link), advice)
+                yield _Weakness(path, rerouted, rerouted, taken, after_notice=True)
             if durability.lowers_qos or durability.state == "unknown":
                 lowering = step
 
+    def _rerouted_steps(self, step: Passed) -> list[Passed]:
+        """Return the steps whose noticed outage may keep a message from taking `step`.
+
+        Besides the step itself, those are the links whose fallback would take precedence over it under ``once``.
+        """
+        steps = [step]
+        if step.unless:
+            leaving = self._relay.outs[self._relay.arcs[step.arc].tail]
+            steps += [Passed(arc, 0, step.topic) for arc in leaving if arc != step.arc]
+        return [other for other in steps if self.connection(other) in self._substitutes]
+
     def follow(
-        self, topic_class: TopicClass, source: int, connection: Hashable, *, certainly: bool
+        self, relay: Relay, topic_class: TopicClass, source: int, connection: Hashable, *, certainly: bool
     ) -> dict[_State, list[tuple[Passed, _State]]]:
         """Return the steps that a message takes if it is published while `connection` is down.
 
         With `certainly`, a link of unknown durability loses the message. Otherwise it keeps it.
         """
-        relay, view = self._relay, replace(topic_class, steps={})
         states = [(Copy.published_at(source), False)]
         steps: dict[_State, list[tuple[Passed, _State]]] = {states[0]: []}
         for copy, is_lowered in states:
-            view.steps[copy.spot] = tuple(
-                step
-                for step in topic_class.steps[copy.spot]
-                if self._connections[step.arc] != connection or _keeps(self._of(step), is_lowered, certainly)
-            )
-            for step, after in sends(relay, view, copy, Guards()):
+            for step, after in sends(relay, topic_class, copy, Guards()):
                 durability = self._of(step)
+                if self.connection(step) == connection and not _keeps(durability, is_lowered, certainly):
+                    continue
                 state = after, is_lowered or durability.lowers_qos or (certainly and durability.state == "unknown")
                 if after.spot in topic_class.deep:
                     continue
@@ -335,16 +376,36 @@ class _Outages:
         self._has_forks = has_forks
         self._reached: dict[tuple[Hashable, bool], set[Spot]] = {}
 
-    def delivers(self, step: Passed, spots: Collection[Spot], *, certainly: bool) -> bool:
+    def delivers(self, step: Passed, spots: Sequence[Spot], *, certainly: bool, after_notice: bool) -> bool:
         """Return whether a message that is published while the link of `step` is down reaches one of `spots`."""
-        key = self._check.connection(step), certainly
+        connection = self._check.connection(step)
+        if after_notice:
+            return self._delivers_after_notice(connection, spots, certainly=certainly)
         if self._has_forks:
-            steps = self._check.follow(self._found, self._source, key[0], certainly=certainly)
-            return bool(Certainty(self._relay, graph_of(steps), [copy.spot in spots for copy, _ in steps]).reached(0))
-        if key not in self._reached:
-            steps = self._check.follow(self._found, self._source, key[0], certainly=certainly)
-            self._reached[key] = {copy.spot for copy, _ in steps}
-        return not self._reached[key].isdisjoint(spots)
+            steps = self._check.follow(self._relay, self._found, self._source, connection, certainly=certainly)
+            return _is_certain(self._relay, steps, spots)
+        if (connection, certainly) not in self._reached:
+            steps = self._check.follow(self._relay, self._found, self._source, connection, certainly=certainly)
+            self._reached[connection, certainly] = {copy.spot for copy, _ in steps}
+        return not self._reached[connection, certainly].isdisjoint(spots)
+
+    def _delivers_after_notice(self, connection: Hashable, spots: Sequence[Spot], *, certainly: bool) -> bool:
+        """Search the rerouted topology, and let the solver confirm the answer. Raises `TooLarge` or `ReplayError`."""
+        relay, topic_class = self._check.rerouting.after_notice(self._found, self._source, connection)
+        steps = self._check.follow(relay, topic_class, self._source, connection, certainly=certainly)
+        arrives = _is_certain(relay, steps, spots)
+        if arrives and meets_race(relay, topic_class):
+            orders = Orders(relay, graph_of(steps), [copy.spot for copy, _ in steps])
+            if orders.missing(spots) is not None:
+                raise TooLarge
+        claim = OutageClaim(ArrivalClaim((self._source,), (spots,), arrives), connection, certainly)
+        self._check.cross_check.outages(relay, topic_class, [claim], self._check.link_of)
+        return arrives
+
+
+def _is_certain(relay: Relay, steps: Mapping[_State, list[tuple[Passed, _State]]], spots: Collection[Spot]) -> bool:
+    """Return whether the first of some states reaches one of `spots` under every choice."""
+    return bool(Certainty(relay, graph_of(steps), [copy.spot in spots for copy, _ in steps]).reached(0))
 
 
 def possible_origins(followed: Followed) -> dict[int, int]:

@@ -90,7 +90,7 @@ class Consumers:
         if not self._direct[pull.source, queue]:
             return choice
         reason = phrase("federation-gets-surplus", link=link, queue=queue)
-        return choice._replace(fallback=True, causes=(choice.causes[0]._replace(reason=reason),))
+        return choice._replace(fallback=True, causes=(choice.causes[0]._replace(reason=reason, takes_over=True),))
 
     def conditions(self, spot: VhostId) -> dict[str, DeadLetterCondition]:
         """Return the queues of a virtual host that may dead-letter a message, but need not."""
