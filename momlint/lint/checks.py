@@ -6,7 +6,7 @@ entry of the topology. `run_checks` turns both into findings, and adds up what t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -17,6 +17,7 @@ from momlint.analysers.registry import analysers_of
 from momlint.base.clock import listening
 from momlint.base.errors import InternalError, ReplayError
 from momlint.base.nouns import BROKER, Noun
+from momlint.base.phrasing import counted
 from momlint.findings import (
     Draft,
     Finding,
@@ -28,7 +29,7 @@ from momlint.findings import (
     Summary,
 )
 from momlint.findings.citations import citation
-from momlint.findings.verdict import Property
+from momlint.findings.verdict import Limit, Property
 from momlint.lint.errors import ReportedErrors
 from momlint.lint.options import Options
 from momlint.lint.precedence import CandidateFinding, settle
@@ -70,6 +71,7 @@ def run_checks(
         checked: list[frozenset[Property]] = []
         if loaded.topology is not None:
             add_proof(result.proof, _counted_nodes(loaded.topology))
+            result.proof.limits |= unselected_rows(loaded.origins.unselected_rows)
             topics = loaded.topology.topics
             result.matched_rules += [policy.code for policy in options.policies if policy.speaks_of(topics)]
             errors = ReportedErrors(loaded, options, result.suppressions)
@@ -106,6 +108,12 @@ def _leave_unchecked(proof: Proof, first_requirement: int, error: Finding) -> No
     latest = proof.requirements[first_requirement:]
     unchecked = (entry._replace(unchecked=citation(error), input_error=evidence) for entry in latest)
     proof.requirements = (*proof.requirements[:first_requirement], *unchecked)
+
+
+def unselected_rows(counts: Mapping[str, int]) -> frozenset[Limit]:
+    """Return the limit of a verdict for the rows that no ``where`` selects, from their number in each file."""
+    subjects = tuple(f"{counted(count, 'row')} of `{file}`" for file, count in counts.items() if count)
+    return frozenset([Limit("unselected-rows", subjects)] if subjects else [])
 
 
 def _counted_nodes(topology: Topology) -> Proof:

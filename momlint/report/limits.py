@@ -11,7 +11,8 @@ from momlint.report.link_coverage import omitted_links
 
 #: These words always begin a line.
 NOT_COVERED: Final = "Not covered:"
-#: A noun phrase for each limit, in the order of the verdict. ``{subjects}`` stands for `Limit.subjects`.
+#: A noun phrase for each limit, in the order of the verdict. ``{subjects}`` stands for `Limit.subjects`, and
+#: ``{phrases}`` does so without backticks.
 LIMITS: Final = {
     "messages-during-failover": "messages sent before the network has reacted to a failure (see `durable`)",
     "lost-broker": "messages that a lost broker had not yet forwarded, and consumers' positions",
@@ -35,13 +36,17 @@ LIMITS: Final = {
     "stores-of-subscriptions": "the stores that `subscriptions` need (use `topics`)",
     "other-replicas": "the other replicas that a link to {subjects} may reach",
     "built-in-topics": "the built-in filters of links, such as MirrorMaker's default exclusions, in the comparison",
+    "unselected-rows": "{phrases} that no `where` selects",
     "further-standbys": "loops at some standby addresses, outside the declared failures",
 }
 
 
 def described_limit(limit: Limit) -> str:
     """Return the noun phrase for one limit."""
-    return LIMITS[limit.name].format(subjects=listed(limit.subjects) if limit.subjects else "")
+    return LIMITS[limit.name].format(
+        subjects=listed(limit.subjects) if limit.subjects else "",
+        phrases=listed(limit.subjects, plain=True) if limit.subjects else "",
+    )
 
 
 def not_covered(verdict: Verdict, *, has_claims: bool) -> Iterator[str]:

@@ -232,8 +232,7 @@ class CsvTable(Table):
 
     def columns_named(self, name: str) -> list[int]:
         """Return the columns with exactly this name, or else those that differ only in case and punctuation."""
-        alike = [column for column, heading in enumerate(self.headings) if column_key(heading) == column_key(name)]
-        return super().columns_named(name) or alike
+        return super().columns_named(name) or self.columns_like(name)
 
     def as_scalar(self, cell: str) -> str | None:
         """Also read a decimal comma. ``1,234`` and ``1.234`` need the file's decimal mark."""

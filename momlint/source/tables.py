@@ -8,6 +8,7 @@ from itertools import chain
 from typing import TypeAlias
 
 from momlint.findings import Span
+from momlint.source.csv_text import column_key
 from momlint.source.nodes import MappingNode, Node
 
 #: A literal text, which may be empty, or a list of values and ranges.
@@ -20,10 +21,16 @@ class Table(ABC):
     file: str
     headings: Sequence[str]
     rows: Sequence[Sequence[Cell]]
+    #: The columns that were not read.
+    unused_headings: Sequence[str] = ()
 
     @abstractmethod
     def span(self, row: int, column: int | None = None) -> Span:
         """Return the location of a row, or of one of its cells."""
+
+    def locate(self, row: int, column: int | None = None) -> tuple[str, Span]:
+        """Return the file and the span of a row, or of one of its cells."""
+        return self.file, self.span(row, column)
 
     def header_span(self) -> Span:
         """Return the location that names the columns."""
@@ -32,6 +39,10 @@ class Table(ABC):
     def columns_named(self, name: str) -> list[int]:
         """Return the positions of the columns with a name."""
         return [column for column, heading in enumerate(self.headings) if heading == name]
+
+    def columns_like(self, name: str) -> list[int]:
+        """Return the positions of the columns that differ from a name only in case and punctuation."""
+        return [column for column, heading in enumerate(self.headings) if column_key(heading) == column_key(name)]
 
     def as_scalar(self, cell: str) -> str | None:
         """Return a number or boolean as YAML spells it, or None if it is ambiguous. Other text is unchanged."""

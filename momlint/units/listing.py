@@ -15,8 +15,8 @@ from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY, classify, is_closed_
 from momlint.source.utf8 import as_utf8
 from momlint.source.workspace import ReadTimeout, Workspace, attempt
 
-#: The ending of a file that ``for_each`` can read.
-_TABLE_NAME = re.compile(rb"\.(?:csv|tsv|txt)", re.IGNORECASE)
+#: The ending of a file or folder that ``for_each`` can read.
+_TABLE_NAME = re.compile(rb"\.(?:csv|tsv|txt|parquet)|for_each\W+[^\n,{}]*/", re.IGNORECASE)
 
 
 def units_of(

@@ -24,7 +24,12 @@ from momlint.model.topology.resolution.links import LinkFacts
 from momlint.model.topology.resolution.resolve import Resolver
 from momlint.model.topology.resolved import Topology
 from momlint.model.topology.rows import USED_BY_ENTRY
-from momlint.model.topology.short_forms.detecting import entries_with_tables, has_selectors, ranges_in_names
+from momlint.model.topology.short_forms.detecting import (
+    entries_with_tables,
+    has_selectors,
+    keys_without_table,
+    ranges_in_names,
+)
 from momlint.model.topology.short_forms.origins import Origins
 from momlint.model.topology.short_forms.products import expand_product
 from momlint.model.topology.short_forms.shapes import ShapeExpander
@@ -338,13 +343,14 @@ class Loader:
         for number, checked in enumerate(self.checked):
             if checked.model is not None:
                 checked.drafts += ranges_in_names(checked.model, number)
+                checked.drafts += keys_without_table(checked, number)
         # The expanders are imported late to keep start-up fast.
         if any(any(entries_with_tables(checked)) for checked in self.checked):
             from momlint.model.topology.short_forms.row_tables import TableFiles
             from momlint.model.topology.short_forms.row_values import read_rows
 
             tables = TableFiles(self.loaded.documents, self.files.access)
-            read_rows(tables.open(self.checked))
+            self.loaded.origins.unselected_rows = read_rows(tables.open(self.checked))
             self.loaded.sources += tables.sources
             self.loaded.problems += tables.problems
         if any(entry.for_each or entry.excepted for entry in self._broker_entries()):

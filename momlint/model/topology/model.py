@@ -44,9 +44,11 @@ from momlint.model.topology.sections.link_model import (
 )
 from momlint.model.topology.sections.pubsub_model import PubsubEntry
 from momlint.model.topology.sections.selector_model import (
+    WHERE_DESCRIPTION,
     BrokerSelectors,
     ByAttributes,
     ByName,
+    Conditions,
     Failing,
     Fleet,
 )
@@ -186,6 +188,7 @@ class TopicEntry(Model):
         None,
         description='Repeats the entry for each match of a pattern, such as "shop-{n}", or for each row of a table.',
     )
+    where: Conditions | None = Field(None, description=WHERE_DESCRIPTION)
     excepted: BrokerSelectors | None = Field(None, alias="except", description="The brokers that `for_each` skips.")
     min_matches: Count | None = Field(
         None, description="The fewest brokers that `for_each` or the selectors must match."

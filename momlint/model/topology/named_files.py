@@ -11,6 +11,7 @@ from momlint.model.topology.sections.failures_model import RecoveryFileEntry
 from momlint.model.topology.short_forms.detecting import entries_with_tables
 from momlint.source import Source
 from momlint.source.collector import collector_paused
+from momlint.source.parquet_table import is_parquet, parquet_files
 
 
 def read_named_files(source: Source, access: Access) -> bool:
@@ -29,7 +30,9 @@ def read_named_files(source: Source, access: Access) -> bool:
             for _, entry in entries_with_tables(checked):
                 if isinstance(entry.for_each, str):
                     with suppress(OSError, ValueError):  # Loading the topology reports the error.
-                        access.read(join(folder, entry.for_each))
+                        path = join(folder, entry.for_each)
+                        for file in parquet_files(path, access) if is_parquet(entry.for_each) else [path]:
+                            access.read(file)
             recovery = checked.model and checked.model.failures and checked.model.failures.recovery
             if isinstance(recovery, RecoveryFileEntry):
                 is_complete &= is_address(join(folder, recovery.file))

@@ -48,6 +48,18 @@ class ColumnRepair(NamedTuple):
     replacements: Mapping[str, str]
 
 
+class Condition(NamedTuple):
+    """One key of ``where``: its `name`, the position of that `column`, and the `values` that it accepts."""
+
+    name: str
+    column: int
+    values: frozenset[str]
+
+    def accepts(self, value: str) -> bool:
+        """Return whether a value is one of `values`. A spreadsheet saves ``true`` as ``TRUE``."""
+        return value in self.values or (value.lower() in ("true", "false") and value.lower() in self.values)
+
+
 class RowEntry(NamedTuple):
     """A written entry with its table, and the column of each variable that the table binds.
 
@@ -59,18 +71,23 @@ class RowEntry(NamedTuple):
     columns: Mapping[str, int]
     uses: Sequence[Use]
     has_rows: bool
+    where: Sequence[Condition] = ()
+    group_by: Sequence[str] = ()
 
 
 class Row(NamedTuple):
     """One set of `values` from the row with this `number`. An empty cell gives an empty value.
 
     `model` is the entry with the row's numbers and booleans. Its strings still have their variables.
+
+    With ``group_by``, it stands for all the `members` of a group, and has only the values that they share.
     """
 
     entry: RowEntry
     number: int
     values: dict[str, str]
     model: Any
+    members: Sequence[Row] = ()
 
     def locate(self, written: Place) -> tuple[str, Span] | None:
         """Return the cell that fills a place of the written entry, or the row if several do, or None if none does."""
@@ -83,8 +100,8 @@ class Row(NamedTuple):
             # The long form may be deeper than the written one, as for a filter that is only a text.
             is_above = bool(use.path) and path[: len(use.path)] == use.path
             is_below = use.path[: len(path)] == path and not (use.path and written.part == "key")
-            if (is_above or is_below) and use.variable in entry.columns:
+            if (is_above or is_below) and use.variable in self.values:
                 columns.add(entry.columns[use.variable])
         if path and not columns:
             return None
-        return entry.table.file, entry.table.span(self.number, columns.pop() if len(columns) == 1 else None)
+        return entry.table.locate(self.number, columns.pop() if len(columns) == 1 else None)

@@ -38,6 +38,7 @@ _TOP_LEVEL = {
 }
 _BROKER = {
     **EXAMPLES["brokers"],
+    "where": "{n: [1, 2]}",
     "except": "[shop-4]",
     "address": "192.0.2.1",
     "cluster": "east",
@@ -53,6 +54,8 @@ _BROKER = {
 }
 _LINK = {
     **EXAMPLES["links"],
+    "where": "{hub: hub}",
+    "group_by": "[hub, shop]",
     "assumed": "true",
     "kind": "leaf",
     "connection": "uplink-1",
@@ -74,6 +77,7 @@ _TOPIC = {
     "message": "{detail-type: OrderPlaced}",
     "topic": '"sales/#"',
     "except": "[shop-4]",
+    "where": "{level: gold}",
     "min_matches": "3",
     "tolerate": "none",
 }
@@ -242,6 +246,14 @@ COMPANIONS: Final[Mapping[tuple[str, str], Mapping[str, str]]] = {
     ("BrokerEntry", "hosts"): {"config": "shop/mosquitto.conf"},
     ("BrokerEntry", "assumed"): {"transit": "false"},
     ("LinkEntry", "for_each"): {"between": '["{hub}", "{shop}"]'},
+    ("BrokerEntry", "where"): {"for_each": "{n: 1..9}"},
+    ("LinkEntry", "where"): {"between": '["{hub}", "{shop}"]', "for_each": "shops.csv"},
+    ("LinkEntry", "group_by"): {"between": '["{hub}", "{shop}"]', "for_each": "shops.csv", "topics": '["{topic}"]'},
+    ("TopicEntry", "where"): {
+        "for_each": "[{shop: shop-1, level: gold}, {shop: shop-2, level: std}]",
+        "publishers": '["{shop}"]',
+        "subscribers": "[hub]",
+    },
     ("LinkEntry", "counter"): {"max_hops": "1"},
     ("LinkEntry", "per_subscription"): {"demand_hops": "2"},
     ("LinkEntry", "alternatives"): {"from": "shop-1", "to": "hub-a"},
@@ -261,6 +273,7 @@ COMPANIONS: Final[Mapping[tuple[str, str], Mapping[str, str]]] = {
 #: (Model, key) → the steps to its mapping, where the key needs others than `KeyedSection.entry`.
 ENTRIES: Final[Mapping[tuple[str, str], tuple[str, ...]]] = {
     ("BrokerEntry", "for_each"): ('"shop-{n}"',),
+    ("BrokerEntry", "where"): ('"shop-{n}"',),
     ("BrokerEntry", "except"): ('"shop-{n}"',),
     ("BrokerEntry", "cluster"): ("east-1",),
     ("BrokerEntry", "rack"): ("east-1",),

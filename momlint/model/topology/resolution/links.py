@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from momlint.model.topology.model import FilterEntry, LinkEntry, TopologyFile
     from momlint.model.topology.sections.link_model import ChoiceEntry
 
+_ONE_LINK = "remove one link, or give each parallel link a unique `id`"
+
 
 class LinkFacts(NamedTuple):
     """What the products state about their links, and a document cannot. Each mapping is by link id."""
@@ -338,12 +340,24 @@ class Links:
                 self._endpoints_place(link),
                 phrase("parallel-links", end=ends[0], other_end=ends[1]),
                 self._endpoints_place(self.declared[parallel]),
+                self._advice_for_parallel(link, self.declared[parallel]),
             )
         elif same_id is not None:
             self._report_name_collision(
                 self._endpoints_place(link), link.id, phrase("brokers-then-id"), self.name_place(same_id)
             )
         return True
+
+    def _advice_for_parallel(self, link: Link, earlier: Link) -> str:
+        """Return the help for parallel links. Two rows of one entry most likely mean one link with two filters."""
+        match, other = (self._context.origins.match_of(one.place) for one in (link, earlier))
+        if not (match and other and match.row and match.entry == other.entry) or match.row.members:
+            return _ONE_LINK
+        uses = [use for use in match.row.entry.uses if use.variable in match.row.values]
+        columns = dict.fromkeys(use.variable for use in uses if use.path[0] != "topics")
+        if not columns or all(use.variable in columns for use in uses):
+            return _ONE_LINK
+        return f"add `group_by: [{', '.join(columns)}]` to make one link of these rows, or give each link a unique `id`"
 
     def _is_repeated_by_row(self, link: Link, earlier: Link) -> bool:
         """Return whether rows make two parallel links that forward the same topics."""
@@ -378,7 +392,7 @@ class Links:
         place: Place,
         message: str,
         first: Place,
-        help_: str = "remove one link, or give each parallel link a unique `id`",
+        help_: str = _ONE_LINK,
     ) -> None:
         self._context.drafts.append(
             Draft(

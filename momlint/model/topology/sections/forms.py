@@ -21,9 +21,9 @@ LARGEST_COUNT = 2**31 - 1
 #: An inclusive range in a mapping of `for_each`.
 RANGE = r"[0-9]{1,18}\.\.[0-9]{1,18}"
 #: The path of a table in `for_each`.
-TABLE_PATH = r"\.([cCtT][sS][vV]|[tT][xX][tT])$"
+TABLE_PATH = r"(\.([cCtT][sS][vV]|[tT][xX][tT]|parquet)|/)$"
 #: A topic's `for_each` with one of these endings is meant as a file.
-_SHEET_ENDINGS = (".csv", ".tsv", ".txt", ".xls", ".xlsx", ".ods")
+_SHEET_ENDINGS = (".csv", ".tsv", ".txt", ".xls", ".xlsx", ".ods", ".parquet", "/")
 #: The keys of a selector, and the plurals that users write by mistake.
 SELECTOR_KEYS = frozenset({"name", "site", "sites", "tag", "tags", "except"})
 

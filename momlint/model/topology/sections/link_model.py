@@ -25,7 +25,14 @@ from momlint.model.topology.sections.forms import (
     read_float,
 )
 from momlint.model.topology.sections.kinds import Count, Flag, Id, Model, Path, Takes, Text
-from momlint.model.topology.sections.selector_model import BrokerSelectors, Ends, Rows, Selectors
+from momlint.model.topology.sections.selector_model import (
+    WHERE_DESCRIPTION,
+    BrokerSelectors,
+    Conditions,
+    Ends,
+    Rows,
+    Selectors,
+)
 from momlint.model.topology.syntaxes import Syntax
 
 BrokerIds = Annotated[list[Id], Takes("a list of broker ids")]
@@ -147,6 +154,7 @@ class BrokerEntry(Model):
         description="Declares a broker for each row of a table, or each combination of lists and ranges. Use a "
         "variable as {n}.",
     )
+    where: Conditions | None = Field(None, description=WHERE_DESCRIPTION)
     excepted: BrokerSelectors | None = Field(
         None, alias="except", description="The brokers of `for_each` that do not exist."
     )
@@ -244,6 +252,12 @@ class LinkEntry(Model):
     for_each: Rows | None = Field(
         None,
         description="Repeats the link for each row of a table. Use a column as {hub}.",
+    )
+    where: Conditions | None = Field(None, description=WHERE_DESCRIPTION)
+    group_by: Annotated[list[Id], Field(min_length=1), Takes("a list of columns")] | None = Field(
+        None,
+        description="The rows of `for_each` that agree in these columns make one link. The other columns fill its "
+        "`topics`.",
     )
     cost: Costs = Field(
         1.0,

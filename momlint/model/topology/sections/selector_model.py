@@ -128,6 +128,14 @@ Rows = Annotated[
         reworded("a mapping such as {n: 001..200}, a list of rows, or a CSV file", "a mapping such as {n: 001..200}")
     ),
 ]
+_Accepted = Annotated[
+    Annotated[Text, Tag("\0one")] | Annotated[list[Text], Field(min_length=1), Tag("\0list")],
+    Discriminator(one_or_list_form),
+    Takes("a value, or a list of values"),
+]
+#: The value of `where`.
+Conditions = Annotated[dict[Id, _Accepted], Field(min_length=1), Takes("a mapping such as {level: gold}")]
+WHERE_DESCRIPTION = "Keeps the rows of `for_each` in which each of these columns has the value, or one of the list."
 #: The value of `for_each` in a topic.
 Fleet = Annotated[
     Annotated[Selectors, Tag("\0selector"), Takes("a broker name with a variable, such as site{n}")]

@@ -63,7 +63,7 @@ class BrokerExpander:
         if not rows:
             return {}
         variables = next(iter(rows.values())).values
-        used = sorted(set(variables_in(changed(entry, for_each=None, excepted=None))))
+        used = sorted(set(variables_in(changed(entry, for_each=None, where=None, excepted=None))))
         if unbound := [name for name in used if name not in variables]:
             help_ = f"use {' or '.join(f'`{{{name}}}`' for name in variables)}"
             draft = Draft("MOM102", place.key, phrase("unbound-variable", name=unbound[0]), help_, warned=True)

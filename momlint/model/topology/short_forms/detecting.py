@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from momlint.base.phrasing import phrase
@@ -50,6 +50,28 @@ def entries_with_tables(checked: ValidatedDocument) -> Iterator[tuple[Path, Any]
     for name, topic in (model.topics or {}).items():
         if topic and topic.for_each and is_table(topic.for_each):
             yield ("topics", name), topic
+
+
+def keys_without_table(checked: ValidatedDocument, number: int) -> Iterator[Draft]:
+    """Report each ``where`` and ``group_by`` in an entry whose ``for_each`` is not a table."""
+    model = checked.model
+    assert model is not None
+    links = model.links or ()
+    sections: dict[str, Iterable[tuple[str | int, Any]]] = {
+        "brokers": (model.brokers or {}).items(),
+        "links": zip(checked.kept.get(("links",), range(len(links))), links, strict=False),
+        "topics": (model.topics or {}).items(),
+    }
+    for section, entries in sections.items():
+        for name, entry in entries:
+            if entry is None or not (entry.where or (section == "links" and entry.group_by)):
+                continue
+            has_table = entry.for_each and (section != "topics" or is_table(entry.for_each))
+            if not has_table and section not in checked.lost:
+                key = "where" if entry.where else "group_by"
+                help_ = f"add a table such as `for_each: topics.csv`, or remove `{key}`"
+                place = Place(number, (section, name, key), "key")
+                yield Draft("MOM102", place, phrase("key-without-table", key=key), help_)
 
 
 def references(model: TopologyFile) -> Iterator[str]:

@@ -21,19 +21,19 @@ from momlint.model.topology.sections.failures_model import selects_among
 from momlint.model.topology.sections.forms import is_table
 from momlint.model.topology.sections.selector_text import is_by_attribute, items_of
 from momlint.model.topology.selectors import BrokerIndex
+from momlint.model.topology.short_forms.cell_lists import LIST_ROLES, listed_values
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.exceptions import idle_exception
 from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, substituted, variables_in
 from momlint.model.topology.short_forms.failover_selectors import with_selected_among
 from momlint.model.topology.short_forms.list_selectors import shared_bindings
-from momlint.model.topology.short_forms.row_selectors import filled_sides, names_any, usable_rows
+from momlint.model.topology.short_forms.row_selectors import filled_sides, usable_rows
 from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.validation.validate import Path, changed
 
 if TYPE_CHECKING:
     from momlint.model.topology.model import TopicEntry
 
-_LISTS = ("publishers", "subscribers", "never", "never_others")
 _TEXTS = ("topic", "arrives_as", "tags")
 #: The most publishers and subscribers in the expanded topics of one document.
 MAX_ENDS = 10_000_000
@@ -83,6 +83,8 @@ class FleetExpander:
         self._topics: dict[str, TopicEntry | None] = {}
         # The expanded lists of the current entry, by their key and the values of their variables.
         self._lists: dict[tuple[str | None, ...], _Items] = {}
+        # The brokers of the current entry's `except`, or None if it has no table.
+        self._skipped: set[str] | None = None
         self._ends = 0
 
     def expand(self) -> None:
@@ -92,6 +94,7 @@ class FleetExpander:
                 self._topics[key] = entry
                 continue
             self._lists.clear()
+            self._skipped = None
             sides = self._sides(key, entry)
             has_table = ("topics", key) in self._expansion.checked.rows
             members = self._table_members(key, entry, sides) if has_table else self._fleet_members(key, entry)
@@ -115,7 +118,7 @@ class FleetExpander:
     ) -> None:
         variables = set(variables_in([side.selector for side in sides]))
         # Queues and clients may have variables in their names.
-        named = [item for role in _LISTS for item in getattr(entry, role) or () if not isinstance(item, str)]
+        named = [item for role in LIST_ROLES for item in getattr(entry, role) or () if not isinstance(item, str)]
         texts = [entry.topic or key, entry.arrives_as, named]
         for given in all_given:
             if variables <= given.keys() or self._expansion.has_finding(("topics", key)):
@@ -135,7 +138,7 @@ class FleetExpander:
             sides.append(
                 Side(entry.for_each, Place(expansion.number, ("topics", key, "for_each"), "value"), "for_each")
             )
-        for role in _LISTS:
+        for role in LIST_ROLES:
             for index, item in expansion.indexed(("topics", key, role), getattr(entry, role) or ()):
                 if isinstance(item, str):
                     place = expansion.place("topics", key, role, index)
@@ -150,10 +153,11 @@ class FleetExpander:
         if rows is None or not written:
             return []
         filled = filled_sides(written[0], sides)
-        excepted = self._excepted(
-            key, entry, {substitute(side.selector, row.values) for row in rows for side in filled}
-        )
-        rows = [row for row in rows if not names_any(row, filled, excepted)]
+        self._skipped = set()
+        if entry.excepted:
+            fleet = {name for row in rows for side in filled for name in self._names(side, row)}
+            skipped = self._skipped = self._excepted(key, entry, fleet)
+            rows = [row for row in rows if not any(skipped.issuperset(self._names(side, row)) for side in filled)]
         if not rows:
             place, why = expansion.place(*path).key, phrase("all-rows-excepted")
             expansion.checked.drafts.append(empty_requirement(place, key, why, "narrow `except`, or remove the entry"))
@@ -161,7 +165,12 @@ class FleetExpander:
             message = phrase("too-few-matches", brokers=counted(len(rows), "row"), least=least)
             help_ = "restore the missing row, or lower `min_matches`"
             expansion.report("MOM104", expansion.place(*path, "min_matches"), message, help_)
-        return [_Member(" ".join(row.values.values()), row.values, row) for row in rows]
+        return [_Member(" ".join(row.values.values()).strip(), row.values, row) for row in rows]
+
+    def _names(self, side: Side, row: Row) -> list[str]:
+        """Return the names that a row makes from an item of a list."""
+        all_values = listed_values(side.selector, row.values, self._expansion.brokers.brokers)
+        return [substitute(side.selector, values) for values in all_values]
 
     def _excepted(self, key: str, entry: TopicEntry, fleet: Collection[str]) -> set[str]:
         """Return the brokers of ``except``, and report each item that has none in the `fleet`."""
@@ -198,7 +207,7 @@ class FleetExpander:
     def _matches(self, key: str, entry: TopicEntry, members: Sequence[_Member]) -> list[_Member]:
         """Repeat each member for the values of the variables that the lists bind. A mistake may leave none."""
         expansion = self._expansion
-        uses = list(variables_in([key, [getattr(entry, name) for name in (*_LISTS, *_TEXTS)]]))
+        uses = list(variables_in([key, [getattr(entry, name) for name in (*LIST_ROLES, *_TEXTS)]]))
         selectors = [selector for selector in _selectors(entry) if expansion.brokers.is_selector(selector)]
         matches: list[_Member] = []
         for broker, bindings, table_row in members:
@@ -217,16 +226,18 @@ class FleetExpander:
         name = filter_ = substitute(key, bindings)
         if match and (name in self._written or name in self._topics):
             name = f"{name} for {match}"
+            if name in self._written or name in self._topics:  # `a` and `b c` give the same label as `a b` and `c`.
+                name = f"{name} ({len(self._topics) + 1})"
         fields = {field: substituted(getattr(entry, field), bindings) for field in _TEXTS}
         if name != filter_ and not fields["topic"]:
             fields["topic"] = filter_
         if expansion.knows_all_names and ("topics", key) not in checked.rows:
             expansion.warn_of_unbound([name, fields], list(bindings), expansion.place("topics", key).key)
         is_whole = key not in checked.partial_topics
-        for role in _LISTS:
+        for role in LIST_ROLES:
             if getattr(entry, role):
                 listed = self._list(getattr(entry, role), bindings, ("topics", key, role))
-                fields[role] = listed.items
+                fields[role] = listed.items if listed.items or not listed.is_whole else None
                 if role in ("publishers", "subscribers"):
                     self._ends += listed.size
                 positions = listed.positions
@@ -271,14 +282,28 @@ class FleetExpander:
             positions: list[int] = []
             is_whole = True
             for index, item in self._expansion.indexed(path, items):
-                new_items = self._items(item, bindings, self._expansion.place(*path, index))
-                is_whole = is_whole and bool(new_items)
-                expanded += new_items
-                positions += [index] * len(new_items)
+                for values in self._values_for(item, bindings):
+                    new_items = self._items(item, values, self._expansion.place(*path, index))
+                    is_whole = is_whole and bool(new_items)
+                    expanded += new_items
+                    positions += [index] * len(new_items)
             names = [item if isinstance(item, str) else getattr(item, "broker", None) or "" for item in expanded]
             size = sum(len(self._expansion.brokers.select(name, {})) if "*" in name else 1 for name in names)
             self._lists[cache_key] = _Items(expanded, positions, is_whole, size)
         return self._lists[cache_key]
+
+    def _values_for(self, item: Any, bindings: Bindings) -> list[Bindings]:
+        """Return the values with which an item counts: once for each broker that its cell lists, or none if empty."""
+        if self._skipped is None:
+            return [bindings]
+        if any(bindings.get(name) == "" for name in variables_in(item)):
+            return []
+        if not isinstance(item, str):
+            return [bindings]
+        all_values = listed_values(item, bindings, self._expansion.brokers.brokers)
+        if len(all_values) == 1:
+            return all_values
+        return [values for values in all_values if substitute(item, values) not in self._skipped]
 
     def _items(self, item: Any, bindings: Bindings, place: Place) -> list[Any]:
         """Return what one item of a list stands for, or nothing after a mistake."""
@@ -344,7 +369,7 @@ def _fleet(entry: TopicEntry, brokers: BrokerIndex) -> _Fleet:
 
 def _selectors(entry: TopicEntry) -> Iterator[str]:
     """Yield the names and selectors of brokers in the lists of an entry."""
-    for key in _LISTS:
+    for key in LIST_ROLES:
         for item in getattr(entry, key) or ():
             name = item if isinstance(item, str) else getattr(item, "broker", None)
             if name:

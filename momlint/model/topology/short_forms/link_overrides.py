@@ -97,7 +97,7 @@ def _override(generated: Sequence[_Link], named: Sequence[_Link]) -> None:
 
 def _apply(override: _Link, links: Sequence[_Link]) -> None:
     """Change the stated keys of the `links` that share a direction with an override."""
-    keys = override.entry.model_fields_set - _ENDS - {"for_each"}
+    keys = override.entry.model_fields_set - _ENDS - {"for_each", "where", "group_by"}
     covered = {direction for link in links for direction in link.directions}
     for link in links:
         override.is_merged = True

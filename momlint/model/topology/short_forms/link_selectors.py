@@ -7,6 +7,7 @@ the brokers within each zone.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.base.name_patterns import Bindings, substitute
@@ -24,7 +25,7 @@ from momlint.model.topology.short_forms.variables import Side, check_variables
 from momlint.model.topology.validation.validate import Path, changed
 
 if TYPE_CHECKING:
-    from momlint.model.topology.model import LinkEntry
+    from momlint.model.topology.model import FilterEntry, LinkEntry
 
 
 class _Pair(NamedTuple):
@@ -130,6 +131,8 @@ class _LinkExpander:
                 link = changed(attributes[values], between=[pair.tail, pair.head])
             else:
                 link = changed(attributes[values], source=pair.tail, target=pair.head)
+            if pair.table_row and pair.table_row.members and link.topics:
+                link.topics = self._filters_of_group(pair, link.topics, index, name)
             with expansion.in_row(pair.table_row):
                 links.append(self.with_alternatives(link, pair, ("links", index)))
                 expansion.add_match(("links", index), self._path, name, len(pairs), pair.bindings)
@@ -137,6 +140,34 @@ class _LinkExpander:
             self._check_pattern(pairs, links)
         self._locate_listed_ends(pairs, first_index)
         return self._with_unique_ids(pairs, links)
+
+    def _filters_of_group(self, pair: _Pair, shared: Sequence[FilterEntry], index: int, name: str) -> list[FilterEntry]:
+        """Return the filters of a link with ``group_by``. `shared` are the written ones, with the group's values.
+
+        Neighbouring filters that use other columns are repeated together, for each row of the group.
+        """
+        expansion, group = self._expansion, pair.table_row
+        assert group is not None
+        own_columns = group.entry.columns.keys() - group.values.keys()
+        of_rows = {use.path[1] for use in group.entry.uses if use.variable in own_columns}
+        filters: dict[tuple[object, ...], FilterEntry] = {}
+        for uses_rows, run in groupby(range(len(shared)), of_rows.__contains__):
+            written = [(position, expansion.place(*self._path, "topics", position)) for position in run]
+            for row in group.members if uses_rows else [group]:
+                for position, entry_place in written:
+                    item = shared[position]
+                    if uses_rows:
+                        item = substituted(row.model.topics[position], {**pair.bindings, **row.values})
+                    key = tuple(vars(item).values())
+                    if uses_rows and key in filters:
+                        continue
+                    place = expansion.place("links", index, "topics", len(filters))
+                    filters[key if uses_rows else (*key, position)] = item
+                    if uses_rows:
+                        expansion.origins.add_match(place, Match(entry_place, item.filter, len(group.members), row))
+                    else:
+                        expansion.origins.add_match(place, Match(entry_place, name, len(self._rows), row))
+        return list(filters.values())
 
     def _is_in_other_mesh(self, pair: _Pair, meshed: _Meshed) -> bool:
         """Return whether this entry is a mesh, and an overlapping one has the same link. Record the link if not."""
@@ -211,6 +242,8 @@ class _LinkExpander:
         is_two_way = bool(self._entry.between)
         is_directed = any(isinstance(value, dict) for value in (self._entry.cost, self._entry.latency_ms))
         model = id(row.model) if row else None
+        if row and row.members:
+            model = id(row)  # Each group has its own filters.
         joined: set[tuple[str, str]] = set()
         for tail, tail_values, heads in starts:
             for head, head_rows in heads.items():
@@ -348,4 +381,4 @@ class _LinkExpander:
 
 def _attributes(entry: LinkEntry) -> LinkEntry:
     """Return a link without the keys that select brokers or rows."""
-    return changed(entry, between=[], source="", target="", alternatives=None, for_each=None)
+    return changed(entry, between=[], source="", target="", alternatives=None, for_each=None, where=None, group_by=None)

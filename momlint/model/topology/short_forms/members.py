@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 #: The keys that all members of a cluster have, or none.
 _LABELS: Final = ("site", "zone", "roles", "rack")
 #: The fields in which members may differ. Every other one describes the whole broker.
-_OF_MEMBER: Final = frozenset({*_LABELS, "tags", "address", "hosts", "for_each", "excepted"})
+_OF_MEMBER: Final = frozenset({*_LABELS, "tags", "address", "hosts", "for_each", "where", "excepted"})
 
 
 def fold_members(documents: Sequence[ValidatedDocument], origins: Origins) -> None:

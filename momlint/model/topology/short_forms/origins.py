@@ -45,6 +45,8 @@ class Origins:
         self.explained: set[str] = set()
         #: The sites and tags that some selector matches, each after its kind (``site`` or ``tag``).
         self.wanted_labels: set[tuple[str, str]] = set()
+        #: The number of rows that no ``where`` selects, for each file with a table of topics.
+        self.unselected_rows: dict[str, int] = {}
         #: The certain repair for a finding about a column, by the finding's file and span.
         self.repairs: dict[tuple[str, Span], ColumnRepair] = {}
 

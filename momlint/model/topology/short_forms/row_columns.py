@@ -17,11 +17,11 @@ from collections.abc import Collection
 from momlint.base.phrasing import listed, phrase
 from momlint.base.spelling import is_near, nearest
 from momlint.findings import Draft, RelatedDraft
-from momlint.model.topology.rows import RowEntry, Use
+from momlint.model.topology.rows import Condition, RowEntry, Use
 from momlint.model.topology.short_forms.row_tables import WrittenEntry
 from momlint.source.csv_table import CsvTable
 from momlint.source.csv_text import column_key
-from momlint.source.tables import Table
+from momlint.source.tables import MappingTable, Table
 
 #: The keys whose selectors can bind a variable.
 _BINDING_KEYS = frozenset({"between", "from", "to", "publishers", "subscribers", "never", "never_others"})
@@ -39,7 +39,7 @@ class ColumnFinder:
         """Return the entry with its columns in the order of the table, or None after a mistake."""
         has_rows = not isinstance(entry.model.for_each, dict)
         columns: dict[str, int] = {}
-        for use in entry.uses:
+        for use in (*entry.uses, *entry.grouping, *entry.testing):
             found = table.columns_named(use.variable)
             if len(found) > 1:
                 self._report_once(
@@ -48,14 +48,22 @@ class ColumnFinder:
                 return None
             if found:
                 columns[use.variable] = found[0]
+        named = [use for use in (*entry.grouping, *entry.testing) if use.variable not in columns]
+        where = []
+        for name, values in (entry.model.where or {}).items():
+            if name in columns:
+                where.append(Condition(name, columns[name], frozenset([values] if isinstance(values, str) else values)))
+        # A column that only `where` tests is not a variable.
+        variables = {use.variable for use in (*entry.uses, *entry.grouping)}
+        columns = {name: column for name, column in columns.items() if name in variables}
         missing = [use for use in entry.uses if use.variable not in columns and _needs_column(entry, use, columns)]
         if entry.place.section == "brokers" and not has_rows:
             if mistake := _mistake_in_name(entry, table):
                 entry.checked.drafts.append(mistake)
                 return None
             missing = [use for use in missing if _is_typed(entry, use)]
-        if missing:
-            self._report_missing(entry, table, missing[0])
+        if missing or named:
+            self._report_missing(entry, table, (missing or named)[0])
             if not columns:
                 self._without_header.add(table)
             return None
@@ -64,10 +72,13 @@ class ColumnFinder:
             entry.checked.drafts.append(Draft("MOM102", entry.place_of("for_each"), phrase("no-column-used"), help_))
             return None
         ordered = {variable: columns[variable] for variable in sorted(columns, key=columns.__getitem__)}
-        return RowEntry(entry.place, table, ordered, entry.uses, has_rows)
+        return RowEntry(
+            entry.place, table, ordered, entry.uses, has_rows, where, [use.variable for use in entry.grouping]
+        )
 
     def _report_missing(self, entry: WrittenEntry, table: Table, use: Use) -> None:
-        names = [column_key(name) if isinstance(table, CsvTable) else name for name in table.headings if name]
+        headings = [*table.headings, *table.unused_headings]
+        names = [name if isinstance(table, MappingTable) else column_key(name) for name in headings if name]
         help_ = f"the columns are {listed(names, _MAX_LISTED_COLUMNS)}" if names else "start the file with a header"
         is_header_unknown = isinstance(table, CsvTable) and not table.has_header
         if names and is_header_unknown:
@@ -75,7 +86,7 @@ class ColumnFinder:
             names = [name for name in names if is_near(use.variable, name, 1)]
             help_ = f"add a header with the column `{use.variable}`"
         if near := nearest(use.variable, names):
-            help_ = f"did you mean `{{{near}}}`?"
+            help_ = f"did you mean `{{{near}}}`?" if use in entry.uses else f"did you mean `{near}`?"
         elif isinstance(table, CsvTable) and not any(table.columns_named(other.variable) for other in entry.uses):
             help_ += "; the header must be the first line with several filled cells"
         elif use.path and use.path[0] in _BINDING_KEYS:
@@ -86,9 +97,14 @@ class ColumnFinder:
         if (table, use.variable) in self._reported or table in self._without_header:
             return
         self._reported.add((table, use.variable))
-        header = entry.place._replace(setting=(table.file, table.header_span()))
-        related = [RelatedDraft(header, "this row names the columns")]
-        entry.checked.drafts.append(Draft("MOM102", entry.place_of(*use.path), message, help_, related=related))
+        related = []
+        if isinstance(table, CsvTable | MappingTable):
+            header = entry.place._replace(setting=(table.file, table.header_span()))
+            related.append(RelatedDraft(header, "this row names the columns"))
+        place = entry.place_of(*use.path)
+        if use in entry.testing:
+            place = place.key
+        entry.checked.drafts.append(Draft("MOM102", place, message, help_, related=related))
 
 
 def _is_typed(entry: WrittenEntry, use: Use) -> bool:

@@ -34,7 +34,7 @@ def skipped_rows(table: CsvTable, entry: Place) -> Iterator[Draft]:
         if len(rows) > MAX_ALIKE:
             message, rows = for_all_places(message, len(rows)), rows[:1]
         for row in rows:
-            yield _warning(entry, table, table.span_at(row.line, row.column), message, help_)
+            yield _warning(entry, (table.file, table.span_at(row.line, row.column)), message, help_)
 
 
 def _message(doubt: Doubt) -> str:
@@ -63,8 +63,8 @@ def remove_error_values(table: CsvTable, uses: Sequence[tuple[Place, Use]]) -> l
             continue
         entry, use = own_uses[0]
         message = phrase("error-value", name=use.variable, cell=table.rows[numbers[0]][column])
-        span = table.span(numbers[0], column)
-        drafts.append(_warning(entry, table, span, for_all_places(message, len(numbers)), ERROR_VALUE_HELP))
+        location = table.locate(numbers[0], column)
+        drafts.append(_warning(entry, location, for_all_places(message, len(numbers)), ERROR_VALUE_HELP))
         if names_broker:
             table.drop(set(numbers))
             continue
@@ -86,8 +86,8 @@ def listed_topics(table: Table, uses: Sequence[tuple[Place, Use]]) -> Iterator[D
             if numbers:
                 message = phrase("cell-lists-topics", name=use.variable, cell=table.rows[numbers[0]][column])
                 help_ = "write a row for each topic; if this is one topic, give it an entry without `for_each`"
-                span = table.span(numbers[0], column)
-                yield _warning(entry, table, span, for_all_places(message, len(numbers)), help_)
+                location = table.locate(numbers[0], column)
+                yield _warning(entry, location, for_all_places(message, len(numbers)), help_)
 
 
 def _lists_topics(cell: object) -> bool:
@@ -105,5 +105,5 @@ def _lists_topics(cell: object) -> bool:
     return len(set(levels)) < len(levels)
 
 
-def _warning(entry: Place, table: Table, span: Span, message: str, help_: str) -> Draft:
-    return Draft("MOM113", entry._replace(setting=(table.file, span)), message, help_)
+def _warning(entry: Place, location: tuple[str, Span], message: str, help_: str) -> Draft:
+    return Draft("MOM113", entry._replace(setting=location), message, help_)

@@ -150,7 +150,7 @@ def _report(expansion: Expansion, row: Row, miss: _Miss, column: _Column) -> Non
         help_ += ", or else correct the selector"
     else:
         help_ += f"; if the {condition.kind} is right, {_way_to_accept(miss)}"
-    location = table.file, table.span(row.number, position)
+    location = table.locate(row.number, position)
     entry = row.entry.place.key
     code = "MOM104" if column.unmatched else "MOM113"
     related = [RelatedDraft(entry, USED_BY_ENTRY)]

@@ -19,6 +19,7 @@ from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.rows import LABEL_KEYS, USED_BY_ENTRY, ColumnRepair, Row, RowEntry, for_all_places
 from momlint.model.topology.sections.selector_text import as_compound, items_of
 from momlint.model.topology.selectors import BrokerIndex
+from momlint.model.topology.short_forms.cell_lists import listed_values
 from momlint.model.topology.short_forms.cell_spellings import (
     Difference,
     advice,
@@ -174,6 +175,8 @@ class WrongColumns:
                 text = substitute(part, values)
                 if text in self._brokers.brokers or text in excepted or has_empty_value(part, values):
                     continue
+                if entry.place.section == "topics" and listed_values(part, values, self._brokers.brokers) != [values]:
+                    continue  # Resolution explains a wrong name in a list.
                 if not self._brokers.select(part, values):
                     wrong_cells[cells] = self._add(expansion, entry, part, variables, values)
             if not wrong_cells:

@@ -8,6 +8,7 @@ from momlint.base.name_patterns import VARIABLE, Bindings, NamePattern, substitu
 from momlint.base.phrasing import phrase
 from momlint.model.topology.rows import Row
 from momlint.model.topology.sections.selector_text import CompoundSelector, is_by_attribute, items_of
+from momlint.model.topology.short_forms.cell_lists import LIST_ROLES, listed_values
 from momlint.model.topology.short_forms.expansion import Expansion, has_empty_value
 from momlint.model.topology.short_forms.variables import Side
 
@@ -25,7 +26,12 @@ def usable_rows(expansion: Expansion, rows: Sequence[Row], sides: Sequence[Side]
                 return None
             by_text: dict[str, Row] = {}
             for row in kept:
-                if not has_empty_value(selector, row.values):
+                if has_empty_value(selector, row.values):
+                    continue
+                if side.role in LIST_ROLES and substitute(selector, row.values) not in expansion.brokers.brokers:
+                    for values in listed_values(selector, row.values, expansion.brokers.brokers):
+                        by_text.setdefault(substitute(selector, values), row._replace(values=dict(values)))
+                else:
                     by_text.setdefault(substitute(selector, row.values), row)
             distinct = list(by_text.values())
             has_match = any(expansion.brokers.select(selector, row.values) for row in distinct)

@@ -1,10 +1,11 @@
-"""Opens the table of each ``for_each``: a CSV file, a list of mappings, or one mapping."""
+"""Opens the table of each ``for_each``: a CSV or Parquet file, a list of mappings, or one mapping."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from typing import Any, NamedTuple
+from functools import partial
+from typing import Any, NamedTuple, TypeVar
 
 from momlint.base.access import Access, Refused
 from momlint.base.name_patterns import VARIABLE
@@ -20,16 +21,19 @@ from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.conflict_markers import CONFLICT_HELP, conflict_markers
 from momlint.source.csv_table import CsvTable, WantedColumns
 from momlint.source.decoding import Text, decode, replaced_character
+from momlint.source.parquet_table import InvalidParquet, ParquetReader, ParquetTable, is_parquet
 from momlint.source.tables import MappingTable, Table
 
-#: The most rows in one CSV file.
+T = TypeVar("T")
+
+#: The most rows in one file or folder.
 MAX_ROWS = 100_000
 #: The most keys in one list of mappings. Every row gets a cell for each.
 _MAX_KEYS = 200
 #: The keys of an entry in which a row replaces no variable.
-_WITHOUT_VARIABLES = ("for_each", "except", "message")
+_WITHOUT_VARIABLES = ("for_each", "where", "group_by", "except", "message")
 _SAVE_AS_CSV = "save the sheet as CSV in UTF-8"
-_RELATIVE = "name a CSV file, relative to this file"
+_RELATIVE = "name a CSV or Parquet file, relative to this file"
 
 
 class WrittenEntry(NamedTuple):
@@ -40,13 +44,24 @@ class WrittenEntry(NamedTuple):
     uses: Sequence[Use]
     checked: ValidatedDocument
 
+    @property
+    def grouping(self) -> list[Use]:
+        """Return the columns of ``group_by``."""
+        names = getattr(self.model, "group_by", None) or ()
+        return [Use(("group_by", index), name) for index, name in enumerate(names)]
+
+    @property
+    def testing(self) -> list[Use]:
+        """Return the columns of ``where``."""
+        return [Use(("where", name), name) for name in self.model.where or ()]
+
     def place_of(self, *path: str | int) -> Place:
         """Return the place of a value in the entry. An empty path gives the entry's key."""
         return Place(self.place.document, (*self.place.path, *path), "value" if path else "key")
 
 
 class TableFiles:
-    """Opens the tables of one topology. Afterwards, `sources` has the CSV files, and `problems` their syntax errors."""
+    """Opens the tables of one topology. Afterwards, `sources` has the files, and `problems` their syntax errors."""
 
     def __init__(self, documents: Sequence[tuple[Source, Document]], access: Access) -> None:
         self._documents = documents
@@ -108,15 +123,15 @@ class TableFiles:
         """Read the file that some entries share. The first of them gets the findings."""
         entry = entries[0]
         file = join(directory(self._documents[entry.place.document][0].file), entry.model.for_each)
-        data = self._read(file, entry)
+        if is_parquet(entry.model.for_each):
+            return self._from_parquet(file, entries)
+        data = self._read(file, entry, self._access.read)
         if data is None:
             return None
         text, problems, is_text = decode(data)
         table = CsvTable(file, text, _wanted_columns(entries), MAX_ROWS)
         if table.is_too_large:
-            self._add_source(file, Text(""))
-            entry.checked.is_too_large = True
-            _refuse(entry, phrase("too-many-table-rows", file=entry.model.for_each, limit=MAX_ROWS), "split the estate")
+            self._refuse_size(file, entry)
             return None
         self._add_source(file, text)
         table.mark_hidden()
@@ -136,13 +151,44 @@ class TableFiles:
             return None
         return table
 
-    def _read(self, file: str, entry: WrittenEntry) -> bytes | None:
+    def _from_parquet(self, file: str, entries: Sequence[WrittenEntry]) -> Table | None:
+        entry = entries[0]
+        table = self._read(file, entry, partial(self._parquet_table, entries=entries))
+        if table is None:
+            return None
+        for name, lines in table.lines().items():
+            self._add_source(name, Text("\n".join(lines.get(line, "") for line in range(1, max(lines) + 1))))
+        if table.headings and not table.rows:
+            _refuse(entry, phrase("table-without-rows", file=entry.model.for_each), "export the table again")
+            return None
+        entry.checked.drafts += listed_topics(table, _uses_of(entries))
+        return table
+
+    def _parquet_table(self, file: str, entries: Sequence[WrittenEntry]) -> ParquetTable | None:
+        reader = ParquetReader(file, _wanted_columns(entries).all, self._access)
+        if reader.count() > MAX_ROWS:
+            self._refuse_size(file, entries[0])
+            return None
+        if reader.files != [file]:
+            self._add_source(file.rstrip("/"), Text(""))  # A new file in the folder changes the table.
+        unused = [heading for heading in reader.all_headings if heading not in reader.headings]
+        return ParquetTable(file, reader.headings, unused, list(reader.rows()))
+
+    def _refuse_size(self, file: str, entry: WrittenEntry) -> None:
+        self._add_source(file, Text(""))
+        entry.checked.is_too_large = True
+        _refuse(entry, phrase("too-many-table-rows", file=entry.model.for_each, limit=MAX_ROWS), "split the estate")
+
+    def _read(self, file: str, entry: WrittenEntry, read: Callable[[str], T]) -> T | None:
         written = entry.model.for_each
         if is_address(file):
             _refuse(entry, phrase("not-a-path", path=written), _RELATIVE)
             return None
         try:
-            return self._access.read(file)
+            return read(file)
+        except InvalidParquet as error:
+            self._add_source(file, Text(""))
+            _refuse(entry, error.message, error.help)
         except Refused as error:
             _refuse(entry, phrase("unreadable-file", file=written, why=error.strerror), error.help)
         except OSError as error:
@@ -165,7 +211,7 @@ def _uses_of(entries: Sequence[WrittenEntry]) -> list[tuple[Place, Use]]:
 def _wanted_columns(entries: Sequence[WrittenEntry]) -> WantedColumns:
     wanted = WantedColumns(set(), set(), set())
     for entry in entries:
-        wanted.all.update(use.variable for use in entry.uses)
+        wanted.all.update(use.variable for use in (*entry.uses, *entry.grouping, *entry.testing))
         wanted.numbers.update(typed.name for typed in entry.checked.typed_variables.get(entry.place.path, ()))
         wanted.filters.update(use.variable for use in entry.uses if use.is_in_topic(entry.place))
     return wanted

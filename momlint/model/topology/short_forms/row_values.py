@@ -39,6 +39,13 @@ from momlint.model.topology.sections.selector_text import items_of
 from momlint.model.topology.short_forms.expansion import MAX_ENTRIES, MAX_NAMED_ENTRIES, has_empty_value
 from momlint.model.topology.short_forms.ranges import count_of, values_of
 from momlint.model.topology.short_forms.row_columns import ColumnFinder
+from momlint.model.topology.short_forms.row_conditions import (
+    count_unselected,
+    missed_cells,
+    selects,
+    ungrouped_use,
+    without_rows,
+)
 from momlint.model.topology.short_forms.row_tables import WrittenEntry
 from momlint.model.topology.validation.slots import slot
 from momlint.model.topology.validation.validate import changed
@@ -52,6 +59,8 @@ _LIMITS = {"brokers": MAX_BROKERS, "links": MAX_ENTRIES, "topics": MAX_NAMED_ENT
 _ENDS = frozenset({"between", "from", "to", "neighbours"})
 #: An empty cell omits one of these keys. They have no word for their default, which is the stricter requirement.
 _WAIVERS = frozenset({"duplicates"})
+#: An empty cell omits ``arrives_as``, or its item of the other keys.
+_OPTIONAL = frozenset({"arrives_as", "never", "never_others"})
 _MAX_SHOWN_CHARACTERS = 40
 
 
@@ -63,11 +72,15 @@ class _Mistake(NamedTuple):
     help: str
 
 
-def read_rows(tables: Sequence[tuple[WrittenEntry, Table | None]]) -> None:
-    """Set the `rows` of the entries' documents. A mistake drops its row or entry, and marks the section as lost."""
+def read_rows(tables: Sequence[tuple[WrittenEntry, Table | None]]) -> dict[str, int]:
+    """Set the `rows` of the entries' documents. A mistake drops its row or entry, and marks the section as lost.
+
+    Return the number of rows that no ``where`` selects, for each table of topics with ``where``.
+    """
     finder = ColumnFinder()
     sizes: Counter[str] = Counter()
     readers = []
+    bound: list[tuple[WrittenEntry, RowEntry]] = []
     for written, _ in tables:
         written.checked.rows[written.place.path] = []
     # Count first, so that too many rows are refused before any is made.
@@ -76,9 +89,16 @@ def read_rows(tables: Sequence[tuple[WrittenEntry, Table | None]]) -> None:
         if entry is None:
             _lose(written)
             continue
-        readers.append(_RowReader(written, entry))
+        bound.append((written, entry))
+        reader = _RowReader(written, entry)
+        mistake = ungrouped_use(written, entry) if reader.count() else without_rows(written, entry)
+        if mistake is not None:
+            written.checked.drafts.append(mistake)
+            _lose(written)
+            continue
+        readers.append(reader)
         section = written.place.section
-        sizes[section] += readers[-1].count()
+        sizes[section] += reader.count()
         if sizes[section] > _LIMITS[section]:
             message = phrase("expansion-too-large", limit=f"{_LIMITS[section]:,}", what=section)
             help_ = "use fewer rows or smaller ranges" if entry.has_rows else "use smaller ranges"
@@ -88,10 +108,13 @@ def read_rows(tables: Sequence[tuple[WrittenEntry, Table | None]]) -> None:
     if any(written.checked.is_too_large for written, _ in tables):
         for written, _ in tables:
             _lose(written)
-        return
+        return {}
     faulty: set[tuple[Table, int]] = set()
     for reader in readers:
         reader.read(faulty)
+    for written, draft in missed_cells(bound):
+        written.checked.drafts.append(draft)
+    return count_unselected([entry for _, entry in bound])
 
 
 def _lose(written: WrittenEntry) -> None:
@@ -107,7 +130,9 @@ class _RowReader:
     def __init__(self, written: WrittenEntry, entry: RowEntry) -> None:
         self._written = written
         self._entry = entry
-        self._template = changed(written.model, for_each=None)
+        self._template = changed(written.model, for_each=None, where=None)
+        if entry.group_by:
+            self._template.group_by = None
         self._typed = written.checked.typed_variables.get(written.place.path, [])
         # The model for each set of values of the typed variables.
         self._models: dict[tuple[str, ...], Any] = {(): self._template}
@@ -115,7 +140,8 @@ class _RowReader:
         self._distinct: dict[tuple[Cell, ...], int] = {}
         columns = [map(itemgetter(column), entry.table.rows) for column in entry.columns.values()]
         for number, cells in enumerate(zip(*columns, strict=True)):
-            self._distinct.setdefault(cells, number)
+            if not entry.where or selects(entry.where, entry.table.rows[number]):
+                self._distinct.setdefault(cells, number)
 
     def count(self) -> int:
         """Return the most rows that the entry can have."""
@@ -134,6 +160,8 @@ class _RowReader:
                 _lose(self._written)
                 continue
             combinations = [texts for texts in product(*map(values_of, cells)) if texts not in seen]
+            if entry.where and isinstance(entry.table, MappingTable):
+                combinations = list(filter(self._is_accepted, combinations))
             seen.update(combinations)
             for texts in combinations:
                 values = dict(zip(entry.columns, texts, strict=True))
@@ -146,6 +174,13 @@ class _RowReader:
                     rows.append(Row(entry, number, values, model))
         for alike in mistakes.values():
             self._report(alike)
+        if entry.group_by:
+            rows[:] = _grouped(rows, entry.group_by)
+
+    def _is_accepted(self, texts: Sequence[str]) -> bool:
+        """Return whether ``where`` accepts one combination of a row's lists and ranges."""
+        values = dict(zip(self._entry.columns.values(), texts, strict=True))
+        return all(test.accepts(values[test.column]) for test in self._entry.where if test.column in values)
 
     def _with_empty_cells(self, values: Mapping[str, str], number: int) -> Any:
         """Return the model for a row with empty cells, or a `_Mistake`, or None if the row has no link."""
@@ -157,7 +192,9 @@ class _RowReader:
         required = [use for use in empty if "except" in use.path]
         if not required and self._lacks_end(values):
             return None
-        required += [use for use in empty if not use.path or use.path[0] not in LABEL_KEYS | _ENDS | _WAIVERS]
+        required += [
+            use for use in empty if not use.path or use.path[0] not in LABEL_KEYS | _ENDS | _WAIVERS | _OPTIONAL
+        ]
         if required:
             use = required[0]
             needer = f"`{use.path[0] if use.path else self._entry.place.path[-1]}`"
@@ -166,7 +203,7 @@ class _RowReader:
         model = self._model(values)
         if isinstance(model, _Mistake):
             return model
-        return _without_labels(model, LABEL_KEYS.intersection(use.path[0] for use in empty), values)
+        return _without_labels(model, {use.path[0] for use in empty} & {*LABEL_KEYS, "arrives_as"}, values)
 
     def _lacks_end(self, values: Mapping[str, str]) -> bool:
         if self._entry.place.section != "links":
@@ -248,9 +285,20 @@ class _RowReader:
             alike = [(number, first._replace(message=for_all_places(first.message, len(alike))))]
         for number, (use, message, help_) in alike:
             place = self._written.place_of(*use.path)
-            cell = place._replace(setting=(table.file, table.span(number, self._entry.columns[use.variable])))
+            cell = place._replace(setting=table.locate(number, self._entry.columns[use.variable]))
             related = [RelatedDraft(place, USED_BY_ENTRY)]
             self._written.checked.drafts.append(Draft("MOM102", cell, message, help_, related=related))
+
+
+def _grouped(rows: Sequence[Row], variables: Sequence[str]) -> list[Row]:
+    """Return one row for each set of values of some variables."""
+    groups: dict[tuple[str, ...], list[Row]] = {}
+    for row in rows:
+        groups.setdefault(tuple(row.values[name] for name in variables), []).append(row)
+    grouped = []
+    for texts, members in groups.items():
+        grouped.append(members[0]._replace(values=dict(zip(variables, texts, strict=True)), members=members))
+    return grouped
 
 
 def _without_labels(model: Any, keys: Collection[str], values: Mapping[str, str]) -> Any:

@@ -93,6 +93,10 @@ class CachedModels(list[Any]):
         self.resolved = None
 
 
+#: Without one of these keys, an entry would stand for other rows.
+_ROW_KEYS = ("for_each", "where", "group_by")
+
+
 @dataclass(slots=True)
 class ValidatedDocument:
     """The result of validating one document.
@@ -320,7 +324,7 @@ class _Check:
         if is_extra:
             self.lose_misspelt(path)
             # Without its rows, the variables of an entry would act like `*`.
-            if len(path) == 3 and path[0] in ("links", "topics") and _meant(path) == "for_each":
+            if len(path) == 3 and path[0] in ("links", "topics") and _meant(path) in _ROW_KEYS:
                 return self.removal((*path[:2], "for_each"), is_extra=False)
         match path:
             case (section, _, *_) if section in ("failures", "routing"):
@@ -372,7 +376,7 @@ class _Check:
         if meant is not None and meant in SECTION_OF_BROKER_KEY:
             self.lose(SECTION_OF_BROKER_KEY[meant])
             return path[:4]
-        if meant in ("for_each", "except"):
+        if meant in ("for_each", "where", "except"):
             self.lose("brokers")
             self.lose("links")
             return path[:3]
@@ -388,7 +392,7 @@ class _Check:
         if key == "tolerate":
             self.checked.partial_failures.add(path[:3])
             return path[:3]  # a partial `tolerate` would be a different requirement
-        return path[:2] if key == "for_each" else path
+        return path[:2] if key in _ROW_KEYS else path
 
     def removal_in_link(self, path: Path, *, is_extra: bool) -> Path:
         """Choose what to remove from a link: only an invalid id, number or unknown key, otherwise the whole link."""

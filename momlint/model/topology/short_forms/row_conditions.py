@@ -1,0 +1,120 @@
+"""Checks the ``where`` and ``group_by`` of entries, and accounts for the rows that no ``where`` selects.
+
+    standard: {for_each: topics.csv, where: {level: std}, …}
+    gold: {for_each: topics.csv, where: {level: gold}, …}
+
+A row with the level ``Gold`` would silently lose its requirement, so it gets MOM113. A row with ``bronze`` may be left
+out on purpose, so the verdict only counts it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Sequence
+
+from momlint.base.phrasing import phrase
+from momlint.base.spelling import is_slip, nearest
+from momlint.findings import Draft, RelatedDraft
+from momlint.model.topology.rows import Condition, RowEntry, for_all_places
+from momlint.model.topology.short_forms.cell_spellings import Difference, described, difference, loose_forms
+from momlint.model.topology.short_forms.ranges import values_of
+from momlint.model.topology.short_forms.row_tables import WrittenEntry
+from momlint.source.tables import Cell, Table
+
+_SEPARATOR = re.compile(r"[,;|\s]+")
+
+
+def selects(conditions: Sequence[Condition], row: Sequence[Cell]) -> bool:
+    """Return whether a row meets all conditions. A list or a range needs one accepted value."""
+    return all(any(map(condition.accepts, values_of(row[condition.column]))) for condition in conditions)
+
+
+def ungrouped_use(written: WrittenEntry, entry: RowEntry) -> Draft | None:
+    """Return the error for a column outside ``group_by`` that a link uses outside ``topics``."""
+    if not entry.group_by:
+        return None
+    for use in entry.uses:
+        if use.variable in entry.columns and use.variable not in entry.group_by and use.path[0] != "topics":
+            message = phrase("column-not-grouped", name=use.variable, key=use.path[0])
+            return Draft("MOM102", written.place_of(*use.path), message, f"add `{use.variable}` to `group_by`")
+    return None
+
+
+def without_rows(written: WrittenEntry, entry: RowEntry) -> Draft:
+    """Return the error for a ``where`` that selects no row."""
+    help_ = "correct the values, or remove the entry"
+    for condition in entry.where:
+        cells = dict.fromkeys(row[condition.column] for row in entry.table.rows)
+        texts = [cell for cell in cells if isinstance(cell, str) and cell]
+        if not any(map(condition.accepts, texts)) and (meant := nearest(min(condition.values), texts)):
+            help_ = f"did you mean `{meant}`?"
+    return Draft("MOM102", written.place_of("where"), phrase("where-without-rows"), help_)
+
+
+def count_unselected(entries: Sequence[RowEntry]) -> dict[str, int]:
+    """Return the number of rows in each table of topics that no entry of ``topics`` selects, by file."""
+    counts: dict[str, int] = {}
+    for table, users in _by_table([entry for entry in entries if entry.place.section == "topics"]).items():
+        if not all(user.where for user in users):
+            continue
+        count = sum(not any(selects(user.where, row) for user in users) for row in table.rows)
+        counts[table.file] = counts.get(table.file, 0) + count
+    return counts
+
+
+def missed_cells(entries: Sequence[tuple[WrittenEntry, RowEntry]]) -> Iterator[tuple[WrittenEntry, Draft]]:
+    """Yield a warning for each value with which rows miss a ``where`` only by a slip. No ``where`` names that value."""
+    by_table = _by_table([entry for _, entry in entries])
+    reported: set[tuple[Table, int, str]] = set()
+    for written, entry in entries:
+        for condition in entry.where:
+            column, table = condition.column, entry.table
+            on_column = [other for user in by_table[table] for other in user.where if other.column == column]
+            others = [other for other in entry.where if other is not condition]
+            for cell, numbers in _rows_by_value(table, column).items():
+                if (table, column, cell) in reported or any(other.accepts(cell) for other in on_column):
+                    continue
+                why = _slip(cell, condition.values)
+                if why is None:
+                    continue
+                missed = []
+                for number in numbers:
+                    row = table.rows[number]
+                    if all(selects([other], row) or _slip(str(row[other.column]), other.values) for other in others):
+                        missed.append(number)
+                if not missed:
+                    continue
+                reported.add((table, column, cell))
+                place = written.place_of("where", condition.name)
+                message = phrase("where-misses-cell", name=condition.name, cell=cell, why=why)
+                help_ = f"correct the cell; if `{cell}` is right, name it in the `where` of some entry"
+                location = place._replace(setting=table.locate(missed[0], column))
+                related = [RelatedDraft(place, "this condition misses the row")]
+                yield written, Draft("MOM113", location, for_all_places(message, len(missed)), help_, related=related)
+
+
+def _by_table(entries: Sequence[RowEntry]) -> dict[Table, list[RowEntry]]:
+    by_table: dict[Table, list[RowEntry]] = {}
+    for entry in entries:
+        by_table.setdefault(entry.table, []).append(entry)
+    return by_table
+
+
+def _rows_by_value(table: Table, column: int) -> dict[str, list[int]]:
+    numbers: dict[str, list[int]] = {}
+    for number, row in enumerate(table.rows):
+        for value in values_of(row[column]):
+            numbers.setdefault(value, []).append(number)
+    return numbers
+
+
+def _slip(cell: str, values: Collection[str]) -> str | None:
+    """Return a clause that says how a cell almost has one of some values, or None if it is another value."""
+    for value in sorted(values):
+        if not loose_forms(cell).isdisjoint(loose_forms(value)):
+            return described(difference(cell, value), value)
+        if value in _SEPARATOR.split(cell) and value:
+            return described(Difference.LIST, value)
+        if is_slip(cell, value):
+            return described(Difference.TYPO, value)
+    return None
