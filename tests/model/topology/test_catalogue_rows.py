@@ -141,8 +141,8 @@ def test_where_selects_brokers_and_values_of_a_range() -> None:
 )
 def test_a_mistake_in_the_entry_is_one_error(old: str, new: str, expected: str) -> None:
     write_registry(REGISTRY.replace(old, new))
-    (finding,) = report()["findings"]
-    assert (finding["code"], finding["severity"]) == ("MOM102", "error")
+    (finding,) = [finding for finding in report()["findings"] if finding["severity"] == "error"]
+    assert finding["code"] == "MOM102"
     assert expected in finding["message"] + finding["help"]
 
 
@@ -191,4 +191,4 @@ def test_a_parquet_finding_names_the_row_and_the_column() -> None:
 def test_a_damaged_parquet_file_is_an_error() -> None:
     write_parquet("topics.parquet")
     Path("topics.parquet").write_text(TOPICS)
-    assert "`topics.parquet` is not a valid Parquet file" in concise()[0]
+    assert "`topics.parquet` is not a valid Parquet file" in concise()[-1]

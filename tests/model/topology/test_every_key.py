@@ -121,7 +121,8 @@ CASES = {
     "links.for_each": "links: [{for_each: [{n: <<a|b>>}], id: p, from: '{n}', to: c}]",
     "brokers.except": "brokers: {'d{n}': {for_each: {n: 1..2}, external: true, <<except: [d1]>>}}",
     "links.where": "links: [{for_each: [{n: a}, {n: b}], where: {n: <<a|b>>}, id: p, from: '{n}', to: c}]",
-    "links.group_by": "links: [{for_each: {n: [x, y], m: [a]}, <<group_by: [n],>> id: 'p{n}', from: '{m}', to: c}]",
+    "links.group_by": "links: [{for_each: {n: [x, y], m: [a]}, <<group_by: [m],>> from: '{m}', "
+    "to: c, topics: ['{n}']}]",
     "brokers.where": "brokers: {'d{n}': {for_each: {n: 1..2}, external: true, <<where: {n: 1}>>}}",
     "topics.where": "topics: {'t/{n}': {for_each: {n: [x, y]}, <<where: {n: x},>> publishers: [a], subscribers: [c]}}",
     "links.between": "links: [{id: p, between: [a, <<b|c>>]}]",

@@ -248,7 +248,7 @@ COMPANIONS: Final[Mapping[tuple[str, str], Mapping[str, str]]] = {
     ("LinkEntry", "for_each"): {"between": '["{hub}", "{shop}"]'},
     ("BrokerEntry", "where"): {"for_each": "{n: 1..9}"},
     ("LinkEntry", "where"): {"between": '["{hub}", "{shop}"]', "for_each": "shops.csv"},
-    ("LinkEntry", "group_by"): {"between": '["{hub}", "{shop}"]', "for_each": "shops.csv", "topics": '["{topic}"]'},
+    ("LinkEntry", "group_by"): {"between": '["{hub}", "{shop}"]', "for_each": "shops.csv"},
     ("TopicEntry", "where"): {
         "for_each": "[{shop: shop-1, level: gold}, {shop: shop-2, level: std}]",
         "publishers": '["{shop}"]',

@@ -13,7 +13,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 
 from momlint.base.phrasing import phrase
-from momlint.base.spelling import is_slip, nearest
+from momlint.base.spelling import differ_in_number, is_near, is_slip, nearest
 from momlint.findings import Draft, RelatedDraft
 from momlint.model.topology.rows import Condition, RowEntry, for_all_places
 from momlint.model.topology.short_forms.cell_spellings import Difference, described, difference, loose_forms
@@ -115,6 +115,13 @@ def _slip(cell: str, values: Collection[str]) -> str | None:
             return described(difference(cell, value), value)
         if value in _SEPARATOR.split(cell) and value:
             return described(Difference.LIST, value)
-        if is_slip(cell, value):
+        if is_slip(cell, value) or _is_short_slip(cell, value):
             return described(Difference.TYPO, value)
     return None
+
+
+def _is_short_slip(cell: str, value: str) -> bool:
+    """Return whether a cell swaps, drops or adds a letter, as ``sdt`` does for ``std``. ``cold`` is not ``gold``."""
+    if len(value) < 3 or differ_in_number(cell, value) or not is_near(cell, value, 1):
+        return False
+    return len(cell) != len(value) or sorted(cell) == sorted(value)
