@@ -92,10 +92,16 @@ def audiences(topology: Topology) -> Iterator[Audience]:
             yield Audience(topic, by_filter[topic.filter], has_several=False)
 
 
-def assumes_multicast(topology: Topology) -> bool:
-    """Return whether some topic has several subscribers, and the files do not show that each gets a copy."""
+def assumed_multicast(topology: Topology) -> Iterator[str]:
+    """Yield the topics with several subscribers for which the files do not show that each gets a copy."""
     routers = Routers(topology)
-    return not all(routers.shows_distribution(audience.topic.filter) for audience in audiences(topology))
+    filters = (audience.topic.filter for audience in audiences(topology))
+    return (filter_ for filter_ in filters if not routers.shows_distribution(filter_))
+
+
+def assumes_multicast(topology: Topology) -> bool:
+    """Return whether `assumed_multicast` has a topic."""
+    return any(assumed_multicast(topology))
 
 
 class Routers:

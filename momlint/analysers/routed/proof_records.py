@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.ledger import Ledger
 from momlint.analysers.routed.query_runner import Disagreement, QueryRunner, UndecidedScope
+from momlint.analysers.routed.settings import router_settings
 from momlint.analysers.scopes import tolerated_loss
 from momlint.analysers.service_levels import level_scopes
 from momlint.findings import CheckedRequirement, Proof, Summary
@@ -105,6 +106,7 @@ def proof_of(
         requirements=requirements,
         slowest_ms=tally.slowest_ms,
         assumed=dict.fromkeys(tally.assumed, 0),
+        settings=frozenset(router_settings(topology, tally.assumed)),
     )
     _add_properties(proof, context, checks_budgets=checks_budgets)
     return proof

@@ -3,39 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Final, Literal, NamedTuple
+from typing import Final, NamedTuple
 
 from momlint.model.facts.stores import Cluster, ClusterMember, Location, Racks, Store, StoreSetting, majority
-
-
-class DefaultSetting(NamedTuple):
-    """A setting that decides a `number` of the stores which the product creates by itself.
-
-    It applies to a cluster ``always``, if it is ``linked``, if it is the ``target`` of a link, or if a link of the kind
-    `use` leaves it. The `text` has the value as ``{count}``.
-    """
-
-    text: str
-    default: int
-    use: str = "always"
-    number: Literal["copies", "needs"] = "copies"
-
-
-_KAFKA_DEFAULTS: Final = (
-    DefaultSetting("`offsets.topic.replication.factor={count}`", 3),
-    DefaultSetting("`transaction.state.log.replication.factor={count}`", 3),
-    # MirrorMaker does not copy this setting of a topic.
-    DefaultSetting("`min.insync.replicas={count}` for the mirrors of topics that state it", 1, "target", "needs"),
-    DefaultSetting("MirrorMaker's `replication.factor={count}`", 2, "target"),
-    DefaultSetting("MirrorMaker's `*.topic.replication.factor={count}`", 3, "linked"),
-    DefaultSetting("MirrorMaker's `*.storage.replication.factor={count}`", 3, "linked"),
-)
-_RABBITMQ_DEFAULTS: Final = (
-    DefaultSetting("`x-queue-type: quorum`", 1),
-    DefaultSetting("`quorum_queue.initial_cluster_size = {count}`", 3),
-    DefaultSetting("`queue-type: quorum` in each federation upstream that reads there", 1, "federation"),
-    DefaultSetting("a quorum queue as each shovel's `src-queue`", 1, "shovel"),
-)
 
 
 class Clustering(NamedTuple):
@@ -58,7 +28,6 @@ class Clustering(NamedTuple):
     #: The conditions of a proof about any cluster, and about one with links.
     assumes: tuple[str, ...] = ()
     links_assume: tuple[str, ...] = ()
-    defaults: tuple[DefaultSetting, ...] = ()
 
 
 CLUSTERING: Final[Mapping[str, Clustering]] = {
@@ -71,7 +40,6 @@ CLUSTERING: Final[Mapping[str, Clustering]] = {
         shares_topics=True,
         assumes=("acks-all", "topics-as-designed"),
         links_assume=("mirror-workers",),
-        defaults=_KAFKA_DEFAULTS,
     ),
     "nats": Clustering("stream", "JetStream meta group", "server", keys=("rack",), default_copies=None, max_copies=5),
     "rabbitmq": Clustering(
@@ -81,7 +49,6 @@ CLUSTERING: Final[Mapping[str, Clustering]] = {
         refuses_excess=False,
         assumes=("nodes-joined",),
         links_assume=("queues-as-designed",),
-        defaults=_RABBITMQ_DEFAULTS,
     ),
 }
 

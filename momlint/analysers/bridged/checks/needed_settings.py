@@ -1,0 +1,67 @@
+"""Records the settings that the requirements of a bridged topology need, and their acknowledged messages."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Literal
+
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft
+from momlint.findings.settings import Setting, merged_settings
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.storage.route_ends import RouteEnds, RouteFinder
+
+
+def find(context: BridgedContext) -> Iterator[Draft]:
+    """Fill the context, and yield no finding. Without its settings, a proof is undecided."""
+    may_need_settings = context.topology.clusters or context.durable_keys
+    if may_need_settings and context.verdict is not None and not context.request.is_trial:
+        context.ask(phrase("settings-check"), partial(_record, context))
+    return iter(())
+
+
+def _record(context: BridgedContext) -> Literal[True]:
+    """Return True, because `BridgedContext.ask` takes None for a timeout. Raises `TooLarge`."""
+    from momlint.analysers.bridged.settings.clients import client_settings
+    from momlint.analysers.bridged.storage.acknowledged import acknowledged_writes, acknowledgements
+    from momlint.analysers.bridged.storage.route_ends import RouteFinder
+    from momlint.model.facts.product_settings import QUEUES_AS_DESIGNED, TOPICS_AS_DESIGNED
+
+    finder = RouteFinder(context.outcomes.relay)
+    routes = [*finder.ends(context.outcomes.listed.required)]
+    settings = [*client_settings(context.loaded, routes, context.assumed - context.settled)]
+    if context.loaded.configuration is None:
+        settings += _of_design(context, finder, routes)
+        if any(setting.condition in (TOPICS_AS_DESIGNED, QUEUES_AS_DESIGNED) for setting in settings):
+            context.assumed.add("changed-defaults")
+    elif any(cluster.transaction_store for cluster in context.topology.clusters):
+        from momlint.analysers.bridged.settings.kafka import deployed_transaction_settings
+
+        settings += deployed_transaction_settings(finder, routes)
+    context.settings.update(merged_settings(settings))
+    if context.topology.clusters:
+        context.acknowledgements.update(acknowledgements(acknowledged_writes(finder, routes)))
+    return True
+
+
+def _of_design(context: BridgedContext, finder: RouteFinder, routes: Sequence[RouteEnds]) -> Iterator[Setting]:
+    """Yield the settings of the brokers and links. In a deployment, the files have them, and the checks judge those."""
+    product = context.topology.product
+    durable = [ends for ends in routes if ends.requirement.topic.durable]
+    if product == "kafka" and finder.stores.are_designed:
+        from momlint.analysers.bridged.settings.kafka import kafka_settings
+
+        yield from kafka_settings(context.outcomes, finder, routes)
+    elif product == "rabbitmq":
+        from momlint.analysers.bridged.settings.rabbitmq import durable_shovel_settings, rabbitmq_settings
+
+        yield from rabbitmq_settings(finder, routes)
+        if durable:
+            yield from durable_shovel_settings(context.topology.links)
+    elif product == "mosquitto" and durable:
+        from momlint.analysers.bridged.settings.mosquitto import mosquitto_settings
+
+        yield from mosquitto_settings(context.outcomes, durable)

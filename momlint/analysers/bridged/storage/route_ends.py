@@ -1,0 +1,125 @@
+"""Finds the brokers at which the clients of a requirement may be, and the failures that it must survive."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from functools import cache, cached_property
+from typing import NamedTuple
+
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
+from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
+from momlint.analysers.bridged.storage.relaying_clusters import RelayingClusters
+from momlint.analysers.broker_losses import BrokerLosses
+from momlint.analysers.stores.declared import declared_outages
+from momlint.analysers.stores.outages import Outage
+from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.service_levels import default_tolerate
+from momlint.model.topology.takeover import Role, targets_of
+
+
+class RouteEnds(NamedTuple):
+    """A requirement, its ``tolerate``, and the failover targets to which a declared failure moves its clients."""
+
+    requirement: Requirement
+    tolerate: Tolerate | None
+    publisher_standbys: tuple[int, ...]
+    subscriber_standbys: tuple[int, ...]
+
+    @property
+    def filter(self) -> str:
+        """Return the topic or filter under which the messages are published."""
+        publication = self.requirement.publication
+        return self.requirement.topic.filter if publication is None else publication.name
+
+    @property
+    def subscribed_filter(self) -> str:
+        """Return the topic or filter that the subscribers read."""
+        subscription = self.requirement.subscription
+        return self.requirement.topic.arrives_as or self.filter if subscription is None else subscription.name
+
+    @property
+    def publishers(self) -> tuple[int, ...]:
+        """Return the brokers of the publishers, and then their standbys."""
+        return *self.requirement.publishers, *self.publisher_standbys
+
+    @property
+    def subscribers(self) -> tuple[int, ...]:
+        """Return the brokers of the subscribers, and then their standbys."""
+        return *(subscriber.broker for subscriber in self.requirement.subscribers), *self.subscriber_standbys
+
+    def everywhere(self) -> Requirement:
+        """Return the requirement with its clients at their standbys too."""
+        requirement = self.requirement
+        moved = [Subscriber(standby, requirement.topic.place) for standby in self.subscriber_standbys]
+        return requirement._replace(publishers=self.publishers, subscribers=(*requirement.subscribers, *moved))
+
+
+class RouteFinder:
+    """Looks up the ends, the stores and the failures of the requirements of one topology."""
+
+    def __init__(self, relay: Relay) -> None:
+        self.relay = relay
+        self.stores = RequiredStores(relay)
+        self._topology = relay.topology
+        self._default_tolerate = default_tolerate(relay.topology)
+        self._standbys_of = cache(self._find_standbys)
+        #: Returns the failures of members that a ``tolerate`` and the scenarios cover.
+        self.outages = cache(self._find_outages)
+
+    def ends(self, requirements: Iterable[Requirement]) -> Iterator[RouteEnds]:
+        """Yield the ends of those requirements that have a route."""
+        for requirement in requirements:
+            if not (requirement.publishers and requirement.subscribers):
+                continue
+            tolerate = requirement.topic.tolerate or self._default_tolerate
+            if not self._topology.takeover:
+                yield RouteEnds(requirement, tolerate, (), ())
+                continue
+            subscribers = [subscriber.broker for subscriber in requirement.subscribers]
+            yield RouteEnds(
+                requirement,
+                tolerate,
+                self._standbys(requirement.publishers, "publishers", tolerate),
+                self._standbys(subscribers, "subscribers", tolerate),
+            )
+
+    def between(self, ends: RouteEnds) -> list[int]:
+        """Return the declared clusters that may pass on the messages of a requirement."""
+        return self._relaying.of(ends.requirement)
+
+    def all_stores(self, ends: RouteEnds) -> Iterator[ClusterStore]:
+        """Yield the queues and topics at the ends. A design also has them at its standbys, and on the way."""
+        yield from self.stores.written(ends.requirement)
+        if self.stores.are_designed:
+            for broker in (*ends.publisher_standbys, *ends.subscriber_standbys, *self.between(ends)):
+                yield from self.stores.of_entry(ends.requirement, broker)
+
+    @cached_property
+    def _relaying(self) -> RelayingClusters:
+        return RelayingClusters(self.relay)
+
+    @cached_property
+    def _losses(self) -> BrokerLosses:
+        return BrokerLosses(self._topology)
+
+    def _find_outages(self, tolerate: Tolerate | None) -> tuple[Outage, ...]:
+        return tuple(declared_outages(replace(self._topology, tolerate=tolerate)))
+
+    def _standbys(self, homes: Iterable[int], role: Role, tolerate: Tolerate | None) -> tuple[int, ...]:
+        own = {*homes}
+        standbys: set[int] = set()
+        for home in own.intersection(self._topology.takeover):
+            standbys.update(self._standbys_of(home, role, tolerate))
+        return tuple(sorted(standbys - own))
+
+    def _find_standbys(self, home: int, role: Role, tolerate: Tolerate | None) -> list[int]:
+        """Return each target that is the first working one in some declared failure."""
+        targets = targets_of(self._topology.takeover, home, role)
+        standbys = []
+        for position, target in enumerate(targets):
+            down = (home, *targets[:position])
+            if self._losses.tolerated(tolerate, down, up=target) or self._losses.colour(down, up=target):
+                standbys.append(target)
+        return standbys

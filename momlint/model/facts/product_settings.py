@@ -1,0 +1,166 @@
+"""States the settings that a proof may need of each product, with their defaults.
+
+The defaults are those of Kafka 4.4, MirrorMaker 3.9, RabbitMQ 4.2 and Mosquitto 2.0.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from momlint.model.facts.settings import ProductSetting
+
+#: The conditions under which the product's own topics and queues are replicated like those of the design.
+TOPICS_AS_DESIGNED: Final = "topics-as-designed"
+QUEUES_AS_DESIGNED: Final = "queues-as-designed"
+
+
+class InternalTopic(NamedTuple):
+    """The settings of a topic that Kafka creates for itself. Without a `minimum`, that of its brokers applies."""
+
+    replicas: ProductSetting
+    minimum: ProductSetting | None = None
+
+
+def _kafka(name: str, default: int, reason: str, only_with: str = "") -> ProductSetting:
+    return ProductSetting("kafka", name, default, TOPICS_AS_DESIGNED, reason, only_with=only_with)
+
+
+def _coordinator_topic(prefix: str, feature: str) -> InternalTopic:
+    """Return the settings of a topic that has its own minimum, and that only one feature uses."""
+    replicas = f"{feature} stop if their state lacks the brokers to be created, or the replicas to stay writable"
+    minimum = f"{feature} stop if a failure leaves their state fewer replicas than this"
+    return InternalTopic(
+        _kafka(f"{prefix}.replication.factor", 3, replicas, feature), _kafka(f"{prefix}.min.isr", 2, minimum, feature)
+    )
+
+
+KAFKA_OFFSETS: Final = InternalTopic(
+    _kafka(
+        "offsets.topic.replication.factor",
+        3,
+        "consumer groups stop if their offsets topic cannot be created, or falls below the brokers' minimum",
+    )
+)
+KAFKA_TRANSACTIONS: Final = _coordinator_topic("transaction.state.log", "transactions")
+KAFKA_SHARE_GROUPS: Final = _coordinator_topic("share.coordinator.state.topic", "share groups")
+KAFKA_TOPIC_REPLICAS: Final = _kafka("replication.factor", 1, "the topic needs the replicas of its entry here too")
+KAFKA_TOPIC_MINIMUM: Final = _kafka(
+    "min.insync.replicas", 1, "MirrorMaker does not copy this setting, so one replica could acknowledge a record alone"
+)
+KAFKA_ACKS: Final = ProductSetting(
+    "kafka",
+    "acks",
+    "all",
+    "acks-all",
+    "otherwise a record is acknowledged before the other replicas have it",
+    default_since="Kafka 3.0",
+)
+KAFKA_OFFSET_RESET: Final = ProductSetting(
+    "kafka",
+    "auto.offset.reset",
+    "latest",
+    "failover-clients",
+    "after a failover, a group meets topics without its offsets, and would skip their earlier records",
+)
+KAFKA_SHARE_OFFSET_RESET: Final = KAFKA_OFFSET_RESET._replace(name="share.auto.offset.reset", only_with="share groups")
+
+MIRROR_REPLICAS: Final = _kafka("replication.factor", 2, "MirrorMaker creates each mirrored topic with these replicas")
+#: The topics of MirrorMaker's workers. A dedicated MirrorMaker has them at both ends of a flow.
+MIRROR_STORAGE: Final = tuple(
+    InternalTopic(_kafka(f"{name}.storage.replication.factor", 3, f"MirrorMaker stops without its {name} topic"))
+    for name in ("config", "offset", "status")
+)
+MIRROR_OFFSET_SYNCS: Final = InternalTopic(
+    _kafka("offset-syncs.topic.replication.factor", 3, "MirrorMaker records its progress in this topic at the source")
+)
+MIRROR_INTERNAL_REST: Final = ProductSetting(
+    "kafka",
+    "dedicated.mode.enable.internal.rest",
+    "false",
+    "mirror-workers",
+    "several workers need it to pass the configuration of their tasks to each other",
+    only_with="a dedicated MirrorMaker",
+)
+
+RABBITMQ_QUEUE_TYPE: Final = ProductSetting(
+    "rabbitmq",
+    "x-queue-type",
+    "classic",
+    QUEUES_AS_DESIGNED,
+    "a classic queue is on one node, and stops with it",
+)
+RABBITMQ_QUEUE_SIZE: Final = ProductSetting(
+    "rabbitmq",
+    "x-quorum-initial-group-size",
+    3,
+    QUEUES_AS_DESIGNED,
+    "a failure can take the majority of fewer replicas",
+    accepts="higher",
+)
+RABBITMQ_CLUSTER_QUEUE_SIZE: Final = RABBITMQ_QUEUE_SIZE._replace(
+    name="quorum_queue.initial_cluster_size",
+    reason="it gives the queues of federation their replicas, and is the default of all other quorum queues",
+)
+RABBITMQ_UPSTREAM_QUEUE_TYPE: Final = RABBITMQ_QUEUE_TYPE._replace(
+    name="queue-type", reason="otherwise the link's queue at its upstream has one replica, and stops with its node"
+)
+RABBITMQ_SHOVEL_QUEUE: Final = ProductSetting(
+    "rabbitmq",
+    "src-queue",
+    None,
+    "link-settings",
+    "with `src-exchange`, a shovel reads a temporary queue, which ends with its connection",
+)
+#: The value of `RABBITMQ_SHOVEL_QUEUE`. The user chooses the name.
+SHOVEL_QUEUE: Final = "<a durable queue>"
+RABBITMQ_DURABLE_QUEUE: Final = ProductSetting(
+    "rabbitmq", "durable", "false", "persistent-messages", "a transient queue is deleted when its node restarts"
+)
+RABBITMQ_DELIVERY_MODE: Final = ProductSetting(
+    "rabbitmq", "delivery_mode", 1, "persistent-messages", "a classic queue drops transient messages when it restarts"
+)
+RABBITMQ_CONFIRMS: Final = ProductSetting(
+    "rabbitmq",
+    "confirm.select",
+    "off",
+    "persistent-messages",
+    "without publisher confirms, a producer does not learn that a message was lost, and cannot send it again",
+)
+
+MQTT_PUBLISHER_QOS: Final = ProductSetting(
+    "", "qos", 0, "durable-sessions", "no broker queues a message with QoS 0", accepts="higher"
+)
+MQTT_SUBSCRIBER_QOS: Final = MQTT_PUBLISHER_QOS._replace(
+    reason="a subscription with QoS 0 gets nothing that arrives while its client is away"
+)
+MQTT_CLEAN_SESSION: Final = ProductSetting(
+    "",
+    "clean_session",
+    "true",
+    "durable-sessions",
+    "a backlog may arrive before the subscriber has reconnected, and only a lasting session keeps it",
+)
+MOSQUITTO_BRIDGE_QOS: Final = ProductSetting(
+    "mosquitto",
+    "qos-level",
+    0,
+    "link-settings",
+    "a `topic` line of a bridge without it lowers messages to QoS 0, and no bridge queues those",
+    accepts="higher",
+)
+MOSQUITTO_CLEAN_BRIDGE: Final = ProductSetting(
+    "mosquitto", "cleansession", "false", "link-settings", "the link is not `durable`, so it must not replay a backlog"
+)
+MOSQUITTO_PERSISTENCE: Final = ProductSetting(
+    "mosquitto",
+    "persistence",
+    "false",
+    "durable-sessions",
+    "a restart drops all sessions and queued messages that are not saved",
+    only_with="restarts",
+)
+
+QPID_DISTRIBUTION: Final = ProductSetting(
+    "qpid", "distribution", "balanced", "multicast", "otherwise the subscribers of an address compete for each message"
+)
+ZENOH_MODE: Final = ProductSetting("zenoh", "mode", "peer", "no-peers", "a router does not forward between two peers")
