@@ -38,10 +38,10 @@ class ClientLosses:
         with_sites = (number for number, broker in enumerate(topology.brokers) if broker.member_sites)
         self._members = {*declared_members(topology), *with_sites}
         self._accepted = {cluster.name for cluster in topology.clusters if cluster.is_unprotected}
-        #: The group of the zone of each plain broker.
+        #: The group of the zone of each plain broker, or of the deployed cluster that runs a broker.
         self._zones: dict[int, int] = {}
         for number, group in enumerate(topology.groups):
-            if group.noun == "zone":
+            if group.noun in ("zone", "cluster"):
                 self._zones.update((broker, number) for broker in group.brokers if broker not in self._members)
 
     def loss(self, down: Sequence[int]) -> Colour | Loss | None:
@@ -120,7 +120,9 @@ class ClientLosses:
         if len(down) > 1:
             draft = failed_with_targets(topology, down, topology.takeover[down[0]].noun(role), when=when, colour=colour)
             return replace(draft, data={**draft.data, **data})
-        if down[0] in self._members:
+        if isinstance(loss, Loss) and loss.groups and topology.groups[loss.groups[0]].noun == "cluster":
+            message = phrase("clients-of-lost-cluster", cluster=topology.groups[loss.groups[0]].name)
+        elif down[0] in self._members:
             message = phrase("clients-lose-cluster", cluster=broker.id, when=when)
         else:
             message = phrase("clients-lose-zone", broker=broker.id, when=when)
@@ -148,6 +150,8 @@ class ClientLosses:
         if not loss.groups:
             return f"give `{name}` {counted(places, 'member')}, or {advice}"
         noun = topology.groups[loss.groups[0]].noun
+        if noun == "cluster":
+            return advice
         spreading = f"spread the members of `{name}` evenly over {counted(places, noun)}"
         # Clusters usually span zones, and fail over between sites.
         return f"{advice}, or {spreading}" if noun == "site" else f"{spreading}, or {advice}"

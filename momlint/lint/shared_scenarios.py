@@ -41,7 +41,7 @@ def repeated_scenarios(parts: Sequence[LoadedTopology]) -> int:
     declared = (scenario for relay in relays for scenario in colours_of(relay) if not is_tolerated(scenario))
     names = [scenario.colour.name for scenario in declared if scenario.colour]
     tolerances = [topology.tolerate for topology in failing]
-    if any(tolerate is None or {"among", "sites"} & tolerate.key_places.keys() for tolerate in tolerances):
+    if any(tolerate is None or {"among", "sites", "clusters"} & tolerate.key_places.keys() for tolerate in tolerances):
         return len(names) - len(set(names))  # Each part has tolerated failures of its own.
     in_parts = sum(counter.failures for counter in counters) + len(names)
     return in_parts - counters[0].failures_with(counters[1:]) - len(set(names))

@@ -8,7 +8,7 @@ from itertools import combinations
 from tests.reference.clusters import ClusterReference, faults_of
 
 PRODUCTS = "kafka", "rabbitmq", "nats"
-SUBJECTS = "any", "any", "relays", "standby", "overlap"
+SUBJECTS = "any", "any", "relays", "standby", "overlap", "overlap"
 NAMES = "east", "north", "south", "west"
 #: A topic, a filter that overlaps it, and an unrelated topic. MirrorMaker would skip some names under `order*`.
 TOPICS = {
@@ -24,6 +24,8 @@ LIMITS = (
     *[{"zones": 1}] * 4,
     *[{"sites": 1}] * 3,
     *[{"brokers": 1}, {"groups": 1}] * 2,
+    *[{"clusters": 1}] * 3,
+    {"clusters": 2},
     {"brokers": 2},
     {"zones": 2},
     {"links": 1},
@@ -67,6 +69,8 @@ def _sound(product, number):
             first_entry.update(publishers=["east"], subscribers=["west"])
         elif subject == "standby":
             first_entry["durable"] = True
+        elif subject == "overlap" and product == "kafka":
+            _add_entries_with_numbers(design, draw)
         design["failures"] = _failures(design, draw)
         _provide_for_lost_clients(design, draw)
         if subject == "standby" and first_entry["subscribers"][0] not in design["failures"].get("takeover", ()):
@@ -178,6 +182,24 @@ def _entry(design, topic, draw):
     return entry
 
 
+def _add_entries_with_numbers(design, draw):
+    """Leave some keys of a Kafka topic to other entries: a wider one, a crossing one, or one about a mirrored name."""
+    topics = design["topics"]
+    first, _, _ = TOPICS["kafka"]
+    for entry in topics.values():
+        entry.pop(draw.choice(("replicas", "min_insync_replicas", "none")), None)
+    if draw.random() < 0.3:
+        crossing = "o?ders"
+        topics[crossing] = topics.pop(first) | _numbers(design, draw)
+        if "arrives_as" in topics[crossing]:
+            topics[crossing]["arrives_as"] = f"*{crossing}"
+    for link in design["links"]:
+        is_mirrored = "kind" not in link and "topics" not in link
+        if is_mirrored and link["from"] in topics["order?"]["publishers"] and draw.random() < 0.6:
+            entry = {"subscribers": [link["to"]], "duplicates": "allow", "tolerate": "none"}
+            topics[f"{link['from']}.{first}"] = entry | _numbers(design, draw)
+
+
 def _numbers(design, draw):
     if draw.random() < 0.07:
         return {}
@@ -203,6 +225,9 @@ def _limits(design, draw):
     if "brokers" in limits and draw.random() < 0.4:
         plain = [name for name in _names_of(design) if name in design["brokers"]][:1]
         limits["among"] = draw.choice((_cluster_names(design), plain or _cluster_names(design)))
+    if "clusters" in limits and draw.random() < 0.5:
+        clusters = _cluster_names(design)
+        limits["among"] = sorted(draw.sample(clusters, draw.randint(1, len(clusters))))
     return limits
 
 
@@ -221,7 +246,7 @@ def _provide_for_lost_clients(design, draw):
     lost = set()
     for key, entry in design["topics"].items():
         for outage in reference.outages_of(key):
-            lost |= reference.lost_in(outage.down) & {*entry["publishers"], *entry["subscribers"]}
+            lost |= reference.lost_in(outage.down) & {*entry.get("publishers", ()), *entry["subscribers"]}
     failures = design["failures"]
     for name in sorted(lost):
         others = [other for other in _names_of(design) if other != name]
@@ -289,7 +314,7 @@ def _change_target(design, draw):
 
 def _require_earlier_messages(design, draw):
     entry = draw.choice([*design["topics"].values()])
-    if "takeover" in design["failures"]:
+    if "takeover" in design["failures"] and "publishers" in entry:
         if entry.get("durable"):
             entry.pop("arrives_as", None)
         entry["durable"] = True

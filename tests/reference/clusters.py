@@ -20,6 +20,8 @@ from tests.reference.bridged import ROLES, SHORT_FORMS, Fault, Reference, Scenar
 from tests.reference.cluster_networks import folded
 from tests.reference.cluster_stores import clusters_of
 
+NUMBERS = "replicas", "min_insync_replicas"
+
 
 class Outage(NamedTuple):
     """The members, plain brokers and links that are down together."""
@@ -75,6 +77,7 @@ class ClusterReference(Reference):
             units = {
                 "zones": self._sharing("zone"),
                 "sites": self._sharing("site"),
+                "clusters": [self._expanded([name]) for name in limits.get("among", self.clusters)],
                 "brokers": [{name} for name in sorted(self._expanded(limits.get("among", self.servers)))],
                 "groups": [self._expanded([group]) for group in self.document.get("groups", {})],
                 "links": [{link["id"]} for link in self.document["links"]],
@@ -117,7 +120,7 @@ class ClusterReference(Reference):
     def _shares(self, entry, subscriber):
         # A route that both entries have counts for each if they differ in what they store.
         other = self.entry_of(subscriber)
-        stores_differ = any(entry.get(key) != other.get(key) for key in ("replicas", "min_insync_replicas"))
+        stores_differ = any(entry.get(key) != other.get(key) for key in NUMBERS)
         if stores_differ or other.get("durable"):
             return "arrives_as" not in entry
         return super()._shares(entry, subscriber)
@@ -146,7 +149,7 @@ class ClusterReference(Reference):
                 yield "stranded", client.home
         if all(ends) and self._is_cut_by_colour(route, outage, scenario, ends):
             yield "cut", route.subscriber.home
-        blocked = self._unwritable(route, outage.down) - scenario.failed
+        blocked = self._unwritable(route, scenario, outage.down) - scenario.failed
         if blocked.intersection(ends):
             yield "store", min(blocked.intersection(ends))
         elif blocked and all(ends) and self._depends_on(route, scenario, blocked):
@@ -167,19 +170,45 @@ class ClusterReference(Reference):
             return broker not in self.failures.get("unprotected", ())
         return broker in self.failures.get("takeover", {})
 
-    def _unwritable(self, route, down):
+    def _unwritable(self, route, scenario, down):
         """Return the clusters at which a store of a route would refuse a write."""
-        entries = [self.entry_of(route.subscriber)]
-        if self.product == "kafka":
-            for key, entry in self.entries.items():
-                if "replicas" in entry and self.filter_of(key).matches(route.topic):
-                    entries.append(entry)
         unwritable = set()
-        for (name, cluster), entry in product(self.clusters.items(), entries):
-            is_refused = name in entry["publishers"] and cluster.refuses(entry)
-            if is_refused or not cluster.is_writable(entry, down):
-                unwritable.add(name)
+        for name, cluster in self.clusters.items():
+            entries = [self.entry_of(route.subscriber)]
+            if self.product == "kafka":
+                entries = self._kafka_topics(route, scenario, name)
+            for entry in entries:
+                is_refused = name in entry["publishers"] and cluster.refuses(entry)
+                if is_refused or not cluster.is_writable(entry, down):
+                    unwritable.add(name)
         return unwritable
+
+    def _kafka_topics(self, route, scenario, cluster):
+        """Yield the numbers that a route's topic may have at a cluster, under each name that it has there."""
+        names = {route.topic} if scenario.server(route.publisher, "publishers") == cluster else set()
+        is_read = scenario.server(route.subscriber, "subscribers") is not None
+        for copy in scenario.arrivals(route.publisher, route.subscriber, route.topic) if is_read else ():
+            names.update(step.header.topic for step in copy.path if step.header.broker == cluster)
+        published = self._covering(route.topic)
+        for name in names or [route.topic]:
+            mirrored = [key for key in self._covering(name) if key not in published and self._stated(key)]
+            publishers = {home for key in mirrored or published for home in self.entries[key].get("publishers", ())}
+            values = [self._narrowest(mirrored, key) or self._narrowest(published, key) or {1} for key in NUMBERS]
+            for numbers in product(*values):
+                yield dict(zip(NUMBERS, numbers, strict=True), publishers=publishers)
+
+    def _stated(self, key):
+        return self.entries[key].keys() & NUMBERS
+
+    def _covering(self, topic):
+        return [key for key in self.entries if self.filter_of(key).matches(topic)]
+
+    def _narrowest(self, keys, number):
+        """Return the values of a `number` in those of some entries that state it, and contain no other that does."""
+        stating = [key for key in keys if number in self.entries[key]]
+        topics = {key: set(filter(self.filter_of(key).matches, self.topics)) for key in stating}
+        narrowest = [key for key in stating if not any(other < topics[key] for other in topics.values())]
+        return {self.entries[key][number] for key in narrowest}
 
     def _depends_on(self, route, scenario, elements):
         """Return whether a route delivers, but only through some of these clusters or links."""

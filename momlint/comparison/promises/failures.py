@@ -6,14 +6,14 @@ from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
-from itertools import product
+from itertools import combinations, product
 from typing import TypeAlias
 
 from momlint.base.phrasing import listed, phrase
 from momlint.comparison.promises.records import Location, LowerEntry, Weakening, location_of
 from momlint.model.topology import Colour, Link, LoadedTopology, Tolerate, Topic, Topology
 from momlint.model.topology.covered_failures import is_tolerated
-from momlint.model.topology.membership import declared_members
+from momlint.model.topology.membership import ClusterMembership, declared_members
 from momlint.model.topology.resolved import Group
 from momlint.model.topology.service_levels import default_tolerate, has_service_levels, required_levels
 from momlint.model.topology.takeover import ROLES, targets_of
@@ -116,6 +116,10 @@ class FailureComparison:
         pool = self._brokers(old.brokers.pool(len(self._old.brokers)))
         if old.sites.noun == "zone" and old.size == old.sites.most <= after.zones:
             return ""  # The deployment of a design has the zones of Kubernetes.
+        if old.sites.most and old.sites.noun == "cluster":
+            return self._uncovered_clusters(old, after)
+        if old.size == old.sites.most == 1 and self._has_only_lost_clusters(old, after):
+            return ""
         servers = sum(len(self._members[broker]) if broker in self._members else 1 for broker in pool)
         most = old.brokers.most if old.brokers.among is None else min(old.brokers.most, servers)
         needed = old._replace(brokers=old.brokers._replace(most=most))
@@ -133,6 +137,48 @@ class FailureComparison:
             old = old._replace(brokers=old.brokers._replace(names=tuple(self._names(missing))))
         return f"the loss of {describe_cases([old])}"
 
+    def _uncovered_clusters(self, old: ToleratedCase, after: Tolerate) -> str:
+        """Like `_uncovered`, for a case of ``clusters``. A site that holds a whole cluster covers its loss too."""
+        groups = [self._old.groups[index] for index in old.sites.pool(len(self._old.groups))]
+        remaining = [group for group in groups if self._brokers(group.brokers)]
+        for case in after.cases:
+            if case.sites.noun == "cluster" and case.sites.most >= old.sites.most:
+                lost_now = {self._new.groups[index].name for index in case.sites.pool(len(self._new.groups))}
+                if lost_now.issuperset(group.name for group in remaining):
+                    return ""
+        for lost in combinations(remaining, min(old.sites.most, len(remaining))):
+            if not self._may_lose(lost, after):
+                if old.sites.most == 1:
+                    spared = [group.name for group in remaining if not self._may_lose([group], after)]
+                    if len(spared) < len(remaining):
+                        old = old._replace(sites=old.sites._replace(names=tuple(spared)))
+                return f"the loss of {describe_cases([old])}"
+        return ""
+
+    def _has_only_lost_clusters(self, old: ToleratedCase, after: Tolerate) -> bool:
+        """Return whether each site or zone of an old case is a cluster that ``clusters`` now loses."""
+        lost = set()
+        for index, group in enumerate(self._new.groups):
+            if group.noun == "cluster" and any(case.sites.allows(index) for case in after.cases):
+                lost.add(frozenset(group.brokers))
+        for index in old.sites.pool(len(self._old.groups)):
+            group = self._old.groups[index]
+            if frozenset(self._brokers(group.brokers)) not in lost or not self._may_lose([group], after, whole=False):
+                return False
+        return bool(lost)
+
+    def _may_lose(self, groups: Sequence[Group], after: Tolerate, *, whole: bool = True) -> bool:
+        """Return whether a new level covers the loss of some old groups. `whole` clusters take their new members."""
+        brokers = self._brokers(broker for group in groups for broker in group.brokers)
+        members = [member for group in groups for member in group.members]
+        if whole:
+            members = [*self._membership.failing(brokers, ())[1]]
+        return is_tolerated(replace(self._new, tolerate=after), (), brokers, members)
+
+    @cached_property
+    def _membership(self) -> ClusterMembership:
+        return ClusterMembership(self._new.brokers, self._new.clusters)
+
     def _smaller_groups(self) -> Iterator[Weakening]:
         names = []
         for index, group in enumerate(self._old.groups):
@@ -147,6 +193,8 @@ class FailureComparison:
         """Return whether the new version spares a part of an old group. A design may spread its members further."""
         if group.noun == "group":
             return not self._is_required(group.links, group.brokers, group.members, [self._after])
+        if group.noun == "cluster":
+            return False  # `_uncovered_clusters` compares these.
         clusters = self._old_loaded.origins.members.keys() | self._new_loaded.origins.members.keys()
         plain = [broker for broker in group.brokers if self._old.brokers[broker].id not in clusters]
         if group.noun == "zone":
@@ -226,7 +274,9 @@ class FailureComparison:
         for case in tolerate.cases:
             may_fail.update(case.brokers.pool(len(self._new.brokers)))
         if tolerate.groups:
-            may_fail.update(broker for group in self._new.groups for broker in group.brokers)
+            for index, group in enumerate(self._new.groups):
+                if group.noun != "cluster" or any(case.sites.allows(index) for case in tolerate.cases):
+                    may_fail.update(group.brokers)
         return may_fail
 
     @cached_property

@@ -85,8 +85,8 @@ class ClusterComparison:
         for key, topic in stating.items():
             if not stores_of.get(key):
                 self.limits.add(Limit("unknown-copies", (key,)))
-            for number, store in stores_of.get(key, ()):
-                yield from self._numbers(topic, self._topology.clusters[number], store)
+            for held in stores_of.get(key, ()):
+                yield from self._numbers(topic, self._topology.clusters[held.cluster], held.store)
 
     def _numbers(self, topic: Topic, cluster: Cluster, store: Store) -> Iterator[Difference]:
         """Compare the numbers of one store. As in a design, a smaller cluster lowers them."""

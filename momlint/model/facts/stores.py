@@ -307,6 +307,11 @@ class Cluster(NamedTuple):
         """Return whether a topology file declares it. Its `stores` then have the keys of the entries of ``topics``."""
         return bool(self.product)
 
+    @property
+    def is_plain_broker(self) -> bool:
+        """Return whether it is a deployed server that runs alone. A single Kafka broker still forms a cluster."""
+        return len(self.members) == 1 and self.is_size_known and not self.is_designed and self.default_topic is None
+
     def holders_of(self, store: Store) -> tuple[ClusterMember, ...]:
         """Return the members that may hold a copy of a store."""
         if store.holders is None:

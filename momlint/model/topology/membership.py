@@ -30,10 +30,10 @@ def declared_members(topology: Topology) -> dict[int, tuple[ClusterMember, ...]]
 
 
 def has_members_or_zones(topology: Topology) -> bool:
-    """Return whether the topology file declares a cluster, or tolerates the loss of a ``zone`` of its brokers."""
+    """Return whether the topology file declares a cluster, or tolerates the loss of a ``zone`` or of a cluster."""
     has_members = any(cluster.is_designed for cluster in topology.clusters)
     has_members = has_members or any(broker.member_sites for broker in topology.brokers)
-    return has_members or any(group.noun == "zone" for group in topology.groups)
+    return has_members or any(group.noun in ("zone", "cluster") for group in topology.groups)
 
 
 class MemberSet(NamedTuple):

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved_messages import RequiredMessage
     from momlint.model.topology.resolved_plans import PlanRecord
     from momlint.model.topology.resolved_tables import RecoveryRow, TableRow
+    from momlint.model.topology.topic_numbers import TopicNumbers
 
 
 #: Replaces the place of an entity, so that entities from different files can be compared.
@@ -164,8 +165,8 @@ class Group:
     brokers: tuple[int, ...] = ()
     #: The sorted names of its members of clusters, whether the group lists them, their broker or their cluster.
     members: tuple[str, ...] = ()
-    #: A ``site`` or ``zone`` holds what has that label. It exists only if ``tolerate`` counts it.
-    noun: Literal["group", "site", "zone"] = "group"
+    #: A ``site``, ``zone`` or ``cluster`` holds what has that label. It exists only if ``tolerate`` counts it.
+    noun: Literal["group", "site", "zone", "cluster"] = "group"
 
 
 @dataclass(frozen=True, slots=True)
@@ -508,6 +509,8 @@ class Topology:
     clusters: Sequence[Cluster] = ()
     #: The stores that the routes of each entry need at a declared cluster, by the entry's key.
     entry_stores: Mapping[str, Sequence[EntryStore]] = field(default_factory=dict, compare=False)
+    #: What the entries state about the topics of declared Kafka clusters. `entry_stores` has it for published names.
+    topic_numbers: TopicNumbers | None = field(default=None, compare=False)
     #: The connections of the applications that use the brokers.
     client_hops: Sequence[ClientHop] = ()
     #: The nouns and deployed names that broker configuration states.

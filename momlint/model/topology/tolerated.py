@@ -3,8 +3,8 @@
 ``[{links: 1}, {brokers: 1, among: [hub]}]`` has two cases. A failure is tolerated if one case covers all of it.
 
 A site is a group of ``Topology.groups`` that momlint adds after the declared ones. It counts against ``sites``, and a
-declared group counts against ``groups``. A zone is such a group too. No case counts both sites and zones, so
-`ToleratedCase.sites` is the limit of either.
+declared group counts against ``groups``. A zone and a whole cluster are such groups too. No case counts two of these
+three kinds, so `ToleratedCase.sites` is the limit of any of them.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from typing import Literal, NamedTuple, TypeAlias
 from momlint.base.phrasing import joined, listed
 
 ElementKind: TypeAlias = Literal["link", "broker", "group"]
-ElementNoun: TypeAlias = Literal["link", "broker", "group", "site", "zone"]
+ElementNoun: TypeAlias = Literal["link", "broker", "group", "site", "zone", "cluster"]
 
 
 class FailureLimit(NamedTuple):
@@ -35,7 +35,7 @@ class FailureLimit(NamedTuple):
     @property
     def kind(self) -> ElementKind:
         """Return the kind of element that `among` indexes."""
-        return "group" if self.noun in ("site", "zone") else self.noun
+        return "group" if self.noun in ("site", "zone", "cluster") else self.noun
 
     def allows(self, index: int) -> bool:
         """Return whether an element may fail."""

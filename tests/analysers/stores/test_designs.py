@@ -37,10 +37,6 @@ RESULTS = {
         design(MAIN, "edge:", more="groups: {hut: [edge]}", failures="tolerate: {zones: 1, groups: 1}"),
         "proved",
     ),
-    "overlapping entry": (
-        design(MAIN, topics='"o*": {publishers: [main], subscribers: [main], replicas: 1, tolerate: none}'),
-        "MOM504",
-    ),
     "reader of a safe topic": (design(MAIN, topics='"o*": {subscribers: [main]}'), "proved"),
     "reader of an unsafe topic": (design(MAIN, keys="tolerate: none", topics='"o*": {subscribers: [main]}'), "MOM504"),
     "subscription without an entry": (

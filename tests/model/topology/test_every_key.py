@@ -222,6 +222,8 @@ CASES = {
     "topics.tolerate.among": ENTRY % "tolerate: {brokers: 1, <<among: [a]>>}",
     "topics.tolerate.groups": ENTRY % "tolerate: {<<groups: 1>>}" + ", groups: {rack: [b]}",
     "topics.tolerate.sites": ENTRY % "tolerate: {<<sites: 1>>}" + ", brokers: {b: {site: west}}",
+    "topics.tolerate.clusters": "routing: {product: kafka}, brokers: {x: {cluster: k}}, "
+    "topics: {u: {publishers: [k], subscribers: [k], tolerate: {<<clusters: 1>>}}}",
     "topics.tolerate.restarts": ENTRY % "durable: true, tolerate: {<<restarts: 1>>}",
     "topics.tolerate.machines": ENTRY % "tolerate: {<<machines: 1>>}",
     "topics.tolerate.zones": ENTRY % "tolerate: {<<zones: 1>>}",
@@ -232,6 +234,8 @@ CASES = {
     "failures.tolerate.brokers": TOPIC + ", failures: {tolerate: {<<brokers: 1>>}}",
     "failures.tolerate.among": TOPIC + ", failures: {tolerate: {brokers: 1, <<among: [a]>>}}",
     "failures.tolerate.sites": TOPIC + ", brokers: {b: {site: west}}, failures: {tolerate: {<<sites: 1>>}}",
+    "failures.tolerate.clusters": "routing: {product: kafka}, brokers: {x: {cluster: k}}, "
+    "topics: {u: {publishers: [k], subscribers: [k]}}, failures: {tolerate: {<<clusters: 1>>}}",
     "failures.tolerate.restarts": TOPIC[:-2] + ", durable: true}}, failures: {tolerate: {<<restarts: 1>>}}",
     "failures.tolerate.machines": TOPIC + ", failures: {tolerate: {<<machines: 1>>}}",
     "failures.tolerate.zones": TOPIC + ", failures: {tolerate: {<<zones: 1>>}}",

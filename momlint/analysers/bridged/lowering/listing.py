@@ -83,9 +83,9 @@ class _Lister:
         self._relay, self._entries = relay, entries
         self._sets, self._ends = TopicSets(relay.language), Ends(relay)
         self._arriving = Arriving(relay, self._ends, self._sets)
-        #: The brokers within which a route can fail: by a split failover, a stopped store or a lost zone.
+        #: The brokers within which a route can fail: by a split failover, a stopped store, or a lost zone or cluster.
         self._fallible = split_nodes(relay).union(declared_members(relay.topology))
-        self._fallible.update(*(group.brokers for group in relay.topology.groups if group.noun == "zone"))
+        self._fallible.update(*(group.brokers for group in relay.topology.groups if group.noun in ("zone", "cluster")))
         self._has_subscriptions = any(not need.required for need in relay.wanted)
         self._list = RequirementList([])
         self._keys = Counter(topic.name for topic in relay.topology.topics)

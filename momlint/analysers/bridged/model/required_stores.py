@@ -7,18 +7,21 @@ while its stores accept writes.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import Constraint, TopicSets, whole
 from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.mirrored_names import MirroredNames
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.topic_stores import TopicStores, has_topic_stores
-from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY, EntryStore, store_at
+from momlint.model.facts.designed_stores import WITHOUT_ENTRY, EntryStore, store_at
 from momlint.model.facts.stores import Cluster, Store, StoreSetting
 from momlint.model.topology.resolved import QueueSubscriber, Topic
 from momlint.model.topology.resolved_clients import ClientEnd
+from momlint.model.topology.takeover import targets_of
+from momlint.model.topology.topic_numbers import TopicNumbers
 
 
 class ClusterStore(NamedTuple):
@@ -26,6 +29,8 @@ class ClusterStore(NamedTuple):
 
     cluster: int
     store: Store
+    #: What the topology file states about it, unless it is deployed or a quorum.
+    entry: EntryStore | None = None
 
     @property
     def placing(self) -> Hashable:
@@ -56,6 +61,9 @@ class RequiredStores:
         self._sets = TopicSets(relay.language)
         self._topics: dict[int, TopicStores] = {}
         self._queues: dict[int, dict[str, list[Store]]] = {}
+        self._designed: dict[tuple[int, EntryStore], ClusterStore] = {}
+        self._mirrors = MirroredNames(relay)
+        self._prefixes: dict[Hashable, Mapping[int, list[str]]] = {}
 
     def of(self, requirement: Requirement) -> Iterator[ClusterStore]:
         """Yield the stores at the ends of a requirement, some of them more than once. Raises `TooLarge`."""
@@ -99,34 +107,56 @@ class RequiredStores:
                 yield from self.matching(broker, whole(pattern), topic.arrives_as or topic.filter)
 
     def of_entry(self, requirement: Requirement, broker: int) -> Iterator[ClusterStore]:
-        """Yield a requirement's stores at a declared cluster. They follow its entry, even if a link renames it."""
+        """Yield a requirement's stores at a declared cluster. Raises `TooLarge`."""
         number = self._cluster_at.get(broker)
-        if number is not None:
-            for entry in self.entries_of(requirement):
-                known = self._listed.get((number, entry.name))
-                yield ClusterStore(number, known or store_at(self._clusters[number], entry))
+        if number is None:
+            return
+        numbers = self._relay.topology.topic_numbers
+        entries = self.entries_of(requirement) if numbers is None else self._kafka_topics(numbers, requirement, broker)
+        for entry in entries:
+            if (number, entry) not in self._designed:
+                self._designed[number, entry] = ClusterStore(number, store_at(self._clusters[number], entry), entry)
+            yield self._designed[number, entry]
+
+    def _kafka_topics(self, numbers: TopicNumbers, requirement: Requirement, broker: int) -> Sequence[EntryStore]:
+        """Return the topics that hold a requirement's records at a cluster, under each name that they have there."""
+        if requirement.topic.incomplete:
+            return ()
+        publication = requirement.publication
+        key = requirement.entry if publication is None else publication.entry
+        text = requirement.topic.filter if publication is None else publication.name
+        sharing = self._relay.topology.sharing.get(key or "")
+        own = numbers.entry(key or WITHOUT_ENTRY) or numbers.entry((sharing and sharing.source) or WITHOUT_ENTRY)
+        assert own is not None
+        prefixes = self._prefixes_of(requirement, text, broker) if numbers.names_mirrors else [""]
+        if prefixes == [""] and publication is None and text == own.filter:
+            return self._relay.topology.entry_stores.get(own.store.name, ())
+        return [store for prefix in prefixes for store in numbers.stores_of(own, text, prefix)]
+
+    def _prefixes_of(self, requirement: Requirement, text: str, broker: int) -> list[str]:
+        """Return the prefixes of the topics `text` at a broker. On the way, they include those after a failover."""
+        arrives_as = requirement.subscription.name if requirement.subscription else requirement.topic.arrives_as
+        if arrives_as is None:
+            return [""]
+        publishers = frozenset(requirement.publishers)
+        subscribers = frozenset(subscriber.broker for subscriber in requirement.subscribers)
+        if broker not in publishers and broker not in subscribers:
+            takeover = self._relay.topology.takeover
+            publishers = publishers.union(*(targets_of(takeover, home, "publishers") for home in publishers))
+            subscribers = subscribers.union(*(targets_of(takeover, home, "subscribers") for home in subscribers))
+        key = text, publishers, subscribers, arrives_as
+        if key not in self._prefixes:
+            self._prefixes[key] = self._mirrors.prefixes(*key)
+        prefixes = self._prefixes[key].get(broker, [""])
+        return [*dict.fromkeys(("", *prefixes))] if broker in requirement.publishers else prefixes
 
     def entries_of(self, requirement: Requirement) -> Sequence[EntryStore]:
-        """Return the entries whose stores a requirement needs at each declared cluster on its route."""
+        """Return the entries whose queues or streams a requirement needs at each declared cluster on its route."""
         stores = self._relay.topology.entry_stores
         own = None if requirement.entry is None else stores.get(requirement.entry)
         if requirement.publication is None:
             return own or ()
-        of_source = stores.get(requirement.publication.entry or WITHOUT_ENTRY, ())
-        if own is None:
-            return of_source
-        if not CLUSTERING[self._clusters[0].product].shares_topics:
-            return own
-        return [*own, *(entry for entry in of_source if entry.is_stated and entry not in own)]
-
-    @cached_property
-    def _listed(self) -> dict[tuple[int, str], Store]:
-        """Return the stores of the declared clusters, by cluster and entry."""
-        stores = {}
-        for number, cluster in enumerate(self._clusters):
-            for store in cluster.stores:
-                stores[number, store.name] = store
-        return stores
+        return stores.get(requirement.publication.entry or WITHOUT_ENTRY, ()) if own is None else own
 
     def _address(self, client: ClientEnd) -> ClusterStore | None:
         """Return the members that a client depends on, as a store that needs one of them.

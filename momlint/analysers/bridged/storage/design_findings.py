@@ -32,17 +32,16 @@ class DesignFindings(StoreFindings):
         self._stops: dict[Hashable, list[tuple[StoppedStore, Collection[Topic]]]] = defaultdict(list)
         #: The outages that each entry's store or each quorum must survive, by cluster.
         self._outages: dict[Hashable, dict[int, list[Outage]]] = defaultdict(dict)
-        self._entries = {entry.name: entry for entries in relay.topology.entry_stores.values() for entry in entries}
         self._exposures: dict[Hashable, ExposedCluster] = {}
         self._remedies = EntryRemedies()
 
     def require(self, held: ClusterStore, outages: Sequence[Outage]) -> None:
         """Record the outages that a store must survive."""
-        self._outages[_owner(held.store)].setdefault(held.cluster, []).extend(outages)
+        self._outages[_owner(held)].setdefault(held.cluster, []).extend(outages)
 
     def add(self, stop: StoppedStore, topics: Collection[Topic]) -> None:
         """Record that some requirements fail because of a store."""
-        self._stops[_owner(stop.held.store)].append((stop, topics))
+        self._stops[_owner(stop.held)].append((stop, topics))
         self._ledger.violate("MOM504", (topic.name for topic in topics))
 
     def drafts(self) -> list[Draft]:
@@ -64,12 +63,12 @@ class DesignFindings(StoreFindings):
 
     def _remedy(self, held: ClusterStore) -> tuple[Location, str]:
         store = held.store
-        outages = self._outages[_owner(store)]
+        outages = self._outages[_owner(held)]
         clusters = self._topology.clusters
         exposed = [self._exposure(number, outages[number]) for number in sorted(outages)]
-        if not store.is_topic:
+        entry = held.entry
+        if entry is None:
             return store.location, quorum_remedy(exposed)
-        entry = self._entries[store.name]
         remedy = self._remedies.of(entry, exposed)
         if entry.name == WITHOUT_ENTRY:
             return entry.location, f"declare the topic under `topics`, and {remedy.help}"
@@ -129,9 +128,9 @@ class DesignFindings(StoreFindings):
         return names + [f"`{name}`" for name in (*failure.members, *stop.others) if name not in in_groups]
 
 
-def _owner(store: Store) -> Hashable:
+def _owner(held: ClusterStore) -> Hashable:
     """Identify the entry of a store, or a quorum by its voters."""
-    return store.name if store.is_topic else store.holders
+    return held.entry or held.store.holders
 
 
 def _exposed(cluster: Cluster, outages: Iterable[Outage]) -> ExposedCluster:

@@ -156,7 +156,7 @@ class _Search:
         """Return the queue or the topics that a subscriber reads, or else its broker's store for subscribers."""
         clusters = self._relay.topology.clusters
         written = self._required.written(requirement._replace(publishers=(), subscribers=(subscriber,)))
-        if stores := [(clusters[number], store) for number, store in written]:
+        if stores := [(clusters[held.cluster], held.store) for held in written]:
             return stores
         cluster = self._cluster_of.get(self._relay.names[subscriber.broker])
         if cluster is None or cluster.subscriber_store is None or subscriber.queue is not None:

@@ -204,7 +204,7 @@ def _advice_for_store(draft: Draft) -> Hashable:
 
 
 def _identity(held: ClusterStore) -> Hashable:
-    return held.cluster, held.store.noun, held.store.node, held.store.name
+    return held.cluster, held.store.noun, held.store.node, held.store.name, held.entry and held.numbers
 
 
 def _add(uses: dict[Hashable, _Use], held: ClusterStore, topic: Topic) -> None:

@@ -64,7 +64,7 @@ class Stoppers:
         #: One store of each kind that may lie on the way at a declared cluster.
         self.passed: dict[Hashable, ClusterStore] = {}
         #: Those that no failure stops, by entry and cluster. Advice about their entry must keep them writable.
-        self.surviving: dict[tuple[str, int], ClusterStore] = {}
+        self.surviving: dict[Hashable, ClusterStore] = {}
         self._relay, self._judge = relay, judge
         self._outages = [situation.outage for situation in situations if not situation.moves]
         #: The stoppers by their cluster, and by all that decides whether they stop.
@@ -126,7 +126,7 @@ class Stoppers:
                     if self._may_stop(held):
                         self._add(Stopper(held, key=requirement.topic.name, sender=broker))
                     else:
-                        self.surviving[held.store.name, number] = held
+                        self.surviving[held.entry, number] = held
         if any(self._judge.may_lose_acknowledged(held, self._outages) for held in durable.values()):
             self.assumed.add("copies-in-sync")
 

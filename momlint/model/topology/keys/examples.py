@@ -102,6 +102,7 @@ _TOLERATE = {
     "among": '["hub-*"]',
     "groups": "1",
     "sites": "1",
+    "clusters": "1",
     "restarts": "1",
     "machines": "1",
     "zones": "1",

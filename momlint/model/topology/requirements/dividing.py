@@ -89,6 +89,11 @@ def divide(documents: Sequence[ValidatedDocument], candidates: Sequence[Candidat
     failing = _link_owners(documents, homes) | _member_owners(candidates) | owners
     placed = (name for checked in documents for name, entry in _items(checked, ("brokers",)) if entry and entry.site)
     with_sites = sorted({number for name in placed for number in owners.get(name, ())})
+    with_clusters = [
+        number
+        for number, candidate in enumerate(candidates)
+        if not all(cluster.is_plain_broker for cluster in candidate.clusters)
+    ]
     groups: list[tuple[list[int], list[ValidatedDocument] | None]] = []
     for group in sorted(map(sorted, connected(range(len(candidates)), edges))):
         selection = _Selection(
@@ -99,6 +104,7 @@ def divide(documents: Sequence[ValidatedDocument], candidates: Sequence[Candidat
             failing=failing,
             homes=homes,
             with_sites=with_sites,
+            with_clusters=with_clusters,
         )
         selected = [selection.of(document, checked) for document, checked in enumerate(documents)]
         if _has_durable(documents) and not _has_durable(selected):
@@ -271,6 +277,7 @@ class _Selection(NamedTuple):
     homes: Mapping[tuple[int, Path, Any], Sequence[int]]
     #: The candidates that have a broker with a ``site``.
     with_sites: Sequence[int]
+    with_clusters: Sequence[int]
 
     def of(self, document: int, checked: ValidatedDocument) -> ValidatedDocument:
         """Return a document without the entries of other topologies."""
@@ -345,18 +352,21 @@ class _Selection(NamedTuple):
         return {path: _only(names, keys, path, kept)}
 
     def _tolerated(self, tolerate: Tolerated | None, at: Path, kept: dict[Path, list[int]]) -> Tolerated | None:
-        """Return the ``tolerate`` at a path without the brokers and sites of other topologies."""
+        """Return the ``tolerate`` at a path without the brokers, sites and clusters of other topologies."""
         written_cases = tolerated_cases(tolerate, at)
-        if not any(case.among or case.sites for _, case in written_cases):
+        if not any(case.among or case.sites or case.clusters for _, case in written_cases):
             return tolerate
         cases: list[ToleratedWord | TolerateEntry] = []
         for path, written in written_cases:
             case = written if self._has(self.with_sites) else changed(written, sites=0)
+            if case.clusters and not case.among and not self._has(self.with_clusters):
+                case = changed(case, clusters=0)
             if case.among:
+                owners = self.failing if case.clusters else self.owners
                 names = [case.among] if isinstance(case.among, str) else case.among
-                keys = [position for position, name in enumerate(names) if self._has(self.owners.get(name, ()))]
+                keys = [position for position, name in enumerate(names) if self._has(owners.get(name, ()))]
                 if not keys:
-                    case = changed(case, among=None, brokers=0)
+                    case = changed(case, among=None, brokers=0, clusters=0)
                 elif len(keys) < len(names):
                     case = changed(case, among=_only(names, keys, (*path, "among"), kept))
             cases.append(case)

@@ -6,17 +6,19 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence, Set
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from momlint.base.components import connected
 from momlint.findings import Place
 from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY, EntryStore, quorum_of, store_at
-from momlint.model.facts.stores import Cluster, ClusterMember, Store
+from momlint.model.facts.stores import Cluster, ClusterMember
 from momlint.model.topology.covering import TopicIndex
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Topic, Topology
+from momlint.model.topology.sections.protocol_keys import COPY_KEYS
 from momlint.model.topology.takeover import ROLES, targets_of
+from momlint.model.topology.topic_numbers import StatedNumbers, TopicNumbers
 from momlint.model.topology.written_members import WrittenMember
 
 if TYPE_CHECKING:
@@ -82,13 +84,9 @@ def add_stores(context: ResolutionContext, topology: Topology, written: Sequence
     """
     rules = CLUSTERING[topology.clusters[0].product]
     entries: dict[Place, EntryStore] = {}
-    # The entries that create no topic, and only read those of others.
-    readers: set[Place] = set()
     for topic in written:
         replicas = topic.replicas or rules.default_copies
-        if rules.shares_topics and not (topic.publishers or topic.replicas):
-            readers.add(topic.place)
-        elif replicas is not None and not topic.incomplete:
+        if replicas is not None and not topic.incomplete:
             entries[topic.place] = EntryStore(
                 name=topic.name,
                 location=locate(topic.place.key)[:2],
@@ -99,33 +97,65 @@ def add_stores(context: ResolutionContext, topology: Topology, written: Sequence
                 publishers=frozenset(topology.brokers[broker].id for broker in topic.publishers),
                 is_stated=topic.replicas is not None,
             )
-    # An entry without subscribers has no route of its own, so the routes that read its messages need its store.
-    shared = [topic for topic in written if topic.replicas and (rules.shares_topics or not topic.subscribers)]
-    needed = _needed_stores(context, topology, entries, shared, readers)
-    if topology.publications and rules.default_copies is not None:
-        location = locate(topology.publications[0].place)[:2]
-        needed[WITHOUT_ENTRY] = (EntryStore(WITHOUT_ENTRY, location, rules.default_copies, 1, location, location),)
+    without_entry = None
+    if rules.default_copies is not None:
+        location = locate(topology.publications[0].place if topology.publications else topology.place)[:2]
+        without_entry = EntryStore(WITHOUT_ENTRY, location, rules.default_copies, 1, location, location)
+    if rules.shares_topics and without_entry is not None:
+        topology.topic_numbers = _topic_numbers(context, topology, written, entries, without_entry)
+        needed = _shared_stores(topology, topology.topic_numbers, entries)
+    else:
+        # An entry without subscribers has no route of its own, so the routes that read its messages need its store.
+        shared = [topic for topic in written if topic.replicas and not topic.subscribers]
+        needed = _needed_stores(context, topology, entries, shared)
+    if topology.publications and without_entry is not None:
+        needed[WITHOUT_ENTRY] = (without_entry,)
     topology.entry_stores = needed
     clusters = {cluster.name: cluster for cluster in topology.clusters}
-    stores: dict[str, list[Store]] = defaultdict(list)
+    served: dict[str, dict[EntryStore, None]] = defaultdict(dict)
     for topic in written:
         if topic.place in entries:
+            own = needed.get(topic.name, ()) if rules.shares_topics else (entries[topic.place],)
             for name in clusters.keys() & _serving(topology, topic):
-                stores[name].append(store_at(clusters[name], entries[topic.place]))
-    topology.clusters = [cluster._replace(stores=tuple(stores[name])) for name, cluster in clusters.items()]
+                served[name].update(dict.fromkeys(own))
+    topology.clusters = [
+        cluster._replace(stores=tuple(store_at(cluster, entry) for entry in served[name]))
+        for name, cluster in clusters.items()
+    ]
+
+
+def _topic_numbers(
+    context: ResolutionContext,
+    topology: Topology,
+    written: Sequence[Topic],
+    entries: Mapping[Place, EntryStore],
+    without_entry: EntryStore,
+) -> TopicNumbers:
+    stated = [StatedNumbers(without_entry, "", topology.place)]
+    for topic in written:
+        if topic.place in entries:
+            keys = tuple(key for key in COPY_KEYS if getattr(topic, key) is not None)
+            stated.append(StatedNumbers(entries[topic.place], topic.filter, context.origins.written(topic.place), keys))
+    prefixes = {entry.add for link in topology.links for entry in link.filters or () if entry.add}
+    return TopicNumbers(stated, prefixes)
+
+
+def _shared_stores(
+    topology: Topology, numbers: TopicNumbers, entries: Mapping[Place, EntryStore]
+) -> dict[str, tuple[EntryStore, ...]]:
+    """Return the Kafka topics of each entry. Only the analyser can find those of one that only subscribes."""
+    needed = {}
+    for topic in topology.topics:
+        own = numbers.entry(entries[topic.place].name) if topic.place in entries else None
+        if own is not None and (topic.publishers or topic.replicas):
+            needed[topic.name] = tuple(numbers.stores_of(own, topic.filter))
+    return needed
 
 
 def _needed_stores(
-    context: ResolutionContext,
-    topology: Topology,
-    entries: Mapping[Place, EntryStore],
-    shared: Sequence[Topic],
-    readers: Set[Place],
+    context: ResolutionContext, topology: Topology, entries: Mapping[Place, EntryStore], shared: Sequence[Topic]
 ) -> dict[str, tuple[EntryStore, ...]]:
-    """Return the store of each entry, followed by those of the `shared` entries that overlap it.
-
-    One of the `readers` has the store of its source. It is omitted if only the analyser can find that source.
-    """
+    """Return the store of each entry, followed by those of the `shared` entries that overlap it."""
     # The matches of one written entry stay apart.
     by_filter: dict[str, dict[Place, list[EntryStore]]] = defaultdict(dict)
     for topic in shared:
@@ -133,14 +163,8 @@ def _needed_stores(
             by_filter[topic.filter].setdefault(context.origins.written(topic.place), []).append(entries[topic.place])
     index = TopicIndex(by_filter, topology.syntax)
     needed = {}
-    places = {topic.name: topic.place for topic in topology.topics}
     for topic in topology.topics:
         place = topic.place
-        if place in readers:
-            sharing = topology.sharing.get(topic.name)
-            if sharing is None or sharing.source is None:
-                continue
-            place = places[sharing.source]
         stores = [entries[place]] if place in entries else []
         own_entry = context.origins.written(place)
         for text in index.overlapping(topic.filter):

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 #: The bridged-only fields that also need the brokers' configuration, so that another protocol alone does not help.
 _NEED_FILES = {
+    "clusters of tolerate": "give the routers of each cluster one `site`, and count `sites`",
     "machines of tolerate": "count `brokers` or `groups`",
     "zones of tolerate": "count `sites`; or give the brokers a `zone`",
     "drains of tolerate": "count `brokers`",

@@ -1,4 +1,4 @@
-"""Makes a group of the brokers and members that share a ``site`` or a ``zone``."""
+"""Makes a group of the brokers and members that share a ``site``, a ``zone`` or a cluster."""
 
 from __future__ import annotations
 
@@ -55,4 +55,17 @@ def labelled_groups(
     for label, place in places.items():
         stopped, failed = membership.failing(plain[label], members[label])
         groups.append(Group(label, place, brokers=stopped, members=failed, noun=key))
+    return groups
+
+
+def cluster_groups(brokers: Sequence[Broker], clusters: Sequence[Cluster]) -> list[Group]:
+    """Return a group for each cluster, located at its first broker."""
+    numbers = {broker.id: number for number, broker in enumerate(brokers)}
+    membership = ClusterMembership(brokers, clusters)
+    groups = []
+    for cluster in clusters:
+        nodes = [numbers[node] for node in cluster.nodes if node in numbers]
+        if nodes and not cluster.is_plain_broker:
+            stopped, failed = membership.failing(nodes, (member.name for member in cluster.members))
+            groups.append(Group(cluster.name, brokers[nodes[0]].place, brokers=stopped, members=failed, noun="cluster"))
     return groups

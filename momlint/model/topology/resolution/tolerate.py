@@ -11,7 +11,7 @@ from momlint.findings import Draft, Place
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
-from momlint.model.topology.resolution.labelled_groups import labelled_groups
+from momlint.model.topology.resolution.labelled_groups import cluster_groups, labelled_groups
 from momlint.model.topology.resolved import Colour, Group, Tolerate, Topic, Topology
 from momlint.model.topology.sections.failures_model import TolerateEntry, tolerated_cases
 from momlint.model.topology.service_levels import service_levels, union_of, with_tolerate
@@ -24,7 +24,7 @@ _Cases: TypeAlias = Sequence[tuple[tuple[str | int, ...], TolerateEntry]]
 
 
 class Tolerances(NamedTuple):
-    """The requirements of a topology, as `Topology` and `Topic` hold them, and the sites and zones that may fail."""
+    """The requirements of a topology, as `Topology` and `Topic` hold them, and the groups that it adds."""
 
     combined: Tolerate | None
     of_file: Tolerate | None
@@ -38,6 +38,7 @@ class _GroupNumbers(NamedTuple):
     declared: range
     sites: range
     zones: range
+    clusters: Mapping[int, Group]
 
 
 def resolve_tolerate(
@@ -57,7 +58,15 @@ def resolve_tolerate(
     first_zone = groups + len(sites)
     if any(entry.zones for entry in entries):
         sites += labelled_groups(context, brokers.declared, clusters, "zone")
-    numbers = _GroupNumbers(range(groups), range(groups, first_zone), range(first_zone, groups + len(sites)))
+    first_cluster = groups + len(sites)
+    whole_clusters = cluster_groups(brokers.declared, clusters) if any(entry.clusters for entry in entries) else []
+    sites += whole_clusters
+    numbers = _GroupNumbers(
+        declared=range(groups),
+        sites=range(groups, first_zone),
+        zones=range(first_zone, first_cluster),
+        clusters=dict(enumerate(whole_clusters, first_cluster)),
+    )
     limits = _BrokerLimits(context, brokers, clusters)
     resolved = {
         place: _requirement(context, brokers, cases, place, numbers, limits) for place, cases in written.items()
@@ -129,7 +138,8 @@ def _requirement(
     limits: _BrokerLimits,
 ) -> Tolerate:
     """Resolve the ``tolerate`` at `place`. If no broker has a ``zone``, ``zones`` counts those of Kubernetes."""
-    declared, sites, zones = numbers
+    declared, sites, zones, clusters = numbers
+    has_added_groups = bool(sites or zones or clusters)
     entries = []
     cases: dict[ToleratedCase, Place] = {}
     key_places: dict[str, Place] = {}
@@ -138,10 +148,14 @@ def _requirement(
         for key in TolerateEntry.model_fields:
             if getattr(entry, key):
                 key_places.setdefault(key, Place(place.document, (*path, key), "key"))
+        if entry.clusters:
+            limit = _cluster_limit(context, brokers, entry, Place(place.document, path), clusters)
+            cases.setdefault(ToleratedCase(sites=limit), Place(place.document, path))
+            continue
         case = ToleratedCase(
             FailureLimit("link", entry.links),
             limits.of(entry, Place(place.document, (*path, "among"), "key")),
-            FailureLimit("group", entry.groups, frozenset(declared) if sites or zones else None),
+            FailureLimit("group", entry.groups, frozenset(declared) if has_added_groups else None),
             FailureLimit("site", entry.sites, frozenset(sites)),
         )
         if zones and entry.zones:
@@ -158,9 +172,9 @@ def _requirement(
         help_ = "add `site` to the brokers that fail together, or remove `sites`"
         context.drafts.append(Draft("MOM102", key_places["sites"], phrase("tolerate-no-sites"), help_))
         context.incomplete.add(_SECTION)
-    has_alternatives = len(cases) > 1 or "among" in key_places or "sites" in key_places
+    has_alternatives = len(cases) > 1 or not key_places.keys().isdisjoint(("among", "sites", "clusters"))
     most_groups = max((case.groups.most + case.sites.most for case in cases), default=0)
-    has_alternatives = has_alternatives or bool(most_groups and (sites or zones))
+    has_alternatives = has_alternatives or bool(most_groups and has_added_groups)
     return Tolerate(
         links=max(entry.links for entry in entries),
         brokers=max(entry.brokers for entry in entries),
@@ -174,6 +188,42 @@ def _requirement(
         key_places=key_places,
         case_places=cases,
     )
+
+
+def _cluster_limit(
+    context: ResolutionContext, brokers: BrokerResolver, entry: TolerateEntry, item: Place, groups: Mapping[int, Group]
+) -> FailureLimit:
+    """Resolve ``clusters`` and ``among`` in the `item` of ``tolerate``. `groups` has the clusters by their index."""
+    others = [key for key in ("links", "brokers", "groups", "sites", "zones") if getattr(entry, key)]
+    if others:
+        counts = ", ".join(f"{key}: {getattr(entry, key)}" for key in others)
+        help_ = f"write an item for each, as in `[{{clusters: {entry.clusters}}}, {{{counts}}}]`"
+        message = phrase("clusters-beside-other-key", key=others[0])
+        context.drafts.append(Draft("MOM102", item.below("clusters").key, message, help_))
+        context.incomplete.add(_SECTION)
+    if entry.among is None or others or not groups:
+        return FailureLimit("cluster", entry.clusters, frozenset(groups))
+    by_name = {group.name: number for number, group in groups.items()}
+    by_broker = {broker: number for number, group in groups.items() for broker in group.brokers}
+    among = item.below("among")
+    # A selector may match plain brokers too, but each written one must match a cluster.
+    selected: dict[Place, list[int]] = {}
+    for position, name in enumerate([entry.among] if isinstance(entry.among, str) else entry.among):
+        place = among.below(context.source_index(among.document, among.path, position))
+        number = by_name.get(name)
+        if number is None:
+            broker = brokers.look_up(name, place.document, place.path)
+            if broker is None:
+                context.incomplete.add(_SECTION)
+                continue
+            number = by_broker.get(broker)
+        selected.setdefault(place, []).extend(() if number is None else (number,))
+    for place in context.distinct([place for place, numbers in selected.items() if not numbers]):
+        help_ = "name a cluster; for a plain broker, add an item with `brokers: 1` and its own `among`"
+        context.drafts.append(Draft("MOM102", place, phrase("among-selects-no-cluster"), help_))
+        context.incomplete.add(_SECTION)
+    chosen = dict.fromkeys(number for numbers in selected.values() for number in numbers)
+    return FailureLimit("cluster", entry.clusters, frozenset(chosen), tuple(groups[number].name for number in chosen))
 
 
 class _BrokerLimits:
@@ -207,6 +257,8 @@ def _broker_limit(
     if not entry.brokers:
         message = phrase("requirement-needs-key", key="among", needed="brokers")
         help_ = "add `brokers: 1` beside it, or remove `among`"
+        if clusters:
+            help_ = "add `brokers: 1` or `clusters: 1` beside it, or remove `among`"
         if entry.links:
             help_ += "; it selects no links, so list a broker that a link may cut off under `failures.unprotected`"
         counts_places = entry.sites or entry.zones
@@ -257,9 +309,10 @@ def _sharing_stores(clusters: Sequence[Cluster]) -> Iterator[Cluster]:
 
 
 def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> None:
-    """Report MOM102 for ``among``, ``sites`` and ``zones`` in a topology whose checks cannot apply them."""
+    """Report MOM102 for the keys of ``tolerate`` that the checks of a topology cannot apply."""
     if topology.tolerate is None:
         return
+    _reject_idle_clusters(context, topology)
     for key in ("among", "sites", "zones"):
         assert topology.tolerate is not None
         if key not in topology.tolerate.key_places or key in topology.tolerate.domain_counts:
@@ -281,6 +334,22 @@ def reject_unchecked_forms(context: ResolutionContext, topology: Topology) -> No
         context.incomplete.add(_SECTION)
         without = with_tolerate(topology, replace(topology.tolerate, links=0, brokers=0, groups=0, alternatives=()))
         topology.tolerate, topology.file_tolerate, topology.topics = without.tolerate, None, without.topics
+
+
+def _reject_idle_clusters(context: ResolutionContext, topology: Topology) -> None:
+    """Report ``clusters`` in a bridged topology that has no cluster. A routed topology rejects the key itself."""
+    assert topology.tolerate is not None
+    place = topology.tolerate.key_places.get("clusters")
+    if place is None or any(group.noun == "cluster" for group in topology.groups):
+        return
+    if topology.protocol == "relay" and "brokers" not in context.incomplete:
+        why = phrase("no-declared-cluster")
+        help_ = "give each broker of a cluster the key `cluster`, or write `brokers`, which counts plain brokers"
+        if topology.clusters or topology.partial_topics:
+            why = phrase("no-deployed-cluster")
+            help_ = "write `brokers`, which counts the servers that run alone"
+        context.drafts.append(Draft("MOM102", place, phrase("key-cannot-apply", key="clusters", why=why), help_))
+    context.incomplete.add(_SECTION)
 
 
 def _deployed_cluster_in(context: ResolutionContext, topology: Topology, noun: str) -> str | None:

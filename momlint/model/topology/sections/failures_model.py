@@ -43,9 +43,12 @@ class TolerateEntry(Model):
 
     links: Count = Field(0, description="How many links may fail at once.")
     brokers: Count = Field(0, description="How many brokers or members of clusters may fail at once.")
-    among: Adopters | None = Field(None, description="Selects the brokers that `brokers` may fail. The default is all.")
+    among: Adopters | None = Field(
+        None, description="Selects the brokers or clusters that `brokers` or `clusters` may fail. The default is all."
+    )
     groups: Count = Field(0, description="How many shared-risk groups may fail at once.")
     sites: Count = Field(0, description="How many sites may fail at once, each with all brokers that have its `site`.")
+    clusters: Count = Field(0, description="How many whole clusters may be lost at once. It needs an item of its own.")
     restarts: Annotated[int, Field(ge=0, le=1), BeforeValidator(read_count), Takes("0 or 1")] = Field(
         0, description="With 1, `durable` requirements must survive a restart of any one broker or its container."
     )

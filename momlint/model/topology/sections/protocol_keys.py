@@ -46,7 +46,7 @@ BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     ),
     "": ("subscriptions", "publications", "queues"),
     "routing": ("guard",),
-    "tolerate": ("restarts", "machines", "zones", "drains"),
+    "tolerate": ("clusters", "restarts", "machines", "zones", "drains"),
     "brokers": ("guard", "config", "prefix", *MEMBER_KEYS),
     "topics": ("arrives_as", "never", "never_others", "durable", "duplicates", *COPY_KEYS),
 }

@@ -170,6 +170,11 @@ _ONLY = MeantKey(
     'list the allowed brokers as `subscribers`, and forbid all others with `never_others: ["*"]`',
     if_routed="remove the field; in a routed topology, the custom rule `stays-within` restricts a topic",
 )
+_RESIDENCY = MeantKey(
+    "never",
+    'forbid the other sites, as in `never: [{site: us}]` or `never: [{name: "*", except: [{site: eu}]}]`',
+    if_routed=_ONLY.if_routed,
+)
 _UNPROTECTED = MeantKey(
     "among",
     "list the brokers that a failure may cut off under `failures.unprotected`, or those that may fail under `among`",
@@ -209,7 +214,7 @@ _QUORUM_QUEUE = MeantKey(
 _STREAMS = MeantKey("", _REPLICAS_ADVICE)
 _HOME = MeantKey("publishers", "name the brokers or clusters of its clients, as in `publishers: [a], subscribers: [b]`")
 _MACHINES = MeantKey("machines", if_designed="write `brokers`, which counts plain brokers and the members of clusters")
-_WHOLE_CLUSTERS = MeantKey("sites", "give the members of each cluster one `site`, and write `sites: 1`")
+_WHOLE_CLUSTERS = MeantKey("clusters", if_routed="give the routers of each cluster one `site`, and write `sites: 1`")
 _FAILOVER = MeantKey("", "say where the clients of a broker move, as in `failures: {takeover: {east: [west]}}`")
 
 _DURABLE_WORDS = "guaranteed reliable persistent"
@@ -306,6 +311,7 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _DURABLE: _DURABLE_WORDS,
         _DUPLICATES: f"allow_duplicate duplicates_allowed deduplicated idempotent copies {_DEDUPLICATION_WORDS}",
         _ONLY: "only only_to only_at allow allowed restrict restrict_to private local local_only stays_within",
+        _RESIDENCY: "stays_in stay_in residency data_residency",
         _QUORUM_QUEUE: f"{_QUEUE_WORDS} quorum_queue queue stream jetstream replicated ha",
         MeantKey("queue", _REPLICAS_ADVICE): _QUEUE_WORDS,
         _EXCHANGE_OF_ENTRY: _EXCHANGE_WORDS,

@@ -42,7 +42,7 @@ _WORDS = frozenset(
 _SECTIONS_WITH_NAMES = frozenset(("simulation", "clients"))
 #: The fields that hold names or source locations.
 _NAMING_FIELDS: dict[type, tuple[str, ...]] = {
-    Topology: ("section_places", "takeover_places", "specs", "clusters", "entry_stores"),
+    Topology: ("section_places", "takeover_places", "specs", "clusters", "entry_stores", "topic_numbers"),
     Group: ("members",),
     Colour: ("failed_members",),
     Broker: ("id",),

@@ -1,0 +1,82 @@
+"""Finds the prefixes under which the topics of a Kafka design lie at each cluster on a route.
+
+With the flows ``east → hub → west``, the topic ``orders`` has no prefix at ``east``, ``east.`` at ``hub``, and
+``hub.east.`` at ``west``. The checker of certificates needs these too, so this module does not use the search.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from typing import NamedTuple
+
+from momlint.analysers.bridged.model.form import Relay
+from momlint.base.errors import TooLarge
+from momlint.base.search import reachable
+from momlint.model.topology.covering import TopicIndex, covers, overlap
+from momlint.model.topology.resolved import LinkFilter
+from momlint.model.topology.topic_numbers import with_prefix
+
+#: The most names that one filter may get.
+_MOST_NAMES = 50_000
+
+
+class _Spot(NamedTuple):
+    broker: int
+    prefix: str
+
+
+class MirroredNames:
+    """Follows the filters of one topology's flows."""
+
+    def __init__(self, relay: Relay) -> None:
+        self._relay = relay
+        self._filters: dict[int, tuple[TopicIndex, dict[str, LinkFilter]]] = {}
+
+    def prefixes(
+        self, text: str, publishers: Collection[int], subscribers: Collection[int], arrives_as: str
+    ) -> Mapping[int, list[str]]:
+        """Return the prefixes at each broker that lead to a name which a subscriber reads. Raises `TooLarge`."""
+        spots = [_Spot(broker, "") for broker in publishers]
+        senders: dict[_Spot, list[_Spot]] = {spot: [] for spot in spots}
+        for spot in spots:
+            for after in self._mirrors(spot, text):
+                if after not in senders:
+                    senders[after] = []
+                    spots.append(after)
+                senders[after].append(spot)
+            if len(spots) > _MOST_NAMES:
+                raise TooLarge
+        at_subscribers = (spot for spot in spots if spot.broker in subscribers)
+        read = [spot for spot in at_subscribers if overlap(arrives_as, with_prefix(spot.prefix, text), "kafka")]
+        prefixes: dict[int, list[str]] = defaultdict(list)
+        for broker, prefix in sorted(reachable(read, senders.__getitem__)):
+            prefixes[broker].append(prefix)
+        return prefixes
+
+    def _mirrors(self, spot: _Spot, text: str) -> Iterator[_Spot]:
+        name = with_prefix(spot.prefix, text)
+        for number in self._relay.outs[spot.broker]:
+            arc = self._relay.arcs[number]
+            for prefix in self._added(arc.link, name):
+                # Only a loop, which MOM801 reports, adds one prefix twice.
+                if not prefix or f".{prefix}" not in f".{spot.prefix}":
+                    yield _Spot(arc.head, prefix + spot.prefix)
+
+    def _added(self, link: int, name: str) -> Iterator[str]:
+        """Yield the prefix of each filter of a link that may forward some topics. The first match decides."""
+        filters = self._relay.topology.links[link].filters
+        if filters is None:
+            yield ""
+            return
+        if link not in self._filters:
+            by_text: dict[str, LinkFilter] = {}
+            for entry in filters:
+                by_text.setdefault(entry.filter, entry)
+            self._filters[link] = TopicIndex(by_text, "kafka"), by_text
+        index, by_text = self._filters[link]
+        for text in index.overlapping(name):
+            if not by_text[text].deny:
+                yield by_text[text].add
+            if covers(text, name, "kafka"):
+                return
