@@ -11,14 +11,16 @@ addresses is checked at each of them.
 
 A step's durability is ``kept``, ``lost`` or ``unknown``. A link that lowers a message to QoS 0 also makes later links
 lose it, if they keep only messages with a higher QoS.
+
+With ``max_outage``, a message that has waited for a link also needs room in each queue from there on (see `overflows`).
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
-from typing import NamedTuple, TypeAlias
+from typing import NamedTuple, Protocol, TypeAlias
 
 from momlint.analysers.bridged.choices.certainty import Certainty, graph_of, meets_fork
 from momlint.analysers.bridged.choices.guarantees import Guarantees
@@ -46,8 +48,36 @@ from momlint.model.facts.durability import BacklogFailover, Durability, LinkDura
 #: The check reports at most this many settings that lose messages, and as many that may.
 MAX_FINDINGS = 200
 _ADVICE = "test the link in an outage, then remove `durable` from the requirement"
-#: A copy, and whether it has QoS 0.
-_State: TypeAlias = tuple[Copy, bool]
+
+
+class Marks(NamedTuple):
+    """What has happened to a copy in an outage."""
+
+    #: Whether it has QoS 0.
+    is_lowered: bool = False
+    #: Whether it is part of the backlog of the link that was down.
+    has_waited: bool = False
+    #: Whether that backlog is too large for the subscribers at its broker. The broker's links may still pass it on.
+    is_dropped_here: bool = False
+
+
+_State: TypeAlias = tuple[Copy, Marks]
+#: The steps from each state of a message, with the states that they lead to. The first state is the published message.
+OutageSteps: TypeAlias = dict[_State, list[tuple[Passed, _State]]]
+#: Examines the routes of one class that survive every outage. It gets a bit set of publishers for each subscriber.
+SurvivorCheck: TypeAlias = Callable[["OutageCheck", Requirement, Followed, Mapping[int, int]], None]
+
+
+class BacklogRoom(Protocol):
+    """Decides where the backlog of an outage fits. `spot` is where it takes a `step`."""
+
+    def fits_link(self, spot: Spot, step: Passed) -> bool:
+        """Return whether the queue of the step's link has room."""
+        ...
+
+    def fits_subscribers(self, spot: Spot, step: Passed) -> bool:
+        """Return whether the subscribers at the step's receiver have room."""
+        ...
 
 
 class Risk(NamedTuple):
@@ -101,6 +131,7 @@ def check_durability(
     configured: Mapping[str, LinkDurability],
     cross_check: CrossCheck,
     ledger: Ledger,
+    check_survivors: SurvivorCheck | None = None,
 ) -> tuple[int, list[Draft], set[str]]:
     """Return the number of routes that must be durable, their findings and their assumptions. Fill the `ledger`.
 
@@ -115,7 +146,8 @@ def check_durability(
         connections=[*outages.connections, *(arc.connection for arc in client_arcs)],
         durability=[*outages.durability, *of_clients],
     )
-    risks = find_risks(ends.relay, [*map(ends.lowered, durable)], outages, cross_check, other_picks(relay, durable))
+    lowered = [*map(ends.lowered, durable)]
+    risks = find_risks(ends.relay, lowered, outages, cross_check, other_picks(relay, durable), check_survivors)
     for (key, state), link in risks.links.items():
         if state == "lost":
             ledger.violate("MOM820", [key])
@@ -167,6 +199,7 @@ def find_risks(
     hazard: Hazard,
     cross_check: CrossCheck,
     picks: Iterable[Mapping[int, Arc | None]] = (),
+    check_survivors: SurvivorCheck | None = None,
 ) -> Risks:
     """Find the routes of some requirements that one event of a hazard loses. Raises `TooLarge` or `ReplayError`.
 
@@ -175,7 +208,7 @@ def find_risks(
     risks = Risks(examples=[], links={}, avoided=set())
     examples: dict[Hashable, Risk] = {}
     for picked in chain([relay], (rewired(relay, changed) for changed in picks)):
-        check = _checked(picked, requirements, hazard, cross_check)
+        check = _checked(picked, requirements, hazard, cross_check, check_survivors)
         for setting, risk in check.risks.items():
             examples.setdefault(setting, risk)
         risks.links.update(check.at_risk)
@@ -187,18 +220,26 @@ def find_risks(
     return risks._replace(examples=[*examples.values()])
 
 
-def _checked(relay: Relay, requirements: Sequence[Requirement], hazard: Hazard, cross_check: CrossCheck) -> _Check:
+def _checked(
+    relay: Relay,
+    requirements: Sequence[Requirement],
+    hazard: Hazard,
+    cross_check: CrossCheck,
+    check_survivors: SurvivorCheck | None,
+) -> OutageCheck:
     follower = Follower(with_demand(relay, requirements_of(relay)), requirements)
-    check = _Check(follower.relay, hazard, cross_check)
+    check = OutageCheck(follower.relay, hazard, cross_check)
     for requirement in requirements:
         for followed in follower.follow(requirement):
-            claims = check.add(requirement, followed)
+            survivors, claims = check.add(requirement, followed)
+            if check_survivors is not None:
+                check_survivors(check, requirement, followed, survivors)
             if first := next(claims, None):
                 cross_check.outages(follower.relay, followed.found, chain([first], claims), check.link_of)
     return check
 
 
-class _Check:
+class OutageCheck:
     """Finds the risks of one hazard. Its attributes become the fields of `Risks`."""
 
     def __init__(self, relay: Relay, hazard: Hazard, cross_check: CrossCheck) -> None:
@@ -206,33 +247,37 @@ class _Check:
         self.at_risk: dict[tuple[str, str], str] = {}
         self.avoided: set[Hashable] = set()
         self._counts: Counter[str] = Counter()
-        self._relay = relay
+        self.relay = relay
         self._connections = hazard.connections
         self._durability = hazard.durability
         self.cross_check = cross_check
         self.rerouting = Rerouting(relay, hazard.connections)
         self._substitutes = self.rerouting.substitutes if hazard.is_noticed else {}
 
-    def _of(self, step: Passed) -> Durability:
+    def durability_of(self, step: Passed) -> Durability:
+        """Return what the link of a step does with its backlog."""
         return of_filter(self._durability[step.arc], step.entry)
 
-    def add(self, requirement: Requirement, followed: Followed) -> Iterator[OutageClaim]:
-        """Record the risks of one class of a requirement's topics. Return claims for them and for the safe routes."""
+    def add(self, requirement: Requirement, followed: Followed) -> tuple[dict[int, int], Iterator[OutageClaim]]:
+        """Record the risks of one class of a requirement's topics.
+
+        Return the bit set of the publishers whose route is safe, by subscriber, and claims for all the routes.
+        """
         topic_class, key = followed.found, requirement.topic.name
         claims: list[OutageClaim] = []
         # For each subscriber, the bit set of publishers whose route has a risk.
         exposed: dict[int, int] = defaultdict(int)
-        relay, arrivals = self._relay, followed.arrivals
+        relay, arrivals = self.relay, followed.arrivals
         guarantees = Guarantees(relay, arrivals, followed.accepted) if meets_fork(relay, topic_class) else None
         origins = possible_origins(followed) if guarantees is None else guarantees.origins()
         if all(self._is_safe(step) for steps in topic_class.steps.values() for step in steps):
-            return safe_routes(followed, origins, exposed)
+            return origins, safe_routes(followed, origins, exposed)
         for source in arrivals.senders:
             nearest = arrivals.paths_from(source)
             outages = _Outages(self, relay, topic_class, source, has_forks=guarantees is not None)
             for number, spots in followed.accepted.items():
                 if self._counts["lost"] >= MAX_FINDINGS and (key, "lost") in self.at_risk:
-                    return iter(claims)
+                    return {}, iter(claims)
                 if not origins.get(number, 0) >> source & 1:
                     continue
                 paths = guarantees.paths(source, number, self._lowers) if guarantees else [nearest.to_nearest(spots)]
@@ -252,7 +297,7 @@ class _Check:
                     self._record(key, step, durability)
                     if self._counts["lost"] >= MAX_FINDINGS or self._is_settled(cause, durability):
                         continue
-                    topic, subscriber = self._relay.language.text(topic_class.example), requirement.subscribers[number]
+                    topic, subscriber = self.relay.language.text(topic_class.example), requirement.subscribers[number]
                     nodes = (source, *(relay.arcs[passed.arc].head for passed in path))
                     risk = Risk(requirement, subscriber, topic, nodes, step, cause, durability)
                     self.risks[_setting(cause, durability)] = risk
@@ -266,7 +311,8 @@ class _Check:
             if arrivals.has_race:
                 safe = [number for number in origins if (origins[number] & ~exposed[number]) >> source & 1]
                 self._require_every_order(followed, source, safe)
-        return chain(claims, safe_routes(followed, origins, exposed))
+        survivors = {number: senders & ~exposed[number] for number, senders in origins.items()}
+        return survivors, chain(claims, safe_routes(followed, origins, exposed))
 
     def _require_every_order(self, followed: Followed, source: int, subscribers: Collection[int]) -> None:
         """Raise `TooLarge` if the order of arrival decides whether some routes survive an outage."""
@@ -277,21 +323,23 @@ class _Check:
             return
         steps = (step for outgoing in topic_class.steps.values() for step in outgoing)
         for connection in dict.fromkeys(map(self.connection, steps)):
-            states = self.follow(self._relay, topic_class, source, connection, certainly=True)
-            orders = Orders(self._relay, graph_of(states), [copy.spot for copy, _ in states])
+            states = self.follow(self.relay, topic_class, source, connection, certainly=True)
+            orders = Orders(self.relay, graph_of(states), [copy.spot for copy, _ in states])
             if any(orders.missing(spots) is not None for spots in targets):
                 raise TooLarge
 
     def _is_safe(self, step: Passed) -> bool:
         """Return whether a message that would take a step always waits for it in an outage."""
-        return self._of(step).state == "kept" and self.connection(step) not in self._substitutes
+        return self.durability_of(step).state == "kept" and self.connection(step) not in self._substitutes
 
     def _lowers(self, path: Path) -> bool:
         """Return whether a path may lower a message to QoS 0."""
-        return any(durability.lowers_qos or durability.state == "unknown" for durability in map(self._of, path))
+        return any(
+            durability.lowers_qos or durability.state == "unknown" for durability in map(self.durability_of, path)
+        )
 
     def _record(self, key: str, step: Passed, durability: Durability) -> None:
-        link = self._relay.topology.links[self._relay.arcs[step.arc].link]
+        link = self.relay.topology.links[self.relay.arcs[step.arc].link]
         self.at_risk.setdefault((key, durability.state), link.id)
 
     def _is_settled(self, cause: Passed, durability: Durability) -> bool:
@@ -302,18 +350,18 @@ class _Check:
         """Yield each step of a path that may not keep its message, or may pass it to another link."""
         lowering: Passed | None = None
         for step in path:
-            durability = self._of(step)
+            durability = self.durability_of(step)
             if durability.state != "kept":
                 yield _Weakness(path, step, step, durability)
             elif lowering is not None and durability.needs_qos:
-                earlier = self._of(lowering)
+                earlier = self.durability_of(lowering)
                 if earlier.lowers_qos:
-                    link = self._relay.topology.links[self._relay.arcs[lowering.arc].link]
+                    link = self.relay.topology.links[self.relay.arcs[lowering.arc].link]
                     earlier = earlier._replace(state="lost", reason=phrase("lowered-qos", link=link.id))
                 yield _Weakness(path, step, lowering, earlier)
             for rerouted in self._rerouted_steps(step):
-                substitute = self._relay.arcs[self._substitutes[self.connection(rerouted)]]
-                link = self._relay.topology.links[substitute.link].id
+                substitute = self.relay.arcs[self._substitutes[self.connection(rerouted)]]
+                link = self.relay.topology.links[substitute.link].id
                 advice = f"lead the link `{link}` to the subscriber too, or give the subscriber a link of its own"
                 taken = Durability("lost", phrase("goes-to-other-link", link=link), advice)
                 yield _Weakness(path, rerouted, rerouted, taken, after_notice=True)
@@ -327,28 +375,42 @@ class _Check:
         """
         steps = [step]
         if step.unless:
-            leaving = self._relay.outs[self._relay.arcs[step.arc].tail]
+            leaving = self.relay.outs[self.relay.arcs[step.arc].tail]
             steps += [Passed(arc, 0, step.topic) for arc in leaving if arc != step.arc]
         return [other for other in steps if self.connection(other) in self._substitutes]
 
     def follow(
-        self, relay: Relay, topic_class: TopicClass, source: int, connection: Hashable, *, certainly: bool
-    ) -> dict[_State, list[tuple[Passed, _State]]]:
+        self,
+        relay: Relay,
+        topic_class: TopicClass,
+        source: int,
+        connection: Hashable,
+        *,
+        certainly: bool,
+        room: BacklogRoom | None = None,
+    ) -> OutageSteps:
         """Return the steps that a message takes if it is published while `connection` is down.
 
-        With `certainly`, a link of unknown durability loses the message. Otherwise it keeps it.
+        With `certainly`, a link of unknown durability loses the message. Otherwise it keeps it. Without `room`, every
+        queue has room.
         """
-        states = [(Copy.published_at(source), False)]
-        steps: dict[_State, list[tuple[Passed, _State]]] = {states[0]: []}
-        for copy, is_lowered in states:
+        states = [(Copy.published_at(source), Marks())]
+        steps: OutageSteps = {states[0]: []}
+        for copy, marks in states:
             for step, after in sends(relay, topic_class, copy, Guards()):
-                durability = self._of(step)
-                if self.connection(step) == connection and not _keeps(durability, is_lowered, certainly):
+                durability, is_down = self.durability_of(step), self.connection(step) == connection
+                if after.spot in topic_class.deep or (is_down and not _keeps(durability, marks.is_lowered, certainly)):
                     continue
-                state = after, is_lowered or durability.lowers_qos or (certainly and durability.state == "unknown")
-                if after.spot in topic_class.deep:
-                    continue
-                steps[copy, is_lowered].append((step, state))
+                marks_after = marks
+                if durability.lowers_qos or (certainly and durability.state == "unknown"):
+                    marks_after = marks._replace(is_lowered=True)
+                if room is not None and (is_down or marks.has_waited) and not relay.arcs[step.arc].is_client:
+                    if not room.fits_link(copy.spot, step):
+                        continue
+                    is_dropped_here = not room.fits_subscribers(copy.spot, step)
+                    marks_after = marks_after._replace(has_waited=True, is_dropped_here=is_dropped_here)
+                state = after, marks_after
+                steps[copy, marks].append((step, state))
                 if state not in steps:
                     steps[state] = []
                     states.append(state)
@@ -362,13 +424,15 @@ class _Check:
 
     def link_of(self, step: Passed) -> tuple[Hashable, Durability]:
         """Return the connection and the durability of a step."""
-        return self.connection(step), self._of(step)
+        return self.connection(step), self.durability_of(step)
 
 
 class _Outages:
     """Where the messages of one class and publisher arrive after each outage."""
 
-    def __init__(self, check: _Check, relay: Relay, topic_class: TopicClass, source: int, *, has_forks: bool) -> None:
+    def __init__(
+        self, check: OutageCheck, relay: Relay, topic_class: TopicClass, source: int, *, has_forks: bool
+    ) -> None:
         self._check = check
         self._relay = relay
         self._found = topic_class
@@ -383,7 +447,7 @@ class _Outages:
             return self._delivers_after_notice(connection, spots, certainly=certainly)
         if self._has_forks:
             steps = self._check.follow(self._relay, self._found, self._source, connection, certainly=certainly)
-            return _is_certain(self._relay, steps, spots)
+            return is_certain(self._relay, steps, spots)
         if (connection, certainly) not in self._reached:
             steps = self._check.follow(self._relay, self._found, self._source, connection, certainly=certainly)
             self._reached[connection, certainly] = {copy.spot for copy, _ in steps}
@@ -393,7 +457,7 @@ class _Outages:
         """Search the rerouted topology, and let the solver confirm the answer. Raises `TooLarge` or `ReplayError`."""
         relay, topic_class = self._check.rerouting.after_notice(self._found, self._source, connection)
         steps = self._check.follow(relay, topic_class, self._source, connection, certainly=certainly)
-        arrives = _is_certain(relay, steps, spots)
+        arrives = is_certain(relay, steps, spots)
         if arrives and meets_race(relay, topic_class):
             orders = Orders(relay, graph_of(steps), [copy.spot for copy, _ in steps])
             if orders.missing(spots) is not None:
@@ -403,9 +467,12 @@ class _Outages:
         return arrives
 
 
-def _is_certain(relay: Relay, steps: Mapping[_State, list[tuple[Passed, _State]]], spots: Collection[Spot]) -> bool:
-    """Return whether the first of some states reaches one of `spots` under every choice."""
-    return bool(Certainty(relay, graph_of(steps), [copy.spot in spots for copy, _ in steps]).reached(0))
+def is_certain(relay: Relay, steps: OutageSteps, spots: Collection[Spot]) -> bool:
+    """Return whether the first of some states reaches the subscribers at one of `spots` under every choice."""
+    goals = [copy.spot in spots and not marks.is_dropped_here for copy, marks in steps]
+    if not relay.has_choices:
+        return any(goals)
+    return bool(Certainty(relay, graph_of(steps), goals).reached(0))
 
 
 def possible_origins(followed: Followed) -> dict[int, int]:
