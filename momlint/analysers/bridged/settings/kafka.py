@@ -60,7 +60,7 @@ def deployed_transaction_settings(finder: RouteFinder, routes: Sequence[RouteEnd
     clusters = finder.relay.topology.clusters
     uses: dict[int, _ClusterUse] = {}
     for ends in routes:
-        for number, store in finder.stores.written(ends.requirement):
+        for number, store, _ in finder.stores.written(ends.requirement):
             cluster = clusters[number]
             has_producers = any(finder.relay.names[broker] in cluster.nodes for broker in ends.requirement.publishers)
             if has_producers and cluster.is_size_known and store.copies and store.needs:
@@ -104,7 +104,7 @@ class _KafkaDesign:
     def _use(self, ends: RouteEnds, broker: int) -> _Numbers | None:
         """Record the topics of a requirement at a broker. Return their highest numbers if it is a declared cluster."""
         highest = None
-        for number, store in self._finder.stores.of_entry(ends.requirement, broker):
+        for number, store, _ in self._finder.stores.of_entry(ends.requirement, broker):
             if broker not in self._uses:
                 self._uses[broker] = _ClusterUse(self._relay.topology.clusters[number])
             numbers = _Numbers(store.copies or 1, store.needs or 1)
