@@ -67,7 +67,7 @@ def account_for_gaps(
                 result.proof.checked |= {name}
                 add_credit(result.proof.credits, [name], worst.proof.credits.get(name, Credit()))
             result.summary.links = max(result.summary.links, worst.summary.links)
-    result.proof.gaps = tuple(located_gaps(opened, gaps))
+    result.proof.gaps = tuple(located_gaps(opened, gaps, is_for_report=True))
     result.summary.complete &= not gaps
     result.proof.may_loop &= bool(gaps)
     return result
@@ -207,7 +207,7 @@ def account_for_guess(
     guessed = check_variant(with_conditions, options, services)
     guessed.findings = [note for note in guessed.findings if note.code in NEVER or note.code == "MOM816"]
     guessed.proof.gaps, guessed.proof.may_loop = (
-        tuple(located_gaps(with_conditions, raw_gaps(with_conditions, with_conditions.topologies))),
+        tuple(located_gaps(with_conditions, raw_gaps(with_conditions, with_conditions.topologies), is_for_report=True)),
         1,
     )
     guessed.summary.complete = False

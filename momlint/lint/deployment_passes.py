@@ -40,7 +40,8 @@ class DeploymentPasses:
         self, result: FileResult, opened: Opened, options: Options, services: FleetServices
     ) -> FileResult:
         """Make the result hold whatever the unread parts of the input say."""
-        if gaps := tuple(located_gaps(opened, raw_gaps(opened, opened.topologies, result.proof.gaps))):
+        unlocated = raw_gaps(opened, opened.topologies, result.proof.gaps)
+        if gaps := tuple(located_gaps(opened, unlocated, is_for_report=True)):
             result.proof.gaps, result.proof.may_loop = gaps, 1
             result.summary.complete = False
         return result

@@ -17,6 +17,7 @@ from momlint.compat.addresses import credentials_in
 from momlint.findings import Finding, Report
 from momlint.findings.baseline import NEVER, Baseline, Key, is_digest
 from momlint.findings.masking import mask_finding, unmasked
+from momlint.findings.masking.reports import as_printed
 from momlint.lint.results import FormerNames
 
 
@@ -65,6 +66,7 @@ class _Matcher:
     def own_keys(self, finding: Finding) -> Iterator[Key]:
         yield from self.baseline.keys(finding.file, finding)
         yield from self.baseline.keys(finding.file, mask_finding(finding, self.report.sources))
+        yield from self.baseline.keys(finding.file, as_printed(finding, self.report.sources))
 
     def former_keys(self, finding: Finding) -> Iterator[Key]:
         """Yield the keys that match with the former names of the brokers and with the credentials of addresses."""

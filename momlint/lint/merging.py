@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Final
 
 from momlint.base.credentials import SourceLines, credentials_of
+from momlint.base.old_files import plain_name
 from momlint.findings import (
     Finding,
     Problem,
@@ -19,7 +20,7 @@ from momlint.findings import (
     Summary,
 )
 from momlint.findings.census import in_order
-from momlint.findings.masking import mask, mask_lines, mask_report
+from momlint.findings.masking import mask, mask_report
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, Assumption, Property, Status, Verdict
 from momlint.lint.consequences import with_merged_evidence
@@ -36,6 +37,7 @@ from momlint.lint.results import FileResult, FormerNames, Suppression, add_count
 from momlint.lint.selection import FindingFilter, apply_suppressions, is_kept, with_severity, without_hidden_causes
 from momlint.lint.supplements import with_supplements_reduced
 from momlint.lint.verdict import as_reported, combine, decide
+from momlint.model.read_names import Understanding
 
 _IP_ADDRESS: Final = r"(?:\S+://)?(?:\d+(?:\.\d+){3}|\[[\da-fA-F:]+\])(?:[:/]|$)"
 
@@ -49,6 +51,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     matched_rules: set[str] = set()
     inputs: set[str] = set()
     names: dict[str, FormerNames] = {}
+    results = list(results)
     checked = [*with_supplements_reduced([*_without_included(results)])]
     for result in checked:
         if result.failure is not None:
@@ -87,7 +90,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
         kept = [with_severity(finding, options.severities) for finding in kept]
     report.summary.files += len(inputs)
     report.summary.complete &= not report.failures
-    report.sources = {file: mask_lines(lines) for file, lines in report.sources.items()}
+    report.sources = _masked_sources(report.sources, results, options)
     if options.baseline.known:
         from momlint.lint.known import apply_baseline
 
@@ -113,6 +116,11 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     report.proof.unevaluated = sum(
         options.rule(gap.code).meaning().role is FindingRole.GAP for gap in report.proof.gaps
     )
+    _count_findings(report)
+    return report
+
+
+def _count_findings(report: Report) -> None:
     # An unanswered query is already counted as undecided.
     counts = Counter(
         finding.severity for finding in report.findings if finding.meaning.role is not FindingRole.UNDECIDED
@@ -120,7 +128,19 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     report.summary.errors += counts[Severity.ERROR]
     report.summary.warnings += counts[Severity.WARNING]
     report.summary.notes += counts[Severity.NOTE]
-    return report
+
+
+def _masked_sources(
+    sources: Mapping[str, Sequence[str]], results: Iterable[FileResult], options: Options
+) -> dict[str, Sequence[str]]:
+    """Return the files of a run, with what excerpts may show of each."""
+    files = {policy.file for policy in options.policies}
+    words: set[str] = set()
+    for result in results:
+        files.update(result.topology_files)
+        words.update(result.read_words)
+    understanding = Understanding(frozenset(files), frozenset(words))
+    return {file: understanding.masked(plain_name(file), lines) for file, lines in sources.items()}
 
 
 def reported_alone(result: FileResult, options: Options) -> list[Finding]:
@@ -168,7 +188,7 @@ def _verdict_of(result: FileResult, accepted: set[Finding], *, has_links: bool) 
 
 def report_of_problems(file: str, lines: Sequence[str], problems: Iterable[Problem]) -> Report:
     """Build a report from the problems in a file that is not a topology, such as a simulation script."""
-    result, options = FileResult(), Options()
+    result, options = FileResult(topology_files=(file,)), Options()
     result.sources[file] = lines
     for problem in problems:
         add_problem(result, problem, file, options)

@@ -22,7 +22,7 @@ from momlint.lint.merging import merge
 from momlint.lint.opening import open_input
 from momlint.lint.options import Options
 from momlint.lint.passes import check_input
-from momlint.lint.results import FileResult
+from momlint.lint.results import FileResult, with_understanding
 from momlint.lint.searches import find_root_causes, lead_to_conflict_markers, lead_to_corrections
 from momlint.lint.undeployed import as_undeployed, is_undeployed
 from momlint.model.opened import Opened
@@ -47,7 +47,8 @@ def check_opened(opened: Opened, options: Options, services: FleetServices = ALO
     passes = find_root_causes, deployment.find_causes, lead_to_corrections, lead_to_conflict_markers
     result = apply((*passes, offer_allowing_duplicates), result, opened, options, services)
     # A finding is new only if no final location has it.
-    return deployment.add_concealed_findings(result, opened, partial(check_opened, options=options, services=services))
+    check = partial(check_opened, options=options, services=services)
+    return with_understanding(deployment.add_concealed_findings(result, opened, check), opened)
 
 
 def report_on(opened: Opened, options: Options) -> Report:

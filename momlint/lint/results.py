@@ -25,9 +25,11 @@ from momlint.findings import (
 from momlint.findings.census import CensusEntry
 from momlint.findings.verdict import Property, add_credits, total_coverage
 from momlint.lint.options import Options
+from momlint.model.read_names import understanding_of
 
 if TYPE_CHECKING:
     from momlint.analysers.catalogue import Rule
+    from momlint.model.opened import Opened
 
 
 #: A suppression comment: the line that it applies to, its codes or prefixes, and its own span.
@@ -103,6 +105,17 @@ class FileResult:
     #: These are as in `momlint.findings.verdict.DeploymentState`.
     values: tuple[str, ...] = ()
     guesses: tuple[tuple[str, str], ...] = ()
+    #: The fields of `momlint.model.read_names.Understanding`, which decide what excerpts show.
+    topology_files: tuple[str, ...] = ()
+    read_words: tuple[str, ...] = ()
+
+
+def with_understanding(result: FileResult, opened: Opened) -> FileResult:
+    """Record in `result` what excerpts may show of its input. Without that, they show only known words."""
+    understanding = understanding_of(opened)
+    result.topology_files = tuple(sorted(understanding.topology_files))
+    result.read_words = tuple(sorted(understanding.words))
+    return result
 
 
 def add_problem(result: FileResult, problem: Problem, file: str, options: Options) -> None:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from momlint.findings import Severity
 from momlint.findings.masking import mask_lines, mask_problem
+from momlint.model.read_names import understanding_of
 
 if TYPE_CHECKING:
     from momlint.findings import Problem, Span
@@ -139,11 +140,21 @@ def raw_gaps(opened: Opened, topologies: Sequence[LoadedTopology], found: Sequen
             yield problem
 
 
-def located_gaps(opened: Opened, problems: Iterable[Problem]) -> Iterator[Problem]:
-    """Yield the problems at their real locations and with secrets masked."""
+def located_gaps(opened: Opened, problems: Iterable[Problem], *, is_for_report: bool = False) -> Iterator[Problem]:
+    """Yield the problems at their real locations and with secrets masked.
+
+    A report masks the words that momlint has not understood, so `is_for_report` keeps them.
+    """
     documents = (source for loaded in opened.topologies for source in loaded.sources)
     sources = {source.file: source for source in (opened.source, *documents)}
-    lines = cache(lambda file: mask_lines(sources[file].lines) if file in sources else ())
+    understanding = cache(lambda: understanding_of(opened))
+
+    @cache
+    def lines(file: str) -> Sequence[str]:
+        if file not in sources:
+            return ()
+        return mask_lines(sources[file].lines) if is_for_report else understanding().masked(file, sources[file].lines)
+
     for problem in problems:
         file, span = real_location(opened, problem.file or opened.source.file, problem.span)
         yield replace(mask_problem(problem, lines(problem.file or opened.source.file)), file=file, span=span)

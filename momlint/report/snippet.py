@@ -35,8 +35,6 @@ def rows(lines: Sequence[str], span: Span, width: int, mark: str = "^", parent: 
     `parent` adds the nearest earlier line with less indentation. A multi-line span shows its first and last lines. A
     span beyond the text points to the end of the last line. An empty text gives no lines.
     """
-    from momlint.findings.masking.variables import excerpt  # compiling its patterns would slow down every start
-
     if not lines:
         return []
     start_line = min(span.start.line, len(lines))
@@ -50,14 +48,14 @@ def rows(lines: Sequence[str], span: Span, width: int, mark: str = "^", parent: 
 
     snippet = []
     if parent and (above := _parent(lines, start_line)) is not None:
-        line = excerpt(lines, above, [span])
+        line = lines[above - 1]
         indent = len(line) - len(line.lstrip())
         snippet.append(SnippetLine(above, _window(line, indent, indent + 1, width, mark)[0]))
-    first = excerpt(lines, start_line, [span])
+    first = lines[start_line - 1]
     stop = end_column - 1 if end_line == start_line else len(first.rstrip())
     snippet.append(SnippetLine(start_line, *_window(first, start_column - 1, stop, width, mark)))
     if end_line > start_line:
-        last = excerpt(lines, end_line, [span])
+        last = lines[end_line - 1]
         indent = len(last) - len(last.lstrip())
         snippet.append(SnippetLine(end_line, *_window(last, indent, end_column - 1, width, mark)))
     return snippet

@@ -158,11 +158,9 @@ class _Painter:
 
 
 def _sources_of(finding: Finding, report: Report) -> dict[str, Sequence[str]]:
-    if BASE_RUNS not in report.proof.assumed:
-        return report.sources
-    from momlint.findings.masking.comparisons import quotable_sources
+    from momlint.findings.masking.comparisons import quotable_sources  # compiling its patterns would slow every start
 
-    return quotable_sources(finding, report.sources)
+    return quotable_sources(finding, report.sources, has_base=BASE_RUNS in report.proof.assumed)
 
 
 def _finding(entry: brief.Folded, sources: dict[str, Sequence[str]], painter: _Painter, width: int | None) -> str:

@@ -37,6 +37,7 @@ REMOVED = frozenset(
         "momlint.inputs.formats.scripts.folders",
         "momlint.inputs.formats.scripts.shell.perl",
         "momlint.inputs.pipelines",
+        "momlint.report.masking.variables",
         "momlint.inputs.pipelines.copies",
         "momlint.inputs.pipelines.groups",
         "momlint.inputs.pipelines.reader",

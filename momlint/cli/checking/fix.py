@@ -14,9 +14,8 @@ from momlint.base.writing import FileChanged, Rewrite, rewrite_files
 from momlint.cli import exits
 from momlint.cli.console import Progress, complain, read_stdin, write
 from momlint.cli.outputs import note_printer
-from momlint.findings import OWN_FAULT, Position, Severity, Span
+from momlint.findings import OWN_FAULT, Severity
 from momlint.findings.masking import mask_lines
-from momlint.findings.masking.variables import excerpt, without_variables
 from momlint.readers.inputs.discovery import discover
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
@@ -124,7 +123,6 @@ def _diff(file: str, old: bytes, new: bytes, results: Iterable[FixResult]) -> st
         masked |= {line: shown for line, shown in zip(bare, mask_lines(bare), strict=True) if line != shown}
     for result in results:
         masked.update(result.masked)
-    masked |= _without_other_variables(before, after, masked) | _without_other_variables(after, before, masked)
     for context in range(_CONTEXT, -1, -1):
         lines = [*difflib.unified_diff(before, after, file, file, n=context)]
         if all(_masked(line, masked) == line for line in lines if line.startswith(" ")):
@@ -134,26 +132,6 @@ def _diff(file: str, old: bytes, new: bytes, results: Iterable[FixResult]) -> st
         why = "the diff masks a secret or an unused column, so `patch` cannot apply it"
         complain(f"momlint: note: {file}: {why}; run `momlint fix`")
     return "".join(line if line.endswith("\n") else f"{line}\n\\ No newline at end of file\n" for line in safe_lines)
-
-
-def _without_other_variables(version: Sequence[str], other: Sequence[str], masked: dict[str, str]) -> dict[str, str]:
-    """Mask the lines around each edit as a source excerpt does: only the edited variable shows its value."""
-    lines = [line.rstrip("\r\n") for line in version]
-    shown = [masked.get(line, line) for line in lines]
-    excerpts: dict[str, str] = {}
-    for hunk in difflib.SequenceMatcher(None, version, other).get_grouped_opcodes(_CONTEXT):
-        for tag, start, end, other_start, other_end in hunk:
-            for index in range(start, end):
-                if tag == "equal":
-                    excerpts.setdefault(lines[index], without_variables(shown, index + 1))
-                    continue
-                spans = []
-                if end - start == other_end - other_start:
-                    pairs = enumerate(zip(version[index], other[other_start + index - start], strict=False))
-                    column = next((at for at, (mine, theirs) in pairs if mine != theirs), len(lines[index]))
-                    spans.append(Span(Position(index + 1, max(column, 1)), Position(index + 1, column + 2)))
-                excerpts[lines[index]] = excerpt(shown, index + 1, spans)
-    return excerpts
 
 
 def _masked(line: str, masked: dict[str, str]) -> str:

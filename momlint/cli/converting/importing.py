@@ -11,8 +11,9 @@ from momlint.base.access import read_regular, reason
 from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
-from momlint.findings.masking import mask_lines, mask_problem
+from momlint.findings.masking import mask_problem
 from momlint.model.opened import real_location
+from momlint.model.read_names import understanding_of
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import classify
 from momlint.readers.inputs.opened import OpenedDeployment
@@ -122,7 +123,9 @@ def _problems(topology: OpenedTopology) -> list[Problem]:
     packaging = [
         problem for loaded in opened.topologies if loaded.index not in opened.joined for problem in loaded.problems
     ]
-    lines = {source.file: mask_lines(source.lines) for loaded in opened.topologies for source in loaded.sources}
+    understanding = understanding_of(opened)
+    sources = (source for loaded in opened.topologies for source in loaded.sources)
+    lines = {source.file: understanding.masked(source.file, source.lines) for source in sources}
     problems = []
     for problem in (*opened.joined[topology.loaded.index].problems, *packaging):
         file, span = real_location(opened, problem.file or opened.source.file, problem.span)

@@ -11,6 +11,7 @@ from momlint.comparison.causes.search import Explanation, has_refused_login
 from momlint.findings import Position, Related, Span
 from momlint.findings.masking import mask_lines
 from momlint.findings.masking.comparisons import unread_words
+from momlint.findings.masking.understood import excerpt_lines
 from momlint.lint.results import FileResult
 from momlint.model.opened import Opened
 from momlint.revisions.changed_texts import ChangedTexts
@@ -46,7 +47,7 @@ class Quoter:
             known = credentials_of(lines) | credentials_of(result.sources.get(file, ()))
             own_hunks = [hunk for hunk in hunks if hunk.file == file]
             result.sources[file] = self._masked(SourceLines(lines, known), own_hunks)
-            self._shown[file] = mask_lines(result.sources[file])
+            self._shown[file] = self._excerpt(file, result.sources[file])
 
     def _add_replacement(self, hunk: Hunk, trial: FileResult) -> None:
         """Mask the text that a hunk puts into its file, with the marks that the trial has made in it."""
@@ -60,7 +61,10 @@ class Quoter:
         if [*read] == tried:
             tried = SourceLines(tried, credentials_of(tried) | credentials_of(read))
         inverse = hunk._replace(text=(lines[hunk.lines.start],))
-        self._replacements[hunk] = mask_lines(self._masked(tried, [inverse]))[hunk.lines.start]
+        self._replacements[hunk] = self._excerpt(hunk.file, self._masked(tried, [inverse]))[hunk.lines.start]
+
+    def _excerpt(self, file: str, lines: Sequence[str]) -> Sequence[str]:
+        return excerpt_lines(self._values.understanding.masked(file, lines))
 
     def _masked(self, lines: Sequence[str], hunks: Sequence[Hunk]) -> SourceLines:
         """Mark what may be secret in and beside some hunks of one file."""

@@ -9,19 +9,19 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.findings.masking import mask_lines
 from momlint.findings.masking.comparisons import unread_words
-from momlint.model.network.passwords import PlainPassword
+from momlint.findings.masking.understood import words_in
+from momlint.model.read_names import Understanding, names_in, passwords_in, topology_files_of
 from momlint.source.credentials import MIN_VALUE
 
 if TYPE_CHECKING:
     from momlint.model.network.broker import Broker
-    from momlint.model.network.network import Network
     from momlint.model.opened import Opened
-    from momlint.model.topology import Topology
 
 _SHEETS: Final = (".csv", ".tsv", ".txt")
 #: The further files of a broker that have its syntax. Others may be lists of passwords.
@@ -48,19 +48,17 @@ class ReadValues:
             self._add(opened)
 
     def _add(self, opened: Opened) -> None:
-        if opened.deployment is None:
-            self._topology_files.add(opened.source.file)
-        for loaded in filter(None, (*opened.topologies, opened.description)):
-            self._topology_files.update(
-                source.file for source, _ in loaded.documents if source.file not in loaded.kinds
-            )
-            if loaded.topology is not None:
-                self._names.update(_names_in_topology(loaded.topology))
+        self._topology_files |= topology_files_of(opened)
+        self._names |= names_in(opened)
+        self._passwords.update(password for password in passwords_in(opened) if len(password) >= MIN_VALUE)
         for part in opened.joined.values():
-            self._names.update(_addresses_in(part.network))
-            self._passwords.update(password for password in _passwords_in(part.network) if len(password) >= MIN_VALUE)
             for broker in part.network.brokers.values():
                 self._configurations.update(_configurations_of(broker, opened))
+
+    @cached_property
+    def understanding(self) -> Understanding:
+        """Return what excerpts may show of any of the versions."""
+        return Understanding(frozenset(self._topology_files), frozenset(words_in(self._names - self._passwords)))
 
     def masked(self, file: str, lines: Sequence[str], numbers: Iterable[int]) -> SourceLines:
         """Return the lines of a file with the passwords marked, and the unread values in some lines, counted from 0."""
@@ -102,56 +100,3 @@ def _configurations_of(broker: Broker, opened: Opened) -> Iterator[str]:
             yield file
             if file in opened.origins and opened.origins[file].file.endswith((".j2", ".tpl", ".tftpl", ".template")):
                 yield opened.origins[file].file
-
-
-def _names_in_topology(topology: Topology) -> Iterator[str]:
-    for broker in topology.brokers:
-        yield from filter(None, (broker.id, broker.site, broker.prefix, *broker.tags))
-    for link in topology.links:
-        for entry in link.filters or ():
-            yield from (entry.filter, entry.filter.removeprefix(entry.strip), entry.strip, entry.add)
-    for topic in topology.topics:
-        yield topic.filter
-        yield from (queue.name for queue in topic.queues)
-    for cluster in topology.clusters:
-        yield from (member.name for member in cluster.members)
-        yield from (store.name for store in cluster.stores)
-    for hop in topology.client_hops:
-        yield hop.client
-        yield from (use.name for use in hop.names if use.name)
-
-
-def _addresses_in(network: Network) -> Iterator[str]:
-    """Yield the hosts, ports and virtual hosts that the brokers offer, and that links and clients connect to."""
-    addresses = []
-    for broker in network.brokers.values():
-        addresses += [*broker.addresses()]
-        yield from (host for node in broker.nodes for host in node.hosts)
-        for listener in broker.listeners:
-            yield from (str(listener.port), listener.name, listener.bind or "")
-            if listener.advertised is not None:
-                addresses.append(listener.advertised)
-    for application in network.attached.applications:
-        for session in application.sessions:
-            addresses += [connection.address for connection in session.connections if connection.address]
-    for address in addresses:
-        yield from (address.host, str(address.port or ""), address.path)
-
-
-def _passwords_in(network: Network) -> Iterator[str]:
-    """Yield the passwords that links and clients send, and those that brokers keep in clear text."""
-    connections = [connection for broker in network.brokers.values() for connection in broker.connections]
-    for application in network.attached.applications:
-        for session in application.sessions:
-            yield from session.secrets
-            connections += session.connections
-    for connection in connections:
-        yield from (login.password for login in connection.logins if login.password)
-    for broker in network.brokers.values():
-        user_lists = [broker.users]
-        for listener in broker.listeners:
-            user_lists += [listener.users, *(listener.mechanisms or {}).values()]
-        for user_list in filter(None, user_lists):
-            for name, user in user_list.users.items():
-                if isinstance(user.password, PlainPassword):
-                    yield user.password.text or name  # A token is a user without a password.

@@ -1,8 +1,11 @@
 """Mask passwords, tokens, keys and URL credentials in everything that momlint prints.
 
-`mask` takes a message or a name, `mask_lines` takes a file, and `mask_report` takes the result of a check. Secrets are
-recognised by their context (a setting name, a URL, a PEM header), without parsing, so malformed files are masked too.
-`mask_lines` also masks the credentials that readers have evaluated (see `momlint.source.credentials`).
+There are two layers. Patterns recognise a secret by its context (a setting name, a URL, a PEM header), without parsing:
+`mask` takes a message or a name, `mask_lines` takes a file, and `mask_report` takes the result of a check. `mask_lines`
+also masks the credentials that readers have evaluated (see `momlint.source.credentials`).
+
+Patterns miss a secret in a damaged line. So in every file that is not a topology file, `understood` also masks each
+word of an excerpt that momlint has not understood, and `unread` masks that word in messages.
 """
 
 from momlint.findings.masking.reports import mask_finding, mask_problem, mask_report

@@ -14,6 +14,8 @@ from momlint.base.old_files import is_old, plain_name
 from momlint.findings import Finding
 from momlint.findings.masking.harmless import SWITCH, is_harmless
 from momlint.findings.masking.text import MASK
+from momlint.findings.masking.understood import excerpt_lines
+from momlint.findings.masking.unread import texts_of
 from momlint.findings.meaning import FindingRole
 
 #: Returns whether a key may be shown with its value.
@@ -49,8 +51,11 @@ _CHOICE: Final = re.compile(r"in|out|both|\d{1,2}")
 _WORD: Final = re.compile(r"""[^\s"',\[\]{}]++""")
 
 
-def quotable_sources(finding: Finding, sources: Mapping[str, Sequence[str]]) -> dict[str, Sequence[str]]:
-    """Return the masked lines of a finding's files. The lines of an ordinary finding stay as they are."""
+def quotable_sources(
+    finding: Finding, sources: Mapping[str, Sequence[str]], *, has_base: bool = True
+) -> dict[str, Sequence[str]]:
+    """Return what the excerpts of a masked finding may show of its files. `has_base` is true for a comparison."""
+    stated = [*texts_of(finding)]
     is_rename = "old_name" in finding.data
     # A rename has masked the other literals on its lines.
     has_known_names = is_rename and finding.data["old_name"] != MASK
@@ -60,10 +65,10 @@ def quotable_sources(finding: Finding, sources: Mapping[str, Sequence[str]]) -> 
     for file in {finding.file, *(place.file for place in (*finding.related, *finding.steps))} & sources.keys():
         has_variables = _VARIABLE_FILE.search(plain_name(file)) is not None
         is_unread = has_variables and finding.meaning.role is FindingRole.UNREAD
-        quotable[file] = sources[file]
-        if not has_known_names and (compares_values or is_unread or is_old(file)):
+        quotable[file] = excerpt_lines(sources[file], stated)
+        if has_base and not has_known_names and (compares_values or is_unread or is_old(file)):
             accepts = _is_harmless_variable if has_variables or _is_about_variable(finding) else _is_harmless_setting
-            quotable[file] = _ComparedLines(sources[file], _stated_names(finding), accepts)
+            quotable[file] = _ComparedLines(quotable[file], _stated_names(finding), accepts)
     return quotable
 
 

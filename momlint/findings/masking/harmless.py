@@ -1,4 +1,4 @@
-"""Decides which values a comparison of two revisions may quote.
+"""Decides from a setting's name whether a comparison or an excerpt may quote its value.
 
 A change often rotates a secret, and a secret can have any name and any form. A comparison therefore quotes a value only
 if it is a switch, or if every word of its setting's name is listed here and the value is short and plain.
@@ -32,6 +32,14 @@ _QUALIFIERS: Final = frozenset(
     quorum replication resource retry revision segment service src state target transaction visibility volume x
     """.split()  # noqa: SIM905
 )
+#: The further last words of the settings whose value an excerpt shows. A comparison quotes none of them.
+_EXCERPT_SUBJECTS: Final = frozenset(
+    """
+    address addresses bind connections container dir file group groups hops host hosts keepalive listen listeners match
+    max namespaces path payload protocol qos queues repository selector server servers service tag target topics voters
+    """.split()  # noqa: SIM905
+)
+_SECRET_NAME: Final = re.compile(r"(?i)pass|secret|token|credential|cookie|login")
 #: These pairs count as one word, because neither "key" nor "id" is harmless on its own.
 _COMPOUNDS: Final = re.compile(r"\b(routing(?= key)|(?:cluster|node|broker|subnet)(?= ids?\b)|mount(?= path)) ")
 #: Anything below a field with one of these words is secret, as in `secretKeyRef.name`.
@@ -50,8 +58,19 @@ def is_harmless(setting: str, value: str) -> bool:
     return _is_harmless_name(setting) and _PLAIN.fullmatch(value) is not None and mask(value) == value
 
 
+def is_plain_setting(key: str, value: str) -> bool:
+    """Return whether an excerpt may show the first value of a key, because the key's last word says what it is."""
+    words = _words_of(key)
+    if not words or _SECRET_NAME.search(key) or "@" in value:
+        return False
+    return words[-1] in _SUBJECTS or words[-1] in _EXCERPT_SUBJECTS
+
+
 def _is_harmless_name(setting: str) -> bool:
-    key = setting.rpartition(".")[2]
-    spaced = " ".join(re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+|[^\W_]", key)).lower()
-    words = _COMPOUNDS.sub(r"\1", spaced).split()
+    words = _words_of(setting.rpartition(".")[2])
     return bool(words) and words[-1] in _SUBJECTS and all(word in _SUBJECTS or word in _QUALIFIERS for word in words)
+
+
+def _words_of(key: str) -> list[str]:
+    spaced = " ".join(re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+|[^\W_]", key)).lower()
+    return _COMPOUNDS.sub(r"\1", spaced).split()

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from dataclasses import fields, replace
 from functools import cache
 from typing import Any
 
 from momlint.compat.wording import rewritten
 from momlint.findings import Finding, Problem, Related, Report
-from momlint.findings.masking.text import MASK, MaskedLines, map_strings, mask, mask_data, mask_lines
+from momlint.findings.masking.text import MASK, WORD_PATTERN, MaskedLines, map_strings, mask, mask_data, mask_lines
+from momlint.findings.meaning import FindingRole
 from momlint.findings.root_causes import CutExtent, RootCause
 from momlint.findings.settings import Acknowledgement, with_names
 from momlint.findings.verdict import Verdict
@@ -24,9 +25,12 @@ _NEARBY = 2000
 def mask_report(report: Report) -> None:
     """Mask the secrets in `report` in place. A source file is scanned only if it has a finding or is read later."""
     report.sources = {file: mask_lines(lines) for file, lines in report.sources.items()}
-    cached = cache(mask)
+    unread = _unread_words([*report.findings, *report.known, *report.proof.gaps], report.sources)
+    cached = cache(_masking(unread))
     report.findings = [mask_finding(finding, report.sources, cached) for finding in report.findings]
     report.known = [mask_finding(finding, report.sources, cached) for finding in report.known]
+    if unread:
+        report.proof.gaps = tuple(replace(gap, **_common_fields(gap, cached)) for gap in report.proof.gaps)
     report.verdict = _mask_verdict(report.verdict, cached)
     report.failures = [rewritten(failure, mask) for failure in report.failures]
     report.proof.external = mask_data(report.proof.external)
@@ -39,6 +43,38 @@ def mask_report(report: Report) -> None:
         replace(section, title=mask(section.title), lines=mask_data(section.lines), data=mask_data(section.data))
         for section in report.sections
     ]
+
+
+def _unread_words(faults: Iterable[Finding | Problem], sources: Mapping[str, Sequence[str]]) -> set[str]:
+    """Return the words that the messages about refused or unevaluated input must not quote."""
+    hidden: set[str] = set()
+    for fault in faults:
+        if isinstance(fault, Finding) and fault.meaning.role not in (FindingRole.UNREAD, FindingRole.GAP):
+            continue
+        files = {fault.file or "", *(related.file for related in fault.related)}
+        restricted = [mask_lines(sources[file]) for file in files if file in sources]
+        restricted = [lines for lines in restricted if lines.read_words is not None]
+        if restricted:
+            from momlint.findings.masking.unread import unread_quotes  # a topology file needs none of its patterns
+
+            hidden |= unread_quotes(fault, restricted)
+    return hidden
+
+
+def _masking(unread: Set[str]) -> Callable[[str], str]:
+    """Return a function that masks the secrets and the `unread` words of a text."""
+    if not unread:
+        return mask
+
+    def shown(word: re.Match[str]) -> str:
+        return MASK if word[0] in unread else word[0]
+
+    return lambda text: re.sub(WORD_PATTERN, shown, mask(text))
+
+
+def as_printed(finding: Finding, sources: Mapping[str, Sequence[str]]) -> Finding:
+    """Return one finding as `mask_report` masks it."""
+    return mask_finding(finding, sources, _masking(_unread_words([finding], sources)))
 
 
 def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
@@ -140,7 +176,8 @@ def _mask_extent(extent: CutExtent, mask_text: Callable[[str], str]) -> CutExten
 
 def mask_problem(problem: Problem, lines: Sequence[str]) -> Problem:
     """Return `problem` without secrets. `lines` are the lines of its file."""
-    return replace(problem, **_common_fields(problem, _cleaner(problem, lines, mask)))
+    mask_text = _masking(_unread_words([problem], {problem.file or "": lines}))
+    return replace(problem, **_common_fields(problem, _cleaner(problem, lines, mask_text)))
 
 
 def _common_fields(finding: Finding | Problem, clean: Callable[[str], str]) -> dict[str, Any]:

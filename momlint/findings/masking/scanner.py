@@ -39,6 +39,10 @@ _PATTERNS = (
     ("Basic ", r"(?i:authorization)\W{1,6}Basic ([\w+/=]++)"),
     *PASSWORD_COMMANDS,
 )
+#: A password's directive in the middle of a line that has lost its end. A reader may take its value for a host.
+_JOINED_LINE = re.compile(
+    r"(?m)^[ \t]*+[a-z_]++ [^\n#=]{0,300}?_password[ \t]++(?!(?:in|out|both)\b)([^\s=:]\S*+)[ \t]*+$"
+)
 #: A value such as `${PASSWORD}` or `${USER}:${PASSWORD}`, which reveals nothing.
 _PLACEHOLDERS = re.compile(r"\$\{[\w.]++\}(?::\$\{[\w.]++\})?")
 _VARIABLE = re.compile(r"\$\{?([A-Za-z_][\w.]*+)")
@@ -51,6 +55,8 @@ def scan(text: str, *, prose: bool) -> list[Range]:
     names = (name for name in SECRET_NAME.finditer(settings.lower) if not _is_url_field(text, name))
     secrets = [*settings.values(names), *_url_credentials(text), *manifest_secrets(text)]
     secrets += [*webhook_paths(text), *nats_tokens(text)]
+    if not prose and "_password" in text:
+        secrets += [match.span(1) for match in _JOINED_LINE.finditer(text)]
     for literal, pattern in _PATTERNS:
         if literal in text:
             secrets += [match.span(1) for match in re.finditer(pattern, text)]

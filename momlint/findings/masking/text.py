@@ -13,6 +13,8 @@ from momlint.findings.masking.commands import PASSWORD_COMMANDS
 
 #: Replaces a secret in a message, whatever its length.
 MASK = "***"
+#: A run of letters and digits.
+WORD_PATTERN = r"[^\W_]++"
 #: Every text in which the scanner can find a secret contains one of these, in lower case.
 _HINTS = (
     "@", "$", "pas", "pw", "secret", "token", "key", "psk", "jwt", "seed", "cookie", "credential", "salt", "jaas",
@@ -78,15 +80,25 @@ def mask_data(value: Any) -> Any:
 
 
 class MaskedLines(Sequence[str]):
-    """The lines of a file, with one asterisk for each secret character. The file is scanned on first use."""
+    """The lines of a file, with one asterisk for each secret character. The file is scanned on first use.
 
-    def __init__(self, original: Sequence[str]) -> None:
+    `read_words` is None for a topology file. For another file, it has the words of the values that readers have taken
+    for hosts, ports, topics and names. Excerpts mask that file further; see `momlint.findings.masking.understood`.
+    """
+
+    def __init__(self, original: Sequence[str], read_words: frozenset[str] | None = None) -> None:
         self.original = original
+        self.read_words = read_words
 
     @cached_property
     def original_text(self) -> str:
         """Return the unmasked lines, joined by line feeds."""
         return "\n".join(self.original)
+
+    @cached_property
+    def lower_text(self) -> str:
+        """Return `original_text` in lower-case ASCII, with the same offsets."""
+        return self.original_text.encode("ascii", "replace").lower().decode()
 
     @cached_property
     def text(self) -> str:

@@ -20,6 +20,8 @@ _BRACKETS = re.compile(r"\[([^\]]*)\](?::(.*))?")
 _BEFORE_QUERY = re.compile(r"(?:\[[^\]@]*\]|[\w.\0-]*)(?::[0-9\0]+)?(?:/[^@?]*)?[?;][\w.-]+=")
 #: The host with its port, and the path: ``hub:5672/vhost?a=b`` gives ``hub:5672`` and ``vhost``.
 _PARTS = re.compile(r"([^/?;]*)(?:/([^?]*))?")
+#: No host contains ``=``. In ``hubcode=sesame:1883``, a lost space has joined a variable, which may be a password.
+_JOINED_VALUE = re.compile(r"(?<==)(?!\*\*\*(?::|$))[^:]+")
 
 
 class Address(NamedTuple):
@@ -44,6 +46,8 @@ def read_address(written: str, at: At) -> Address:
     parts = _PARTS.match(masked, _host_start(masked, len(prefix)))
     assert parts is not None
     start, authority = parts.start(), parts[1]
+    if joined := _JOINED_VALUE.search(masked, start, parts.end(1)):
+        return read_address(written[: joined.start()] + "***" + written[joined.end() :], at)
     brackets = _BRACKETS.fullmatch(authority)
     if brackets:
         host, port = brackets[1], brackets[2] or ""

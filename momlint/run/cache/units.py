@@ -11,10 +11,11 @@ from momlint.base.credentials import FileCredentials, SourceLines, credentials_o
 from momlint.base.fingerprints import fingerprint
 from momlint.base.tracing import Query
 from momlint.findings import OWN_FAULT
-from momlint.findings.masking.reports import mask_finding, mask_problem
+from momlint.findings.masking.reports import as_printed, mask_problem
 from momlint.findings.masking.text import mask_lines
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
+from momlint.model.read_names import Understanding
 from momlint.model.units import Unit
 from momlint.run.cache.store import digest_of
 from momlint.run.cache.table import StepTable
@@ -87,9 +88,10 @@ def _is_final(result: FileResult) -> bool:
 
 def _quotes_secret(result: FileResult) -> bool:
     """Return whether a report would mask a part of a finding, because of the place that the finding quotes."""
-    sources = {file: mask_lines(lines) for file, lines in result.sources.items()}
+    understanding = Understanding(frozenset(result.topology_files), frozenset(result.read_words))
+    sources = {file: understanding.masked(file, lines) for file, lines in result.sources.items()}
     for finding in result.findings:
-        masked = mask_finding(finding, sources)
+        masked = as_printed(finding, sources)
         if (masked, masked.root_cause) != (finding, finding.root_cause):
             return True
     return any(mask_problem(gap, sources.get(gap.file or "", ())) != gap for gap in result.proof.gaps)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Finding
 from momlint.lint import Options, merge, undecided_file
+from momlint.lint.results import with_understanding
 from momlint.lint.trials.budget import Budget
 from momlint.lint.trials.running import Depth, Trials
 from momlint.model.opened import Opened
@@ -77,7 +78,7 @@ class Checker:
             result = undecided_file(first_file(unit), phrase("search-too-large"), "make the edit by hand", options)
         else:
             result = outcome.result
-        report = merge([result], options)
+        report = merge([with_understanding(result, opened)], options)
         findings = [finding for finding in report.findings if not is_advisory(finding)]
         return Snapshot(contents, opened, findings, sources=report.sources)
 

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING
 from momlint.base.access import reason
 from momlint.findings import Finding
 from momlint.findings.masking import unmasked
+from momlint.findings.masking.understood import excerpt_lines
+from momlint.findings.masking.unread import texts_of
 from momlint.lint import Options
 from momlint.lint.trials.comparison import Comparison
 from momlint.model.units import first_file
@@ -166,13 +168,20 @@ def _results_of(fix: ValueFix) -> list[FixResult]:
     owners = {key_and_line(edit.finding): result for edit, result in zip(fix.edits, results, strict=True)}
     for finding in fix.gone:
         owners.get(key_and_line(finding), results[0]).gone.append(finding)
-    masked = _masked_lines([*fix.before, *fix.after], [*fix.contents])
+    stated = [text for finding in fix.gone for text in texts_of(finding)]
+    masked = _masked_lines([*fix.before, *fix.after], [*fix.contents], stated)
     for result in results:
         result.masked = masked
     return results
 
 
-def _masked_lines(states: Iterable[Snapshot], files: Sequence[str]) -> dict[str, str]:
-    sources = (state.sources.get(file, ()) for state in states for file in files)
-    pairs = (pair for lines in sources for pair in zip(unmasked(lines), lines, strict=True))
-    return {line: masked for line, masked in pairs if line != masked}
+def _masked_lines(states: Iterable[Snapshot], files: Sequence[str], stated: Sequence[str]) -> dict[str, str]:
+    """Map each line of the edited files to its excerpt, where those differ."""
+    masked = {}
+    for state in states:
+        for file in files:
+            lines = state.sources.get(file, ())
+            for line, shown in zip(unmasked(lines), excerpt_lines(lines, stated), strict=True):
+                if line != shown:
+                    masked[line] = shown
+    return masked

@@ -7,9 +7,9 @@ from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.compat.part_names import current_part_name
-from momlint.findings.masking import mask_lines
-from momlint.findings.masking.variables import excerpt
+from momlint.findings.masking.understood import excerpt_lines
 from momlint.model.opened import gaps, real_location
+from momlint.model.read_names import Understanding, understanding_of
 from momlint.model.topology.spellings import SCENARIO_KEYS
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ class OpenedTopology:
         self.topology = loaded.topology
         self.bridged = self.topology.protocol == "relay"
         self.brokers = [broker.id for broker in self.topology.brokers]
-        self._masked: dict[str, list[str]] = {}
+        self._masked: dict[str, Sequence[str]] = {}
 
     @cached_property
     def other_parts(self) -> list[OpenedTopology]:
@@ -78,10 +78,14 @@ class OpenedTopology:
     def line_at(self, file: str, span: Span) -> SourceLine:
         """Return a line of one of the topology's sources."""
         if file not in self._masked:
-            self._masked[file] = [*mask_lines(self.lines_of(file))]
+            self._masked[file] = excerpt_lines(self._understanding.masked(file, self.lines_of(file)))
         lines = self._masked[file]
-        text = excerpt(lines, span.start.line, [span]) if 0 < span.start.line <= len(lines) else ""
+        text = lines[span.start.line - 1] if 0 < span.start.line <= len(lines) else ""
         return SourceLine(*real_location(self.opened, file, span), text.strip())
+
+    @cached_property
+    def _understanding(self) -> Understanding:
+        return understanding_of(self.opened)
 
     def has_line_of(self, other: OpenedTopology, file: str, span: Span) -> bool:
         """Return whether a line of `other` is in any source of this topology, or is blank or missing."""

@@ -26,7 +26,7 @@ from momlint.base.access import reason
 from momlint.base.errors import InputTooLarge
 from momlint.base.read_cache import caching
 from momlint.compat.part_names import current_part_name
-from momlint.findings.masking import mask_finding
+from momlint.findings.masking.reports import as_printed
 from momlint.findings.verdict import State
 from momlint.lint import FileResult, Options, Unit, check_opened, merge
 from momlint.model.opened import without_included
@@ -288,7 +288,7 @@ def _diagram(
     """Build the diagram of a network, mark its faults and lay it out."""
     parts, report = content.networks[number], content.report
     findings = [finding for finding, owner in zip(report.findings, content.findings, strict=True) if owner == number]
-    findings += (mask_finding(repeat, report.sources) for owner, repeat in content.repeats if owner == number)
+    findings += (as_printed(repeat, report.sources) for owner, repeat in content.repeats if owner == number)
     has_paths = not looking.is_overview or _may_have_faults(content, number)
     opened = content.places.unit_of(parts[0])
     pictures = [

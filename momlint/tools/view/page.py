@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any
 from momlint.base import resources
 from momlint.base.escaping import json_printable, printable
 from momlint.base.rendering import template
-from momlint.findings import Span
 from momlint.findings.masking import mask, mask_lines
-from momlint.findings.masking.variables import excerpt
+from momlint.findings.masking.understood import excerpt_lines
+from momlint.findings.masking.unread import texts_of
 from momlint.model.facts.forwarding import LINK_KINDS
 from momlint.report.causes import by_cause, summary_by_cause
 from momlint.report.requirements import worst_first
@@ -369,19 +369,20 @@ def _way(way: DrawnPath) -> dict[str, Any]:
 
 def _lines(report: Report, spots: Sequence[tuple[str, int]]) -> dict[str, dict[int, str]]:
     """Return the lines of brokers, links and findings, by file and number. Other lines could hold secrets."""
-    wanted: dict[str, dict[int, list[Span]]] = {}
+    # The texts of the findings that cite each line, by file and number.
+    wanted: dict[str, dict[int, list[str]]] = {}
     for finding in by_cause(report.findings):
         cited: list[Finding | Related] = [finding, *finding.steps, *finding.related]
         for location in cited:
-            wanted.setdefault(location.file, {}).setdefault(location.span.start.line, []).append(location.span)
+            wanted.setdefault(location.file, {}).setdefault(location.span.start.line, []).extend(texts_of(finding))
     for file, line in spots:
         wanted.setdefault(file, {}).setdefault(line, [])
     by_file: dict[str, dict[int, str]] = {}
     for file in sorted(wanted):
         text = mask_lines(report.sources.get(file, ()))
         by_file[file] = {
-            line: excerpt(text, line, spans)[:_LONGEST]
-            for line, spans in sorted(wanted[file].items())
+            line: excerpt_lines(text, stated)[line - 1][:_LONGEST]
+            for line, stated in sorted(wanted[file].items())
             if 0 < line <= len(text)
         }
     return by_file

@@ -280,6 +280,8 @@ class _Reader:
                 continue
             if not address.unknown and _has_bad_port(address):
                 self.refuse(word.at, phrase("address-port-invalid", address=address.text), "use a port from 1 to 65535")
+                if address.port is None:
+                    break  # The line may have lost its end, so the next word may be a password.
                 continue
             bridge.addresses.append(address if address.port is not None else address._replace(port=1883))
 

@@ -1,0 +1,127 @@
+"""Lists what the readers have taken for hosts, ports, topics, names and passwords. Excerpts show all but the last."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.findings.masking.text import WORD_PATTERN, MaskedLines, unmasked
+
+if TYPE_CHECKING:
+    from momlint.model.network.network import Network
+    from momlint.model.opened import Opened
+    from momlint.model.topology import Topology
+
+_SHEETS = (".csv", ".tsv")
+#: The version key of a topology file, which identifies one that cannot be read.
+_VERSION_KEY = re.compile(r"""[{ ]*+["']?momlint["']? *:""")
+
+
+class Understanding(NamedTuple):
+    """What excerpts may show of an input: its `topology_files`, and the `words` of harmless values in other files."""
+
+    topology_files: frozenset[str] = frozenset()
+    words: frozenset[str] = frozenset()
+
+    def masked(self, file: str, lines: Sequence[str]) -> MaskedLines:
+        """Return the lines of one of the input's files, for `excerpt_lines` and `mask_problem`."""
+        original = unmasked(lines)
+        # The reader of a sheet marks the cells that it does not use.
+        if file in self.topology_files or file.lower().endswith(_SHEETS) or any(map(_VERSION_KEY.match, original)):
+            return MaskedLines(original)
+        return MaskedLines(original, self.words)
+
+
+def understanding_of(opened: Opened) -> Understanding:
+    """Return what the readers have understood of an input."""
+    if not opened.is_configured:
+        files = {source.file for loaded in opened.topologies for source in loaded.sources}
+        return Understanding(frozenset({opened.source.file, *files}))
+    words: set[str] = set()
+    for name in names_in(opened) - passwords_in(opened):
+        words.update(re.findall(WORD_PATTERN, name))
+    return Understanding(frozenset(topology_files_of(opened)), frozenset(words))
+
+
+def topology_files_of(opened: Opened) -> set[str]:
+    """Return the topology files of an input, with their includes."""
+    files = {opened.source.file} if opened.deployment is None else set()
+    for loaded in filter(None, (*opened.topologies, opened.description)):
+        files.update(source.file for source, _ in loaded.documents if source.file not in loaded.kinds)
+    return files
+
+
+def names_in(opened: Opened) -> set[str]:
+    """Return the hosts, ports, topics and names of objects that the readers have found."""
+    names: set[str] = set()
+    for loaded in filter(None, (*opened.topologies, opened.description)):
+        if loaded.topology is not None:
+            names.update(_names_in_topology(loaded.topology))
+    for part in opened.joined.values():
+        names.update(_addresses_in(part.network))
+    return names
+
+
+def passwords_in(opened: Opened) -> set[str]:
+    """Return the passwords that the readers have found."""
+    passwords: set[str] = set()
+    for part in opened.joined.values():
+        passwords.update(_passwords_in(part.network))
+    return passwords
+
+
+def _names_in_topology(topology: Topology) -> Iterator[str]:
+    for broker in topology.brokers:
+        yield from filter(None, (broker.id, broker.site, broker.prefix, *broker.tags))
+    for link in topology.links:
+        for entry in link.filters or ():
+            yield from (entry.filter, entry.filter.removeprefix(entry.strip), entry.strip, entry.add)
+    for topic in topology.topics:
+        yield topic.filter
+        yield from (queue.name for queue in topic.queues)
+    for cluster in topology.clusters:
+        yield from (member.name for member in cluster.members)
+        yield from (store.name for store in cluster.stores)
+    for hop in topology.client_hops:
+        yield hop.client
+        yield from (use.name for use in hop.names if use.name)
+
+
+def _addresses_in(network: Network) -> Iterator[str]:
+    """Yield the hosts, ports and virtual hosts that the brokers offer, and that links and clients connect to."""
+    addresses = []
+    for broker in network.brokers.values():
+        addresses += [*broker.addresses()]
+        yield from (host for node in broker.nodes for host in node.hosts)
+        for listener in broker.listeners:
+            yield from (str(listener.port), listener.name, listener.bind or "")
+            if listener.advertised is not None:
+                addresses.append(listener.advertised)
+    for application in network.attached.applications:
+        yield application.name
+        for session in application.sessions:
+            addresses += [connection.address for connection in session.connections if connection.address]
+    for address in addresses:
+        yield from (address.host, str(address.port or ""), address.path)
+
+
+def _passwords_in(network: Network) -> Iterator[str]:
+    """Yield the passwords that links and clients send, and those that brokers keep in clear text."""
+    from momlint.model.network.passwords import PlainPassword  # a topology file needs no network
+
+    connections = [connection for broker in network.brokers.values() for connection in broker.connections]
+    for application in network.attached.applications:
+        for session in application.sessions:
+            yield from session.secrets
+            connections += session.connections
+    for connection in connections:
+        yield from (login.password for login in connection.logins if login.password)
+    for broker in network.brokers.values():
+        user_lists = [broker.users]
+        for listener in broker.listeners:
+            user_lists += [listener.users, *(listener.mechanisms or {}).values()]
+        for user_list in filter(None, user_lists):
+            for name, user in user_list.users.items():
+                if isinstance(user.password, PlainPassword):
+                    yield user.password.text or name  # A token is a user without a password.
