@@ -16,6 +16,7 @@ from momlint.findings import Draft, Place, Proof, RelatedDraft, ReportSection, S
 
 if TYPE_CHECKING:
     from momlint.analysers.custom_rules.form import CustomRule
+    from momlint.findings.shown_faults import ShownFaults
     from momlint.model.topology.load import LoadedTopology
 
 EngineChoice: TypeAlias = Literal["auto", "graph", "smt", "nusmv"]
@@ -34,6 +35,13 @@ class FleetServices(NamedTuple):
     spread: Any = None
     excerpts: Mapping[tuple[str, int], Any] | None = None
     tables: Tables | None = None
+
+
+class Acceptance(NamedTuple):
+    """The files and `lines` at which a comment suppresses some rules, and the faults of theirs in the baseline."""
+
+    lines: frozenset[tuple[str, int]] = frozenset()
+    recorded: Sequence[ShownFaults] = ()
 
 
 def _may_be_hidden(draft: Draft) -> bool:
@@ -63,6 +71,7 @@ class Request:
     - `is_replay`: whether a trial also omits unused filters and standby addresses, and failures after a loss.
     - `has_input_error`: whether an error in the topology file already fails the run.
     - `fails_run`: returns whether a finding certainly fails the run or its proof. The solver then confirms little.
+    - `accepted_loops`: the loops of a bridged topology that the user has accepted. The search goes on after them.
     """
 
     selects: Callable[[str], bool]
@@ -82,6 +91,7 @@ class Request:
     is_replay: bool = False
     has_input_error: bool = False
     fails_run: Callable[[Draft], bool] = _may_be_hidden
+    accepted_loops: Acceptance | None = None
 
     def for_workers(self) -> Request:
         """Return a copy without the objects of the running check, which cannot travel."""

@@ -22,6 +22,7 @@ from momlint.findings.locations import Span as Span
 from momlint.findings.locations import span_object as span_object
 from momlint.findings.meaning import Meaning
 from momlint.findings.root_causes import LostProof, RootCause
+from momlint.findings.routes import PackedRoutes, RouteSet
 from momlint.findings.settings import Acknowledgement, Setting
 from momlint.findings.summary import Summary as Summary
 from momlint.findings.verdict import (
@@ -84,6 +85,8 @@ class Affected:
     # Not hashed: the list can be long, and findings rarely differ only in their topics.
     topics: Sequence[str] = field(default=(), hash=False)
     pairs: int = 0
+    #: Those pairs, for a baseline, if the check lists them. This field is internal.
+    routes: Sequence[RouteSet | PackedRoutes] = field(default=(), hash=False, compare=False, repr=False)
 
 
 #: A value in a finding's ``data``. Every report format can serialise these types.
@@ -155,8 +158,8 @@ class Draft:
     `message` states the problem in one sentence, `label` annotates the primary location, and `help` gives advice. They
     do not repeat `witness`, `affected` or `related`, which the reports add. `data` holds the names in the message.
     `steps` locates the line that forwards each hop of the witness. `noted` lowers the severity to a note, and
-    `warned` to a warning. `anchor`, `repair`, `examples`, `undelivered` and `wrong_value` are as in `Finding`. Build
-    `message` with `momlint.base.phrasing.phrase`.
+    `warned` to a warning. `anchor`, `repair`, `examples`, `undelivered`, `wrong_value` and `faults` are as in
+    `Finding`. Build `message` with `momlint.base.phrasing.phrase`.
 
     The other fields are for `momlint.lint.precedence`. `about` lists the affected objects, each with all its aliases.
     `rank` decides between two drafts whose rules supersede each other. `without` returns the draft without the objects
@@ -187,6 +190,7 @@ class Draft:
     kind: str = ""
     #: The key inside `place` that `label` means. It is ignored if the file does not have it.
     label_place: Place | None = field(default=None, hash=False, compare=False)
+    faults: Sequence[RouteSet] = field(default=(), hash=False, compare=False)
 
 
 #: The released names of some rules, which `Finding.rule` keeps, and their names in text and in the manual.
@@ -271,6 +275,8 @@ class Finding:
     root_cause: RootCause | None = field(default=None, hash=False, compare=False, repr=False)
     #: The file and span of `Draft.label_place`. Read `labelled_span` instead, because the finding may have moved.
     label_location: tuple[str, Span] | None = field(default=None, hash=False, compare=False, repr=False)
+    #: The topics and routes that the finding stands for, besides the `affected` ones. A baseline records them.
+    faults: Sequence[RouteSet] = field(default=(), hash=False, compare=False, repr=False)
     #: With ``--base``: why it is an error. Workers send neither this field nor the next, so they must be the last.
     lost_proof: LostProof | None = field(
         default=None, hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}

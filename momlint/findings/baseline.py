@@ -4,6 +4,9 @@ A finding's key is its file, its code and its ``data``. A finding without data u
 message, which `momlint.compat.wording` renders. A key therefore survives moved lines and reworded messages. A finding
 that gets worse, such as a wrong route that gains a destination, has a new key and is reported.
 
+One finding can stand for many topics and routes, of which its key names one. An entry lists them all under ``faults``
+(see `shown_faults`), and hides only a finding without further ones. An entry without ``faults`` matches by key alone.
+
 Undecided checks and internal errors cannot enter a baseline, because they may conceal any fault. Hiding a finding can
 reveal one that it superseded, so ``baseline write`` repeats the check until nothing new appears.
 """
@@ -14,13 +17,17 @@ import os
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, TypeAlias
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_regular, reason
 from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.compat.wording import without_lines, without_suggestion, wordings
-from momlint.findings import Draft, Finding
+from momlint.findings import Draft, Finding, Witness
+
+if TYPE_CHECKING:
+    from momlint.findings.shown_faults import ShownFaults
 
 #: The version of the file format.
 VERSION = 1
@@ -32,16 +39,18 @@ NEVER = frozenset({"MOM901", "MOM902"})
 Key: TypeAlias = tuple[str, str, str]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Baseline:
     """Accepted findings. `known` counts them by key. File names are relative to `folder`.
 
     `exact_examples` says that the examples in the keys are those that today's analysis of a large topology chooses.
+    `faults` holds the topics and routes of the entries that list them.
     """
 
     folder: str = os.curdir
     known: Mapping[Key, int] = field(default_factory=dict)
     exact_examples: bool = False
+    faults: Mapping[Key, ShownFaults] = field(default_factory=dict)
 
     def key(self, file: str, finding: Draft | Finding) -> Key:
         """Return the key of a draft or finding located in `file`. A finding's anchor overrides `file`."""
@@ -62,8 +71,76 @@ class Baseline:
         return {relative_path(file, self.folder) for file in files}
 
     def knows(self, file: str, finding: Draft | Finding) -> bool:
-        """Return whether the baseline lists a finding with the same key."""
-        return bool(self.known) and finding.code not in NEVER and any(map(self.known.get, self.keys(file, finding)))
+        """Return whether the baseline lists a finding, with all its faults."""
+        if not self.known or finding.code in NEVER:
+            return False
+        for key in self.keys(file, finding):
+            if self.known.get(key) and self.new_fault(key, finding) is None:
+                return True
+        return self.key_with_more_faults(file, finding) is not None
+
+    def new_fault(self, key: Key, finding: Draft | Finding) -> str | None:
+        """Describe the first fault of a finding that the entry with `key` lacks, or return None."""
+        if key not in self.faults:
+            return None
+        shown = _faults_of(finding)
+        return None if shown is None else shown.first_beyond(self.faults[key])
+
+    def key_with_more_faults(self, file: str, finding: Draft | Finding) -> Key | None:
+        """Return the entry of a finding that has lost some faults, and so names another example. Or return None."""
+        own_key = self.key(file, finding)
+        candidates = self._with_faults.get(own_key[:2])
+        shown = _faults_of(finding) if candidates and finding.data else None
+        if not candidates or shown is None:
+            return None
+        for key in candidates:
+            accepted = self.faults[key]
+            are_listed = bool(shown.routes and accepted.routes)
+            if shown.first_beyond(accepted) is None and _is_narrower(
+                own_key, key, _examples(finding, shown, are_listed)
+            ):
+                return key
+        return None
+
+    @cached_property
+    def _with_faults(self) -> dict[tuple[str, str], list[Key]]:
+        """Return the keys of the entries with ``faults``, by file and code."""
+        keys: dict[tuple[str, str], list[Key]] = {}
+        for key in self.faults:
+            keys.setdefault(key[:2], []).append(key)
+        return keys
+
+
+def _faults_of(finding: Draft | Finding) -> ShownFaults | None:
+    from momlint.findings.shown_faults import faults_of  # imported late to keep start-up fast
+
+    return faults_of(finding)
+
+
+def _examples(finding: Draft | Finding, shown: ShownFaults, are_routes_listed: bool) -> set[str]:
+    """Return the keys of a finding's data that only give an example of its faults."""
+    examples = {"topic", "filter"} if shown.topics else set()
+    if are_routes_listed:
+        witness = finding.witness or Witness()
+        ends = {witness.source, witness.destination, *witness.walk}
+        examples.update(key for key, value in finding.data.items() if value in ends)
+    return examples
+
+
+def _is_narrower(key: Key, stored: Key, examples: set[str]) -> bool:
+    """Return whether two keys have the same data, except for some `examples` and for lists that have lost items."""
+    import json
+
+    current, former = json.loads(key[2]), json.loads(stored[2])
+    if not (isinstance(current, dict) and isinstance(former, dict)) or current.keys() != former.keys():
+        return False
+    for name in current.keys() - examples:
+        if isinstance(current[name], list) and isinstance(former[name], list):
+            if any(item not in former[name] for item in current[name]):
+                return False
+        elif current[name] != former[name]:
+            return False
+    return True
 
 
 def is_digest(key: Key) -> bool:
@@ -91,24 +168,48 @@ def read(path: str, access: Access | None = None, where: str = "--baseline") -> 
     if document.get("version") != VERSION:
         raise UsageError(f"{where}: {path} has an unsupported version; recreate it with `momlint baseline write`")
     known: Counter[Key] = Counter()
+    faults: dict[Key, ShownFaults] = {}
     for number, entry in enumerate(document["findings"], 1):
-        match entry:
-            case {"file": str(file), "code": str(code), "about": dict() | str() as about, **rest} if not rest or (
-                set(rest) == {"count"} and type(rest["count"]) is int and rest["count"] > 0
-            ):
-                count = rest.get("count", 1)
+        try:
+            key, count, shown = _read_entry(entry)
+        except ValueError as error:
+            raise UsageError(
+                f"{where}: {path}: entry {number} is invalid; run `momlint baseline write` again"
+            ) from error
+        known[key] += count
+        _add_faults(faults, key, shown)
+    return Baseline(os.path.dirname(path) or os.curdir, known, document.get("exact_examples") is True, faults)
+
+
+def _read_entry(entry: object) -> tuple[Key, int, ShownFaults | None]:
+    """Return the key, the count and the faults of an entry. Raises `ValueError`."""
+    from momlint.findings.shown_faults import from_json
+
+    match entry:
+        case {"file": str(file), "code": str(code), "about": dict() | str() as about, **rest}:
+            count = rest.get("count", 1)
+            if rest.keys() <= {"count", "faults"} and type(count) is int and count > 0:
                 subject = without_lines(about) if isinstance(about, str) else about
-                known[file, code, _key_text(subject)] += count if isinstance(count, int) else 1
-            case _:
-                raise UsageError(f"{where}: {path}: entry {number} is invalid; run `momlint baseline write` again")
-    return Baseline(os.path.dirname(path) or os.curdir, known, document.get("exact_examples") is True)
+                return (file, code, _key_text(subject)), count, from_json(rest["faults"]) if "faults" in rest else None
+    raise ValueError(entry)
+
+
+def _add_faults(faults: dict[Key, ShownFaults], key: Key, shown: ShownFaults | None) -> None:
+    if shown is not None:
+        faults[key] = faults[key].joined(shown) if key in faults else shown
 
 
 def of_findings(findings: Sequence[Finding], folder: str) -> Baseline:
     """Build a baseline in `folder` that lists `findings`."""
     empty = Baseline(folder)
-    known = Counter(empty.key(finding.file, finding) for finding in findings if finding.code not in NEVER)
-    return Baseline(folder, known, any(finding.examples for finding in findings))
+    known: Counter[Key] = Counter()
+    faults: dict[Key, ShownFaults] = {}
+    for finding in findings:
+        if finding.code not in NEVER:
+            key = empty.key(finding.file, finding)
+            known[key] += 1
+            _add_faults(faults, key, _faults_of(finding))
+    return Baseline(folder, known, any(finding.examples for finding in findings), faults)
 
 
 def written(baseline: Baseline) -> str:
@@ -116,9 +217,14 @@ def written(baseline: Baseline) -> str:
     import json
 
     entries = []
-    for (file, code, about), count in sorted(baseline.known.items()):
+    for key, count in sorted(baseline.known.items()):
+        file, code, about = key
         entry: dict[str, Any] = {"file": file, "code": code, "about": json.loads(about)}
-        entries.append("    " + json.dumps(entry if count == 1 else {**entry, "count": count}, ensure_ascii=False))
+        if count > 1:
+            entry["count"] = count
+        if key in baseline.faults:
+            entry["faults"] = baseline.faults[key].as_json()
+        entries.append("    " + json.dumps(entry, ensure_ascii=False))
     listed = "\n" + ",\n".join(entries) + "\n  " if entries else ""
     exact = '  "exact_examples": true,\n' if baseline.exact_examples else ""
     return f'{{\n  "version": {VERSION},\n{exact}  "findings": [{listed}]\n}}\n'

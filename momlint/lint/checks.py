@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import selector_of
 from momlint.analysers.checks import empty_promises
-from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
+from momlint.analysers.interface import Acceptance, Analysis, FleetServices, Outcome, Request
 from momlint.analysers.registry import analysers_of
 from momlint.base.clock import listening
 from momlint.base.errors import InternalError, ReplayError
@@ -40,6 +40,8 @@ if TYPE_CHECKING:
     from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
+
+_LOOP_RULES = ("MOM801", "MOM807")
 
 
 def run_checks(
@@ -79,6 +81,7 @@ def run_checks(
                 options.request(services.spread, only_delivery),
                 has_input_error=errors.first_of_input([*of_source, *result.findings[first_finding:]]) is not None,
                 fails_run=errors.includes_draft,
+                accepted_loops=_accepted_loops(result, options),
             )
             checked = _check_topology(result, loaded, options, request)
             # The analysers find further input errors, in specifications and in the network of a product.
@@ -90,6 +93,17 @@ def run_checks(
         result.by_topology.append(TopologyFindings(findings, requirements, only_delivery is not None, checked))
         del result.findings[first_finding:]
     return result
+
+
+def _accepted_loops(result: FileResult, options: Options) -> Acceptance | None:
+    """Return the comments and the entries of the baseline that may hide a loop, or None if there are none."""
+    lines = set()
+    for file, comments in result.suppressions.items():
+        for line, selectors, _ in comments:
+            if any(code.startswith(selector.partition("/")[0]) for selector in selectors for code in _LOOP_RULES):
+                lines.add((file, line))
+    recorded = [faults for (_, code, _), faults in options.baseline.faults.items() if code in _LOOP_RULES]
+    return Acceptance(frozenset(lines), recorded) if lines or recorded else None
 
 
 def _of_description(opened: Opened, options: Options) -> list[Finding]:

@@ -6,6 +6,7 @@ need it, they are checked again while the link forwards nothing.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -14,6 +15,7 @@ from momlint.analysers.catalogue import selector_of
 from momlint.base.phrasing import fields_of, phrase
 from momlint.findings import Affected, CheckedRequirement, Finding, Related, RequirementId
 from momlint.findings.meaning import LinkEffect
+from momlint.findings.routes import RouteSet
 from momlint.findings.verdict import REQUIRED, Condition, Property
 from momlint.lint.results import make_finding
 from momlint.lint.selection import FindingFilter
@@ -50,7 +52,7 @@ def with_concerns(
     by_topic = {requirement.topic: requirement for requirement in requirements}
     has_subscriptions = bool(loaded.topology and loaded.topology.links and loaded.topology.subscriptions)
     concerned = [_with_named(finding, by_topic, has_subscriptions=has_subscriptions) for finding in findings]
-    concerned = _with_refusals(concerned)
+    concerned = _with_refusals(_with_unnamed(concerned, requirements))
     about_links = [index for index, finding in enumerate(concerned) if finding.meaning.link is not None]
     if not about_links or not any(entry.routes for entry in requirements):
         return concerned
@@ -100,6 +102,33 @@ def _with_named(finding: Finding, by_topic: Mapping[str, CheckedRequirement], *,
     impact = finding.affected or Affected()
     is_about_subscriptions = has_subscriptions and impact.pairs > 0 and not impact.topics
     return replace(finding, concerns=_ids(affected)) if affected or is_about_subscriptions else finding
+
+
+def _with_unnamed(findings: list[Finding], requirements: Sequence[CheckedRequirement]) -> list[Finding]:
+    """Add to `Finding.faults` the entries that violate a finding's rule, unless another finding of it names them.
+
+    A check reports each cause once, so such an entry may have no finding of its own. A baseline must not hide it.
+    """
+    violating: dict[str, dict[str, None]] = defaultdict(dict)
+    for requirement in requirements:
+        for code in requirement.violated:
+            violating[code][requirement.topic] = None
+    if not violating:
+        return findings
+    unnamed = {code: dict(topics) for code, topics in violating.items()}
+    for finding in findings:
+        if unnamed.get(finding.code):
+            for topic in (*(finding.affected or Affected()).topics, str(finding.data.get("topic"))):
+                unnamed[finding.code].pop(topic, None)
+    shared = {code: tuple(map(RouteSet, topics)) for code, topics in unnamed.items()}
+    extended = []
+    for finding in findings:
+        further = shared.get(finding.code, ())
+        topic = str(finding.data.get("topic"))
+        if finding.affected is None and topic in violating.get(finding.code, ()):
+            further = (RouteSet(topic), *further)
+        extended.append(replace(finding, faults=(*finding.faults, *further)) if further else finding)
+    return extended
 
 
 def _with_refusals(findings: list[Finding]) -> list[Finding]:

@@ -188,6 +188,7 @@ class _BridgedAnalysis:
                 acknowledgements=frozenset(context.acknowledgements),
                 limits=frozenset((*context.not_covered, *limits)),
                 checked=frozenset(properties),
+                skipped=_unfinished(context, properties),
                 credits=credits_of(
                     properties,
                     context.followed,
@@ -217,6 +218,23 @@ def _of_declared_topics(context: BridgedContext) -> frozenset[Property]:
     if context.topology.publications is not None or Limit("undeclared-loops") in context.not_covered:
         return frozenset({Property.LOOP_FREEDOM, Property.DUPLICATE_FREEDOM})
     return frozenset({Property.DUPLICATE_FREEDOM})
+
+
+def _unfinished(context: BridgedContext, checked: Collection[Property]) -> frozenset[Property]:
+    """Return the `checked` properties whose search has left out some messages, because they have another fault."""
+    unfinished = set()
+    if context.has_loop:
+        unfinished.add(Property.DUPLICATE_FREEDOM)
+    # The later checks skip a route that does not deliver.
+    undelivered = {key for key, codes in context.ledger.violated.items() if not codes.isdisjoint(("MOM803", "MOM502"))}
+    if any(draft.code == "MOM803" and not draft.warned for draft in context.delivery_drafts):
+        unfinished.add(Property.FAULT_TOLERANCE)
+    for topic in context.topology.topics:
+        if topic.name in undelivered and topic.durable and context.ledger.violates(topic.name, "MOM803"):
+            unfinished.add(Property.DURABILITY)
+        if topic.name in undelivered and (topic.has_latency_budget or topic.max_hops is not None):
+            unfinished.add(Property.BUDGETS)
+    return frozenset(unfinished.intersection(checked))
 
 
 def _find_faults(outcomes: Outcomes) -> Literal[True]:

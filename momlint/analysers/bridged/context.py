@@ -47,6 +47,8 @@ class BridgedContext:
         #: The connections that have a finding about a loop or a duplicate. Later checks skip them.
         self.looping: set[str] = set()
         self.duplicating: set[str] = set()
+        #: Whether a declared message loops. The search then leaves out the duplicates over the links of that loop.
+        self.has_loop = False
         #: The result for the requirements in normal operation, unless a limit has ended their check.
         self.verdict: DeliveryVerdict | None = None
         self.is_stopped = False
@@ -86,6 +88,10 @@ class BridgedContext:
         request = self.request
         outcomes = Outcomes(relay_of(self.topology), request.engine, request.solver, request.timeout, request.spread)
         outcomes.queries.undecided, outcomes.limits = self.undecided, self.questions.limits
+        if request.accepted_loops is not None:
+            from momlint.analysers.bridged.loops.accepted import accepted_loops
+
+            outcomes.accepted_loops = accepted_loops(self.loaded, outcomes.relay, request.accepted_loops)
         if request.is_trial:
             outcomes.limit_confirmations()
         outcomes.skipped_keys = skipped_keys(self.loaded, request)
@@ -141,6 +147,7 @@ class BridgedContext:
         if self.followed is not None and any(map(self.request.fails_run, drafts)):
             self.followed.limit_confirmations()
         is_reduced = self.followed and (self.followed.reduction or self.followed.classes.merges)
+        self.has_loop |= any(draft.code in ("MOM801", "MOM807") and not draft.warned for draft in drafts)
         if self.with_clients:
             drafts = self._about_clients(drafts)
         for draft in drafts:

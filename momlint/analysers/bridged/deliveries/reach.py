@@ -19,6 +19,7 @@ from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.base.phrasing import counted, joined, phrase
 from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+from momlint.findings.routes import RouteSet
 
 #: The maximum number of related locations of one finding.
 _MAX_RELATED = 5
@@ -82,7 +83,7 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
     changes = _all_changes(cause)
     related = _related(outcomes, cause, changes)
     topics = tuple(dict.fromkeys(message.need.entry for message in cause.missing if message.need.entry is not None))
-    affected = Affected(topics, _count_routes(cause.missing))
+    affected = Affected(topics, _count_routes(cause.missing), _routes_of(relay, cause.missing))
     routes = tuple(
         (relay.names[lost.source] if lost.is_known else "", relay.names[lost.need.broker], lost.need.place)
         for lost in cause.missing
@@ -139,6 +140,15 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
         anchor=cause.place if setting else None,
         undelivered=routes,
     )
+
+
+def _routes_of(relay: Relay, messages: Iterable[UndeliveredMessage]) -> list[RouteSet]:
+    """Return the routes of some messages. One without a declared publisher has only its subscription's filter."""
+    routes = []
+    for message in messages:
+        publishers = 1 << message.source | message.others if message.is_known and message.source >= 0 else 0
+        routes.append(RouteSet(message.need.name, relay.names[message.need.broker], publishers, relay.names))
+    return routes
 
 
 def _count_routes(messages: Iterable[UndeliveredMessage]) -> int:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -15,6 +16,7 @@ from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.search.classes import Rewritten
 from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.bridged.search.states import Path
+from momlint.findings.routes import RouteSet
 from momlint.model.topology.resolved_clients import ClientEnd
 
 #: The number of examples of each kind. Beyond it, `DeliveryVerdict.lost` grows only for routes without an example.
@@ -71,6 +73,14 @@ class Trip(NamedTuple):
     def route(self) -> tuple[str, int | ClientEnd]:
         """Return the key of a forbidden copy in `DeliveryVerdict.leaked`."""
         return self.requirement.topic.name, self.reader or self.broker
+
+
+def route_sets(relay: Relay, routes: Mapping[tuple[str, Subscriber], int]) -> list[RouteSet]:
+    """Describe some routes for a baseline. `routes` has the publishers by topic and subscriber."""
+    described = []
+    for (topic, subscriber), publishers in routes.items():
+        described.append(RouteSet(topic, relay.names[subscriber.broker], publishers, relay.names))
+    return described
 
 
 @dataclass

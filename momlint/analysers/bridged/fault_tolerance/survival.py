@@ -22,6 +22,7 @@ from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check
 from momlint.analysers.bridged.deliveries.picked_results import combined
 from momlint.analysers.bridged.deliveries.requirement_findings import forbidden_takeover, requirement_drafts
 from momlint.analysers.bridged.deliveries.unread_names import name_after_failover
+from momlint.analysers.bridged.deliveries.violations import route_sets
 from momlint.analysers.bridged.fault_tolerance.exemptions import (
     Exempt,
     RequiredRoutes,
@@ -301,7 +302,9 @@ class Survival:
             source=next(members_of(publishers)),
             broker=scenario.relay.owners[subscriber.broker],
             filter_=self._by_key[key].label,
-            affected=Affected(tuple(topics), sum(map(int.bit_count, routes.values()))),
+            affected=Affected(
+                tuple(topics), sum(map(int.bit_count, routes.values())), route_sets(scenario.relay, routes)
+            ),
         )
         unread = name_after_failover(scenario, verdict.lost, key, next(members_of(publishers)), subscriber)
         if unread is not None:

@@ -1,17 +1,18 @@
 """Reports the loops and duplicates of a bridged topology, with one finding per root cause.
 
 Cycles or duplicates that share a connection count as one cause. The finding shows the shortest of them, and an
-`Adviser` adds the help line and the fix.
+`Adviser` adds the help line and the fix. A loop that the user has accepted stands for no other (see `accepted`).
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 from itertools import pairwise
 from typing import Final, Protocol
 
+from momlint.analysers.bridged.loops.accepted import faults_on
 from momlint.analysers.bridged.loops.advice import ForwardingFault, Paths
 from momlint.analysers.bridged.loops.anchors import AnchorTrials, Duplicate, anchor_arc
 from momlint.analysers.bridged.loops.causes import (
@@ -32,6 +33,7 @@ from momlint.analysers.bridged.search.graph import Guards
 from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import arrow, counted, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
+from momlint.findings.routes import RouteSet
 
 #: The default exchange of AMQP 0-9-1, which routes directly to queues.
 _DEFAULT_EXCHANGE = "amq.default"
@@ -103,6 +105,17 @@ class _Cycle:
         self.connections = connections_of(self.relay, self.steps)
         self.rank = len(self.steps), self.walk, analysed.topic_class.origin
         self.analysed = analysed
+        self._outcomes = outcomes
+
+    @cached_property
+    def faults(self) -> list[RouteSet]:
+        """Return what a baseline records of the cycle."""
+        return faults_on(self._outcomes, self.analysed.topic_class, self.steps)
+
+    @property
+    def key(self) -> str:
+        """Identify the cycle in every scenario. No connection has such a name."""
+        return f"\0{sorted({(*_order(self.relay, step), self.relay.arcs[step.arc].tail) for step in self.steps})}"
 
     @property
     def retraces(self) -> bool:
@@ -166,7 +179,8 @@ def _grouped(cycles: Sequence[_Cycle]) -> list[list[_Cycle]]:
 def loops(outcomes: Outcomes, adviser: Adviser, reported: Set[str] = frozenset()) -> tuple[list[Draft], set[str]]:
     """Return the MOM801 and MOM807 findings, and the connections that are part of a loop.
 
-    Cycles over the connections in `reported` give no finding.
+    Cycles over the connections in `reported` give no finding. Both sets hold an accepted cycle by its key, and not by
+    its connections, so that later searches skip only that cycle.
     """
     endless = [
         _Cycle(outcomes, analysed, steps) for analysed in outcomes.analysed for steps in analysed.class_outcome.cycles
@@ -176,17 +190,59 @@ def loops(outcomes: Outcomes, adviser: Adviser, reported: Set[str] = frozenset()
         for analysed in outcomes.analysed
         if analysed.class_outcome.growth
     ]
+    accepted_growing, growing = _without_accepted(outcomes, growing, reported)
+    accepted_endless, endless = _without_accepted(outcomes, endless, reported)
     looping = {connection for cycle in (*endless, *growing) for connection in cycle.connections}
-    looping.update(
-        outcomes.relay.arcs[arc].connection for analysed in outcomes.analysed for arc in analysed.class_outcome.looping
-    )
+    if outcomes.accepted_loops is None:
+        arcs = (arc for analysed in outcomes.analysed for arc in analysed.class_outcome.looping)
+        looping.update(outcomes.relay.arcs[arc].connection for arc in arcs)
+    looping.update(cycle.key for group in (*accepted_growing, *accepted_endless) for cycle in group)
+
     endless = [cycle for cycle in endless if reported.isdisjoint(cycle.connections)]
     growing = [cycle for cycle in growing if reported.isdisjoint(cycle.connections)]
-    drafts = [*within_limit(outcomes.relay, _grouped(growing), lambda group: _growth(group[0]))]
     growing_connections = {connection for cycle in growing for connection in cycle.connections}
     other_groups = [group for group in _grouped(endless) if growing_connections.isdisjoint(group[0].connections)]
-    drafts += within_limit(outcomes.relay, other_groups, partial(_loop, outcomes, adviser))
+    drafts = [*map(_growth, accepted_growing), *within_limit(outcomes.relay, _grouped(growing), _growth)]
+    describe = partial(_loop, outcomes, adviser)
+    drafts += [*map(describe, accepted_endless), *within_limit(outcomes.relay, other_groups, describe)]
     return drafts, looping
+
+
+def _without_accepted(
+    outcomes: Outcomes, cycles: list[_Cycle], reported: Set[str]
+) -> tuple[list[list[_Cycle]], list[_Cycle]]:
+    """Return the groups of accepted cycles that are not yet `reported`, and the cycles that nobody has accepted."""
+    accepted = outcomes.accepted_loops
+    if accepted is None:
+        return [], cycles
+    recorded, others = [], []
+    for cycle in cycles:
+        if cycle.key not in reported:
+            (recorded if accepted.is_recorded(cycle.faults) else others).append(cycle)
+    accepted_groups = _grouped([cycle for cycle in recorded if reported.isdisjoint(cycle.connections)])
+
+    remaining: list[_Cycle] = []
+    waiting = _grouped(others)
+    for group in waiting:
+        # The comment may stand at any filter of the shown cycle, because the advice can move the finding there.
+        shown = group[0]
+        commented = accepted.places.intersection(place_of(shown.relay, step) for step in shown.steps)
+        if not commented or not reported.isdisjoint(shown.connections):
+            remaining += group
+            continue
+        suppressed, rest = [], []
+        for cycle in group:
+            is_suppressed = cycle.key == shown.key or place_of(cycle.relay, cycle.last()) in commented
+            (suppressed if is_suppressed else rest).append(cycle)
+        accepted_groups.append(suppressed)
+        waiting += _grouped(rest)
+    return accepted_groups, remaining
+
+
+def _faults_of(group: Sequence[_Cycle]) -> list[RouteSet]:
+    """Return the faults of some cycles, each once."""
+    distinct = {fault[:3]: fault for cycle in group for fault in cycle.faults}
+    return [*distinct.values()]
 
 
 def _loop(outcomes: Outcomes, adviser: Adviser, group: Sequence[_Cycle]) -> Draft:
@@ -204,6 +260,7 @@ def _loop(outcomes: Outcomes, adviser: Adviser, group: Sequence[_Cycle]) -> Draf
         steps=cycle.trace(),
         label=f"`{tail}` forwards them to `{head}`",
         data={"topic": cycle.topic, "broker": tail, "to": head},
+        faults=_faults_of(group),
     )
     if cycle.lacks_split_horizon:
         return replace(draft, help=_SPLIT_HORIZON_HELP)
@@ -214,7 +271,8 @@ def _loop(outcomes: Outcomes, adviser: Adviser, group: Sequence[_Cycle]) -> Draf
     return adviser.advise(draft, ForwardingFault([cycle.steps], last, classes, remaining))
 
 
-def _growth(cycle: _Cycle) -> Draft:
+def _growth(group: Sequence[_Cycle]) -> Draft:
+    cycle = group[0]
     last = cycle.last()
     entries = [cycle.relay.arcs[step.arc].entries[step.entry] for step in cycle.steps]
     added = sum(len(entry.add) for entry in entries)
@@ -230,6 +288,7 @@ def _growth(cycle: _Cycle) -> Draft:
         steps=cycle.trace(),
         label="remaps the topic on every pass",
         data={"broker": cycle.names[0]},
+        faults=_faults_of(group),
     )
 
 
@@ -403,6 +462,10 @@ def _duplicate(
         if place_of(relay, step) not in seen:
             seen.add(place_of(relay, step))
             related.append(RelatedDraft(place_of(relay, step), "another copy arrives over this link"))
+    faults = {}
+    for other, _ in group:
+        steps = [*set(other.ways[0]).symmetric_difference(other.ways[1])]
+        faults.update((fault[:3], fault) for fault in faults_on(outcomes, other.analysed.topic_class, steps))
     draft = Draft(
         "MOM804",
         place_of(relay, last),
@@ -418,6 +481,7 @@ def _duplicate(
         related=tuple(related),
         label="one copy crosses this link",
         data={"topic": topic, "broker": broker, "copies": copies},
+        faults=[*faults.values()],
     )
     return draft, last
 

@@ -54,6 +54,7 @@ from momlint.base.phrasing import joined, phrase
 from momlint.findings.verdict import Trusted
 
 if TYPE_CHECKING:
+    from momlint.analysers.bridged.loops.accepted import AcceptedLoops
     from momlint.analysers.interface import EngineChoice
 
 __all__ = ["AnalysedClass", "Outcomes"]
@@ -106,6 +107,8 @@ class Outcomes:
     rlimit: int = DEFAULT_RLIMIT
     #: Whether `limit_confirmations` has lowered that limit, because a finding already fails the run.
     has_failed: bool = False
+    #: The loops that a comment or the baseline accepts, if there may be any.
+    accepted_loops: AcceptedLoops | None = None
 
     def __post_init__(self) -> None:
         self.classes = Classes(self.relay, may_merge=True)
@@ -132,6 +135,7 @@ class Outcomes:
             queries=queries,
             rlimit=self.rlimit,
             has_failed=self.has_failed,
+            accepted_loops=self.accepted_loops,
         )
 
     # The search

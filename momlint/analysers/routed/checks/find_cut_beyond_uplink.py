@@ -24,7 +24,7 @@ from momlint.analysers.unprotected import RouteEnd, core_cut, core_of, judge_cut
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import counted, phrase
 from momlint.base.search import reachable
-from momlint.findings import Affected, Draft
+from momlint.findings import Draft
 from momlint.model.topology.takeover import server_of
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
     yield replace(
         draft,
         label=draft.label + others,
-        affected=Affected(context.topics_of(all_routes), len(all_routes)),
+        affected=context.of_pairs(all_routes),
         about=[frozenset({("element", failed[0])})] if len(failed) == 1 and cutting.pairs(failed).any() else (),
     )
 

@@ -299,7 +299,7 @@ def static_route_failures(
         help=_STATIC_TABLES_HELP,
         data={"promised": describe_tolerance(promise), "failures": more + 1, **({"colours": named} if named else {})},
         witness=witness,
-        affected=Affected(context.topics_of(pairs), len(pairs)),
+        affected=context.of_pairs(pairs),
         related=context.cutting.declared(failed),
         about=[frozenset([FIXED_ROUTES])],
     )
@@ -330,7 +330,7 @@ def _in_colours(context: CheckContext, pairs: NDArray[np.int64], colours: int) -
         help=_STATIC_TABLES_HELP,
         data={"colours": colours},
         witness=witness,
-        affected=Affected(context.topics_of(pairs), len(pairs)),
+        affected=context.of_pairs(pairs),
         related=context.colour_defined(witness),
         about=[frozenset([FIXED_ROUTES])],
     )

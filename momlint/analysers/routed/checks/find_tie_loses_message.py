@@ -18,7 +18,7 @@ from momlint.analysers.routed.overlay.form import NO_ROW
 from momlint.analysers.routed.overlay.ragged import distinct, without
 from momlint.analysers.routed.query_runner import QueryRunner
 from momlint.base.phrasing import arrow, phrase
-from momlint.findings import Affected, Draft, RelatedDraft, Witness
+from momlint.findings import Draft, RelatedDraft, Witness
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
@@ -106,7 +106,7 @@ def _draft(context: CheckContext, row: int, ties: Sequence[LosingTie]) -> Draft:
         help=advice,
         data={"broker": context.name(fork), "destination": dest},
         witness=witness,
-        affected=Affected(context.topics_of(pairs), len(pairs)),
+        affected=context.of_pairs(pairs),
         related=related,
         about=[frozenset([subject])],
     )

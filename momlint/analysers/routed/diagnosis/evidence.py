@@ -31,6 +31,7 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
 from momlint.findings import Affected, RelatedDraft, Witness
+from momlint.findings.routes import PackedRoutes
 from momlint.model.topology.takeover import split_brokers
 from momlint.model.topology.uplinks import hub_routed
 
@@ -131,8 +132,16 @@ class EngineResults(SourceMap):
 
     def affected(self, keys: NDArray[np.int64]) -> Affected:
         """Return the topics and the number of broker pairs that the failed deliveries affect."""
-        pairs = self.pairs_of(keys)
-        return Affected(self.topics_of(pairs), len(pairs))
+        return self.of_pairs(self.pairs_of(keys))
+
+    def of_pairs(self, pairs: NDArray[np.int64]) -> Affected:
+        """Like `affected`, for distinct broker pairs (``source * n + dest``)."""
+        routes = PackedRoutes(np.asarray(pairs, np.int64).tobytes(), self._broker_names)
+        return Affected(self.topics_of(pairs), len(pairs), [routes])
+
+    @cached_property
+    def _broker_names(self) -> tuple[str, ...]:
+        return self.names(range(len(self.topology.brokers)))
 
     def topics_of(self, pairs: NDArray[np.int64]) -> TopicNames:
         """Return the names of the topics that need any of `pairs` (``source * n + dest``), in the order of the file."""

@@ -200,7 +200,7 @@ class FailureImpact:
         overlay, context = self.context.overlay, self.context
         pairs = overlay.keys.pair(overlay.pair_source[positions], overlay.pair_dest[positions])
         source, dest = overlay.keys.split_pair(int(pairs[0]))
-        return self._witness(failed, source, dest), Affected(context.topics_of(pairs), positions.size)
+        return self._witness(failed, source, dest), context.of_pairs(pairs)
 
     def shown_alone(self, cut: Cut) -> tuple[Witness, Affected]:
         """Return an example and the affected topics for a single point of failure.

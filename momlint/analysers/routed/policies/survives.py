@@ -72,7 +72,7 @@ def _missing_scenarios(policy: CustomRule, restricted: CheckContext, requirement
     overlay = restricted.overlay
     pairs = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
     for draft in find_failure_without_scenario.find(restricted):
-        affected = Affected(restricted.topics_of(pairs), len(pairs))
+        affected = restricted.of_pairs(pairs)
         yield _at_first_topic(policy, restricted, replace(draft, affected=affected), requirement)
 
 
@@ -104,7 +104,7 @@ def _lost_after_failover(policy: CustomRule, covered: CheckContext, requirement:
         help="choose failover targets that can reach each other",
         data={"promised": requirement, "after": "takeover"},
         witness=witness,
-        affected=Affected(covered.topics_of(pairs), len(pairs)),
+        affected=covered.of_pairs(pairs),
         related=covered.colour_defined(witness),
     )
     yield _at_first_topic(policy, covered, draft, requirement)

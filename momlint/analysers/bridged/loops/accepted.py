@@ -1,0 +1,65 @@
+"""Keeps a loop that the user has accepted from hiding others.
+
+Loops that share a connection get one finding, and later searches skip that connection. Suppose that ``debug/#`` and
+``orders/#`` both loop over ``b → c``, and that a comment suppresses the finding about ``debug/#``. Nobody has accepted
+the second loop, so the first must leave their group, and must not end the search of ``b → c``.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.analysers.bridged.matching.patterns import whole
+from momlint.findings import Place
+from momlint.findings.routes import RouteSet
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.model.form import Relay
+    from momlint.analysers.bridged.propagation.outcomes import Outcomes
+    from momlint.analysers.bridged.search.topic_class import Passed, TopicClass
+    from momlint.analysers.interface import Acceptance
+    from momlint.findings.shown_faults import ShownFaults
+    from momlint.model.topology.load import LoadedTopology
+
+
+class AcceptedLoops(NamedTuple):
+    """The filters at which a comment suppresses loops, and the loops in the baseline."""
+
+    places: frozenset[Place] = frozenset()
+    recorded: Sequence[ShownFaults] = ()
+
+    def is_recorded(self, faults: Sequence[RouteSet]) -> bool:
+        """Return whether the baseline has all the topics and hops of a loop."""
+        from momlint.findings.shown_faults import of_routes
+
+        shown = of_routes(faults)
+        return any(shown.first_beyond(accepted) is None for accepted in self.recorded)
+
+
+def accepted_loops(loaded: LoadedTopology, relay: Relay, acceptance: Acceptance) -> AcceptedLoops:
+    """Return what the user has accepted of the loops of one topology."""
+    places = set()
+    for arc in relay.arcs if acceptance.lines else ():
+        for entry in arc.entries:
+            for file, span, _ in (loaded.locate(entry.place), loaded.locate_entry(entry.place)):
+                if (file, span.start.line) in acceptance.lines:
+                    places.add(entry.place)
+    return AcceptedLoops(frozenset(places), acceptance.recorded)
+
+
+def faults_on(outcomes: Outcomes, topic_class: TopicClass, steps: Sequence[Passed]) -> list[RouteSet]:
+    """Describe some steps of a class for a baseline: the declared topics, and each hop with its filter.
+
+    An example topic would not do, because an unrelated filter can change it.
+    """
+    relay = outcomes.relay
+    faults = []
+    for need in relay.published_index.along(topic_class.origin, topic_class.example):
+        if need.pattern is not None and outcomes.classes.sets.matches(whole(need.pattern), topic_class.example):
+            faults.append(RouteSet(need.name))
+    for step in steps:
+        arc = relay.arcs[step.arc]
+        written = arc.entries[step.entry].given
+        faults.append(RouteSet(written.filter if written else "", relay.names[arc.head], 1 << arc.tail, relay.names))
+    return faults
