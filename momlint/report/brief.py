@@ -82,7 +82,10 @@ def by_entry(findings: Iterable[Finding]) -> list[Folded]:
 
     def key(folded: Folded) -> Hashable | None:
         finding = folded.finding
-        return None if finding.shared_entry is None else (*_fault_of(finding), finding.span)
+        if finding.shared_entry is not None:
+            return *_fault_of(finding), finding.span
+        # One link can let a topic in that then reaches many forbidden brokers.
+        return (*_fault_of(finding), finding.span, finding.help) if finding.code == "MOM819" else None
 
     def key_of_row(folded: Folded) -> Hashable | None:
         entry = folded.finding.shared_entry

@@ -8,6 +8,8 @@ verdict:
   doubts: [internal-routing]
   withdrawn_by: [wider-filters, real-filters]
   by_reason:
+    filter-comes-second:
+      withdrawn_by: [more-routes, wider-filters, real-filters]
     grant-impossible:
       unaffected: momlint evaluates the rights of each client and mirror without this grant.
       withdrawn_by: []

@@ -95,16 +95,36 @@ def dead_filters(
             elif relay.declared and not relay.publishes_anything and not after_takeover.may_use(number, position):
                 reported.add(entry.place)
                 tail, help_ = relay.names[arc.tail], "correct the filter, or remove it"
+                message = phrase("unmatched-filter", filter=entry.given.filter, broker=tail)
+                related = []
+                if (earlier := _taking_first(outcomes, usage, number, position)) is not None:
+                    message = phrase("filter-comes-second", filter=entry.given.filter, broker=tail)
+                    related.append(RelatedDraft(earlier.place, "this entry matches first"))
+                    help_ = "remove the filter, or narrow the earlier entry"
                 if relay.topology.is_expanded and locate(entry.place) in used_lines():
                     help_ = "other links of this entry use the filter, so keep it for them and split the entry"
                 yield Draft(
                     "MOM805",
                     entry.place,
-                    phrase("unmatched-filter", filter=entry.given.filter, broker=tail),
+                    message,
                     help=help_,
+                    related=related,
                     label="never used",
                     data={"filter": entry.given.filter},
                 )
+
+
+def _taking_first(outcomes: Outcomes, usage: FilterUsage, number: int, position: int) -> ArcFilter | None:
+    """Return an earlier filter of an arc that takes the published topics of an unused one, if that matches any."""
+    arc = outcomes.relay.arcs[number]
+    pattern = arc.entries[position].pattern
+    if position == 0 or pattern is None or not usage.matches_any(arc.tail, pattern):
+        return None
+    for earlier in arc.entries[:position]:
+        overlaps = earlier.pattern is None or outcomes.classes.sets.overlap(earlier.pattern, pattern)
+        if overlaps and usage.matches_any(arc.tail, earlier.pattern):
+            return earlier
+    return None
 
 
 def _renames(entry: ArcFilter) -> bool:

@@ -12,7 +12,9 @@ from momlint.lint.causes.explaining import Repaired, cause_from
 from momlint.lint.causes.extent import Extents
 from momlint.lint.causes.relaxations.form import Relaxation, Tier
 from momlint.lint.causes.relaxations.listing import relaxations_for
+from momlint.lint.causes.relaxations.placement import is_about_members
 from momlint.lint.causes.relaxations.spellings import UNKNOWN_NAMES
+from momlint.lint.causes.relaxations.standbys import is_empty_standby
 from momlint.lint.causes.removals import Removal
 from momlint.lint.causes.replays import EditChecks, Replay
 from momlint.lint.causes.suspects import add_suspects
@@ -83,6 +85,7 @@ class _Search:
         # One error of input is at its own line, unless a declaration is misspelt. A large estate answers at once.
         may_be_elsewhere = len(findings) > 1 or findings[0].code in UNKNOWN_NAMES
         is_searched = bool(symptoms.samples) or (may_be_elsewhere and self._checks.is_small)
+        is_searched |= any(is_about_members(self._estate, finding) or is_empty_standby(finding) for finding in findings)
         self.removal = None
         if not is_searched or self._checks.is_exhausted or (before := self._checks.before) is None:
             return []

@@ -121,19 +121,29 @@ def _missing_link(
 
 def cut_suspects(estate: Estate, findings: Sequence[Finding], names: Sequence[str]) -> list[Related]:
     """Return the links that cross the cut around some brokers. If there is none, return the first of the brokers."""
-    stranded = {estate.graph.numbers[name] for name in names}
+    lead = plainest_first(findings)[0]
     # A cut that needs no failure has no critical link: those that cross it lead the other way.
-    is_critical = estate.graph.failure_of(plainest_first(findings)[0]) != Failure()
+    is_critical = estate.graph.failure_of(lead) != Failure()
+    stranded = {estate.graph.numbers[name] for name in names}
+    suspects = _crossing(estate, stranded, is_critical=is_critical)
+    if not suspects:
+        # Several cuts together can hold both ends of every link.
+        stranded = set(_stranded(estate, lead)) or stranded
+        suspects = _crossing(estate, stranded, is_critical=is_critical)
+    if not suspects:
+        file, span, _ = estate.loaded.locate(estate.topology.brokers[min(stranded)].place.key)
+        side = listed([estate.names[broker] for broker in sorted(stranded)])
+        suspects.append(Related(file, span, f"no link joins {side} to the others"))
+    return suspects
+
+
+def _crossing(estate: Estate, stranded: set[int], *, is_critical: bool) -> list[Related]:
     crossing: dict[tuple[str, int], Related] = {}
     for link in estate.topology.links:
         if (link.tail in stranded) != (link.head in stranded) and len(crossing) < _MAX_SUSPECTS:
             file, span, _ = estate.loaded.locate(link.place)
             crossing.setdefault((file, span.start.line), Related(file, span, "this link crosses the cut", is_critical))
-    suspects = list(crossing.values())
-    if not suspects:
-        file, span, _ = estate.loaded.locate(estate.topology.brokers[min(stranded)].place.key)
-        suspects.append(Related(file, span, f"no link joins `{names[0]}` to the others"))
-    return suspects
+    return list(crossing.values())
 
 
 def link_advice(estate: Estate, findings: Sequence[Finding], stranded: Sequence[str], extent: CutExtent | None) -> str:
@@ -143,7 +153,30 @@ def link_advice(estate: Estate, findings: Sequence[Finding], stranded: Sequence[
     subject = f"{listed(stranded)} {'needs' if len(stranded) == 1 else 'need'}"
     if extent is not None and not set(stranded).issuperset(extent.brokers):
         subject = "the cut-off brokers need"
-    return f"{subject} a further link to the rest of the network{last_resort(estate, findings, extent)}"
+    advice = f"{subject} a further link to the rest of the network{last_resort(estate, findings, extent)}"
+    if not _are_outages_of_durable_links(estate, findings):
+        return advice
+    affected = {name for finding in findings if finding.affected for name in finding.affected.topics}
+    if all(topic.durable for topic in estate.topology.topics if topic.name in affected):
+        return (
+            "`durable` already covers the outage of a link, because the messages arrive afterwards, so remove the "
+            f"failure of links from `tolerate`; if they must also arrive during the outage, {advice}"
+        )
+    return (
+        f"{advice}; if the messages may wait for the link, give their entries `durable: true`, and remove the failure "
+        "of links from `tolerate`"
+    )
+
+
+def _are_outages_of_durable_links(estate: Estate, findings: Sequence[Finding]) -> bool:
+    """Return whether only links fail in some findings about ``tolerate``, and all those keep their messages."""
+    for finding in findings:
+        failure = estate.graph.failure_of(finding)
+        if finding.code != "MOM502" or failure.brokers or not failure.links:
+            return False
+        if not all(estate.topology.links[link].durable for link in failure.links):
+            return False
+    return True
 
 
 def _slowest_link(estate: Estate, finding: Finding) -> Related | None:

@@ -125,6 +125,8 @@ class LinkKind(NamedTuple):
     shares_queue: bool = False
     #: The end that opens the connection, and so has no ``alternatives``. None means that either may.
     dialler: Literal["tail", "head"] | None = None
+    #: The beginning of the topics that it never carries, whatever its ``topics`` say.
+    skipped_prefix: str = ""
 
 
 LINK_KINDS: Final[Mapping[str, LinkKind]] = {
@@ -149,12 +151,25 @@ LINK_KINDS: Final[Mapping[str, LinkKind]] = {
         keeps_filters=True,
         shares_queue=True,
         dialler="head",
+        # The link stands for a federated exchange, and RabbitMQ does not federate the default exchange.
+        skipped_prefix="amq.default.",
     ),
 }
 #: What a link without ``kind`` is, for the products that decide the behaviour of such a link too.
 DEFAULT_KINDS: Final[Mapping[str, LinkKind]] = {"kafka": LINK_KINDS["identity"]}
 #: The reader whose files have the links of a product, if it has another name than the product.
 LINK_READERS: Final[Mapping[str, str]] = {"kafka": "mm2"}
+
+
+def kind_of(name: str | None, product: str | None) -> LinkKind | None:
+    """Return the kind of a link in a topology of a product, or None if the link behaves as its own keys say."""
+    return LINK_KINDS[name] if name is not None else DEFAULT_KINDS.get(product or "")
+
+
+def takes_key(kind_name: str | None, product: str | None, key: str) -> bool:
+    """Return whether a bridged link can have a key. Validation rejects any other key, so no help may ask for one."""
+    kind = kind_of(kind_name, product)
+    return kind is None or key in kind.keys
 
 
 def is_deployed(product: str, readers: Collection[str]) -> bool:

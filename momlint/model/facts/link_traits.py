@@ -41,3 +41,5 @@ class LinkTraits(NamedTuple):
     removable: bool
     #: The broker version that the link's loop prevention depends on, or empty.
     assumption: str = ""
+    #: The instruction that keeps the receiver from sending messages back over the link, or empty.
+    echo_remedy: str = ""

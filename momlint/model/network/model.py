@@ -266,6 +266,8 @@ class Route(NamedTuple):
     global_connection: bool = False
     #: Whether the receiver may send a message back over the connection.
     echoes: bool = False
+    #: The instruction that stops those echoes, if the receiver has a setting for that.
+    echo_remedy: str = ""
     #: Whether the route is exempt from loop prevention. `forgets` also resets hop counts and visited lists.
     unguarded: bool = False
     forgets: bool = False

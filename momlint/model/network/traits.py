@@ -56,6 +56,7 @@ def _traits(broker: Broker, owner: str, route: Route) -> LinkTraits:
         settings=route.settings and f"{owner} {at.text} {route.settings}",
         removable=route.removable,
         assumption=route.assumption,
+        echo_remedy=route.echo_remedy,
     )
 
 

@@ -18,9 +18,17 @@ from momlint.analysers.bridged.deliveries.alike_causes import AlikeCauses
 from momlint.analysers.bridged.deliveries.client_findings import stopped_client, stopped_client_drafts
 from momlint.analysers.bridged.deliveries.contradictions import without_contradictions
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Lost, Trip
+from momlint.analysers.bridged.deliveries.leaks import (
+    LeakFindings,
+    steps_of,
+    unnamed_publisher,
+    unnamed_publisher_advice,
+    witness_of,
+)
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, RepairSearch
 from momlint.analysers.bridged.deliveries.stopped_clients import refused_reader
 from momlint.analysers.bridged.deliveries.undelivered import MAX_CLASSES, UndeliveredMessage
+from momlint.analysers.bridged.deliveries.unread_names import unread_name
 from momlint.analysers.bridged.matching.patterns import Tokens, TopicSets, exactly, whole
 from momlint.analysers.bridged.model.delays import exact_time, path_time, time_limit, written_time
 from momlint.analysers.bridged.model.finding_limits import within_limit
@@ -61,7 +69,7 @@ def requirement_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
         last = trip.path[-1]
         arc = (trip.relay or verdict.relay).arcs[last.arc]
         by_link.setdefault((trip.requirement.label, arc.entries[last.entry].place), trip)
-    yield from within_limit(verdict.relay, by_link.values(), partial(_forbidden, verdict))
+    yield from within_limit(verdict.relay, by_link.values(), LeakFindings(verdict).draft)
     yield from within_limit(verdict.relay, by_reader.values(), lambda reading: _readable(verdict, *reading))
     late: dict[str, Trip] = {}
     for trip in verdict.late:
@@ -182,18 +190,22 @@ def _misnamed(
 ) -> Draft | None:
     """Return the finding for a message that no change to a link would give the name in ``arrives_as``, or None."""
     topic, broker = loss.requirement.topic, loss.subscriber.broker
-    if changes is not None or topic.arrives_as is None:
+    is_kafka = relay.topology.syntax == "kafka"
+    # MirrorMaker never returns a topic to its own cluster, so no link can give it another name there.
+    is_at_home = is_kafka and source == broker
+    if (changes is not None and not is_at_home) or topic.arrives_as is None:
         return None
     anything = Need(broker, None, topic.name, loss.subscriber.place)
     obstacles = search.run(source, loss.topic, [anything]).get(anything)
     if obstacles is None:
         return None
     sender, broker_name, text = relay.names[source], relay.names[broker], relay.language.text(loss.topic)
+    unread = unread_name(relay, loss, source) if is_kafka else None
     draft = Draft(
         "MOM803",
         loss.subscriber.place,
         phrase("not-arriving-as", topic=text, source=sender, broker=broker_name, filter=topic.arrives_as),
-        help="correct the prefixes of the links on the path, or `arrives_as`",
+        help=unread.advice if unread else "correct the prefixes of the links on the path, or `arrives_as`",
         witness=Witness(source=sender, destination=broker_name, topic=text),
         affected=Affected((topic.name,), loss.publishers.bit_count()),
         related=(RelatedDraft(topic.arrives_as_place, "the required name"),),
@@ -267,50 +279,6 @@ def _suspect_binding(inlet: Inlet, topic: str) -> Location | None:
     return best[0] if len(best) == 1 else None
 
 
-def witness_of(relay: Relay, trip: Trip) -> Witness:
-    """Return the ends, the topic and the path of a copy."""
-    walk = (relay.names[trip.source], *(relay.names[relay.arcs[step.arc].head] for step in trip.path))
-    return Witness(source=walk[0], destination=walk[-1], walk=walk, topic=relay.language.text(trip.topic))
-
-
-def steps_of(relay: Relay, trip: Trip) -> list[RelatedDraft]:
-    """Locate the filter that forwards each hop of a copy."""
-    hops = ((relay.arcs[step.arc], step.entry) for step in trip.path)
-    return [
-        RelatedDraft(arc.entries[entry].place, f"`{relay.names[arc.tail]}` forwards it to `{relay.names[arc.head]}`")
-        for arc, entry in hops
-    ]
-
-
-def _forbidden(verdict: DeliveryVerdict, trip: Trip) -> Draft:
-    relay, topic = trip.relay or verdict.relay, trip.requirement.topic
-    source, broker = relay.names[trip.source], relay.names[trip.broker]
-    text, name = relay.language.text(trip.topic), relay.language.text(trip.name)
-    steps = steps_of(relay, trip)
-    return Draft(
-        "MOM819",
-        steps[-1].place,
-        phrase(
-            "forbidden-delivery",
-            topic=text,
-            source=source,
-            broker=broker,
-            renamed="" if name == text else phrase("under-name", name=name),
-            filter=trip.requirement.label,
-        ),
-        help="narrow the filter of this link so that it does not forward the topic",
-        witness=witness_of(relay, trip),
-        affected=Affected((trip.requirement.label,), verdict.leaked[trip.route].bit_count()),
-        related=(
-            RelatedDraft(topic.never_place(trip.broker), "forbidden here"),
-            *picked_addresses(relay, (step.arc for step in trip.path)),
-        ),
-        steps=steps,
-        label=f"forwards the topic to `{broker}`",
-        data={"topic": text, "broker": broker, "source": source, "filter": trip.requirement.label},
-    )
-
-
 def _readable(verdict: DeliveryVerdict, trip: Trip, reader: ClientEnd) -> Draft:
     """Return MOM819 for a copy that a forbidden client may read, or MOM816 if its rights are unknown."""
     relay, hop = trip.relay or verdict.relay, reader.hop
@@ -328,17 +296,20 @@ def _readable(verdict: DeliveryVerdict, trip: Trip, reader: ClientEnd) -> Draft:
         message = phrase("forbidden-reader-unknown", **route, renamed=renamed)
         return Draft("MOM816", reader.place, message, help_, steps=steps_of(relay, trip), data=data)
     links = ", or stop the links from forwarding it" if trip.path else ""
+    help_ = f"take the right to read `{name}` from the client's user{links}"
+    related = [RelatedDraft(reader.place, "forbidden here")]
+    publication = unnamed_publisher(relay, trip)
+    if publication is not None:
+        related.append(publication)
+        help_ += f"; {unnamed_publisher_advice(relay, trip)}"
     return Draft(
         "MOM819",
         reader.place.at_setting(_granting_line(relay, reader, trip.name)),
         phrase("forbidden-reader", **route, renamed=renamed, filter=trip.requirement.label),
-        help=f"take the right to read `{name}` from the client's user{links}",
+        help=help_,
         witness=witness_of(relay, trip),
         affected=Affected((trip.requirement.label,), verdict.leaked[trip.route].bit_count()),
-        related=(
-            RelatedDraft(reader.place, "forbidden here"),
-            *picked_addresses(relay, (step.arc for step in trip.path)),
-        ),
+        related=(*related, *picked_addresses(relay, (step.arc for step in trip.path))),
         steps=steps_of(relay, trip),
         label=f"lets `{hop.client}` read the topic",
         data=data,

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property, partial
+from itertools import pairwise
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.loops.edits import LinkEdit, LinkEdits, limit_text
@@ -26,6 +27,7 @@ from momlint.analysers.catalogue import rule_name
 from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import counted, joined, reason_of
 from momlint.findings import Draft, Problem, RelatedDraft, Repair, Severity
+from momlint.model.facts.forwarding import takes_key
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
@@ -109,7 +111,20 @@ class Adviser:
             choices = self._loop_only_choices(fault) or choices
         verdict = "no safe fix was found" + ("" if search.is_exhaustive else " within the search limit")
         options = "; ".join([*choices, f"or {draft.help}"]) if choices else draft.help
+        if remedy := self._echo_remedy(fault):
+            help_ = f"{remedy}, so that no message returns over the bridge; otherwise you can {options}"
+            return replace(draft, help=help_, repair=Repair(self._loaded.index, ()))
         return replace(draft, help=f"{verdict}; you can {options}", repair=Repair(self._loaded.index, ()))
+
+    def _echo_remedy(self, fault: ForwardingFault) -> str:
+        """Return the instruction that stops an echo, if a path of the fault turns back over one connection."""
+        arcs = self._outcomes.relay.arcs
+        for path in fault.paths:
+            for step, following in pairwise(path):
+                traits = self._edits.traits[step.arc]
+                if traits and traits.echo_remedy and arcs[step.arc].connection == arcs[following.arc].connection:
+                    return traits.echo_remedy
+        return ""
 
     def _loop_only_choices(self, fault: ForwardingFault) -> list[str]:
         """Describe the safe edits that end a loop although they leave duplicates, if there are any."""
@@ -284,13 +299,17 @@ class _Search:
     def _options(self, paths: Paths) -> list[LinkEdit]:
         """Return the edits that interrupt one of the paths, most promising first."""
         arcs = self._relay.arcs
+        topology = self._relay.topology
         options: list[LinkEdit] = []
         for path in paths:
             hops = 0
             for step in path:
                 arc = arcs[step.arc]
                 options += [edit for edit in self._edits.removals(step.arc) if _changes(edit, step)]
-                if len(paths) > 1 and arc.max_hops is not None and (limit := self._relay.counted(arc, hops)):
+                has_limit = arc.max_hops is not None and takes_key(
+                    topology.links[arc.link].kind, topology.product, "max_hops"
+                )
+                if len(paths) > 1 and has_limit and (limit := self._relay.counted(arc, hops)):
                     options.append(self._edits.limit(step.arc, limit))
                 if arc.forgets:
                     hops = 0

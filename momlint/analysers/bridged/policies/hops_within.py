@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
-from momlint.analysers.bridged.deliveries.requirement_findings import steps_of, witness_of
+from momlint.analysers.bridged.deliveries.leaks import steps_of, witness_of
 from momlint.analysers.bridged.fault_tolerance.levels import only_delivering
 from momlint.analysers.bridged.lowering.ends import Ends
 from momlint.analysers.bridged.matching.patterns import TooLarge

@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
-from momlint.analysers.bridged.deliveries.requirement_findings import witness_of
+from momlint.analysers.bridged.deliveries.leaks import witness_of
 from momlint.analysers.bridged.fault_tolerance.standby_leaks import standby_leaks
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.requirements import Requirement

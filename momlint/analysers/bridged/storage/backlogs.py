@@ -21,7 +21,7 @@ def backlog_of(relay: Relay, arc: Arc, configured: Mapping[str, LinkDurability])
     if known is not None and link.durable is None and link.kind is None:
         return known
     product = relay.topology.product if link.kind is None else LINK_KINDS[link.kind].product
-    written = _written(link, arc, FORWARDING.get(product or ""))
+    written = _written(relay, link, arc, FORWARDING.get(product or ""))
     return LinkDurability(arc.connection if known is None else known.connection, (written,) * len(arc.entries))
 
 
@@ -57,10 +57,10 @@ def with_standby(link: Link, stated: Durability) -> Durability:
     return worst(stated, Durability("unknown", reason, advice, failover.location if failover else None))
 
 
-def _written(link: Link, arc: Arc, forwarding: Forwarding | None) -> Durability:
+def _written(relay: Relay, link: Link, arc: Arc, forwarding: Forwarding | None) -> Durability:
     """Return the durability of one direction of a link in a topology file."""
     if forwarding is not None and forwarding.backlog == "absent":
-        return _without_backlog(link)
+        return _without_backlog(link, ends=f"{relay.names[arc.tail]}, {relay.names[arc.head]}")
     stated = _declared(link)
     if forwarding is None or forwarding.backlog is None or len(link.alternatives) != 1:
         return stated
@@ -79,11 +79,16 @@ def _declared(link: Link) -> Durability:
     return KEPT if link.durable else Durability("lost", phrase("declared-not-durable"), advice)
 
 
-def _without_backlog(link: Link) -> Durability:
+def _without_backlog(link: Link, ends: str) -> Durability:
     """Return the durability of a NATS link. A JetStream source resumes over any path that the link then offers."""
     if link.durable:
         return KEPT._replace(assumes="jetstream-source", failover=BacklogFailover(moves_backlog=True))
     if link.durable is False:
         return _declared(link)
     advice = "copy the subjects with a JetStream source, and state that with `durable: true` on the link"
+    if link.wiring.is_discovered:
+        advice = (
+            "the servers discover this link, and no line declares it; copy the subjects with a JetStream source, and "
+            f"add the link `{{between: [{ends}], kind: {link.kind}, durable: true}}`"
+        )
     return Durability("lost", phrase("core-nats"), advice, is_absent=True)

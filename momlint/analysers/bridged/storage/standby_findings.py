@@ -92,7 +92,7 @@ def _edit(relay: Relay, copying: Relay, fault: _Fault, standbys: Sequence[EmptyS
     if direct is not None:
         advice = f"let this link forward {listed(filters)}"
         if relay.topology.links[direct.link].kind != "identity":
-            advice += _renaming_advice(relay, fault, standbys[0])
+            advice += _renaming_advice(relay, fault, standbys)
         return _Edit(direct.place, "does not forward the topic", advice)
     if lacks_backlogs(relay.topology):
         advice = (
@@ -103,7 +103,7 @@ def _edit(relay: Relay, copying: Relay, fault: _Fault, standbys: Sequence[EmptyS
         return _Edit(takeover if core_link is None else core_link.place, "core NATS stores no messages", advice)
     advice = f"add the link `{{from: {source}, to: {target}, topics: {json.dumps(filters)}}}`"
     opposite = _arc_between(relay, fault.target, fault.source)
-    renaming = _renaming_advice(relay, fault, standbys[0])
+    renaming = _renaming_advice(relay, fault, standbys)
     if opposite is None or not _is_idle(relay, opposite):
         return _Edit(takeover, "gets no copy", advice + renaming)
     if relay.topology.links[opposite.link].kind == "identity":
@@ -128,13 +128,15 @@ def _is_idle(relay: Relay, arc: Arc) -> bool:
     return all(other.head != arc.tail for other in relay.arcs)
 
 
-def _renaming_advice(relay: Relay, fault: _Fault, standby: EmptyStandby) -> str:
-    """Return a further step if MirrorMaker would give the copy a name that the subscribers do not read."""
+def _renaming_advice(relay: Relay, fault: _Fault, standbys: Sequence[EmptyStandby]) -> str:
+    """Return a further step for each topic whose copy MirrorMaker gives a name that the subscribers do not read."""
     if relay.topology.syntax != "kafka":
         return ""
-    requirement = standby.loss.requirement
-    mirrored = relay.language.tokens(f"{relay.names[fault.source]}.{relay.language.text(standby.loss.topic)}")
-    read = requirement.arriving(relay, fault.target)
-    if read is not None and TopicSets(relay.language).matches(whole(read), mirrored):
-        return ""
-    return f"; MirrorMaker renames the copy, so also {mirrored_names_advice(requirement.topic)}"
+    sets = TopicSets(relay.language)
+    steps: dict[str, None] = {}
+    for _, loss in standbys:
+        mirrored = relay.language.tokens(f"{relay.names[fault.source]}.{relay.language.text(loss.topic)}")
+        read = loss.requirement.arriving(relay, fault.target)
+        if read is None or not sets.matches(whole(read), mirrored):
+            steps[mirrored_names_advice(loss.requirement.topic)] = None
+    return f"; MirrorMaker renames the copy, so also {'; likewise, '.join(steps)}" if steps else ""

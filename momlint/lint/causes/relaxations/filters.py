@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.lint.causes.editing import as_yaml
 from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
 from momlint.lint.causes.symptoms import Fault
+from momlint.model.facts.forwarding import takes_key
 from momlint.model.topology.syntaxes import SEPARATORS, Syntax
 from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
 if TYPE_CHECKING:
     from momlint.lint.causes.symptoms import Symptoms
+    from momlint.model.topology.resolved import Topic
     from momlint.model.topology.written_nodes import WrittenNode
 
 #: The wildcard that matches the remaining levels.
@@ -201,6 +203,8 @@ def _carried_topics(symptoms: Symptoms, link_entry: WrittenNode) -> list[str]:
     carried = []
     for entry in symptoms.estate.topics:
         topics = [topology.topics[number] for number in entry.members]
+        if all(_is_only_forbidden(topic, heads) for topic in topics):
+            continue
         if any(not tails.isdisjoint(topic.publishers) for topic in topics):
             carried.append(_wanted(entry).topic)
         elif any(not heads.isdisjoint(topic.subscribers) for topic in topics):
@@ -210,6 +214,12 @@ def _carried_topics(symptoms: Symptoms, link_entry: WrittenNode) -> list[str]:
     return list(dict.fromkeys(carried))
 
 
+def _is_only_forbidden(topic: Topic, brokers: set[int]) -> bool:
+    """Return whether an entry keeps its topic from one of some brokers, and requires no route between two brokers."""
+    is_local = not topic.subscribers or len({*topic.publishers, *topic.subscribers}) == 1
+    return is_local and any(broker in topic.never for broker in brokers)
+
+
 def _narrower(rated: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Relaxation]:
     filters, carried = filters_in(rated.entry), _carried_topics(symptoms, rated.entry)
     # An entry that passes every topic is unlike its siblings if each of them has narrower filters.
@@ -217,7 +227,10 @@ def _narrower(rated: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Rel
     are_others_narrow = bool(others) and all(
         listed and all(each.text.text != levels.rest for each in listed) for listed in others
     )
-    if not filters and carried and len(carried) <= _MAX_FILTERS:
+    topology = symptoms.estate.topology
+    kinds = {topology.links[number].kind for number in rated.entry.members}
+    takes_filters = all(takes_key(kind, topology.product, "topics") for kind in kinds)
+    if takes_filters and not filters and carried and len(carried) <= _MAX_FILTERS:
         narrow = "[" + ", ".join(map(as_yaml, carried)) + "]"
         tier = Tier.CONCESSION.unless_odd(are_others_narrow)
         yield from rated.raised(-1).setting(tier, rated.entry.node, "topics", narrow)

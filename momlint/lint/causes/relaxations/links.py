@@ -57,6 +57,7 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
             yield from _default_hop_limit(rated, symptoms)
         if estate.is_bridged and Fault.EXCESS in faults:
             yield from _route_between_hubs(rated, symptoms)
+            yield from _leaking_link(rated, symptoms)
             if estate.topology.may_lose_brokers:
                 yield from _as_standbys(rated)
             is_usual = entry.value("deduplicated") or any(link.deduplicated for link in estate.topology.links)
@@ -123,7 +124,7 @@ def _is_lone_one_way(entry: WrittenNode, symptoms: Symptoms) -> bool:
 
 
 def _other_kinds(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
-    """Give a Kafka link the other way to name topics, and make a NATS leaf connection a gateway."""
+    """Give a Kafka link the other way to name topics. Make a leaf connection a gateway, and a shovel a federation."""
     node, written = rated.entry.node, _written(rated.entry, "kind")
 
     def tier(kind: str | None) -> Tier:
@@ -133,6 +134,9 @@ def _other_kinds(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
         yield from rated.removing(tier(None), node, "kind", "a copy may have the name of its source as a prefix")
     elif written == "leaf" and Fault.EXCESS in symptoms.faults:
         yield from rated.setting(tier("gateway"), node, "kind", "gateway", "the ends are clusters of one supercluster")
+    elif written == "shovel" and Fault.EXCESS in symptoms.faults:
+        proviso = "you can federate the exchange"
+        yield from rated.raised(1).setting(tier("federation"), node, "kind", "federation", proviso)
     elif symptoms.estate.topology.product == "kafka" and Fault.LOSS in symptoms.faults:
         proviso = "MirrorMaker keeps the topic names (otherwise the requirement needs `arrives_as`)"
         yield from rated.setting(tier("identity"), node, "kind", "identity", proviso)
@@ -168,6 +172,18 @@ def _route_between_hubs(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation
     # usually names one cluster, though.
     tier = Tier.SLIP if not routed or in_flow(ends_of(entry)[1]) in gateway_ends else Tier.ADDITION
     yield rated.editing(tier, entry.node.span, (edit,), instruction, "the hubs are one cluster")
+
+
+def _leaking_link(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Remove a link that lets a forbidden topic in, if the finding blames it and not the last link of its path."""
+    entry = rated.entry
+    span = entry.node.span
+    for sample in symptoms.samples:
+        is_inside = sample.file == entry.file and span.start <= sample.span.start <= span.end
+        if sample.code == "MOM819" and is_inside and len(sample.steps) > 1 and sample.span != sample.steps[-1].span:
+            edit = DataEdit(entry.file, Act.REMOVE, entry.path)
+            yield rated.editing(Tier.SLIP, span, (edit,), "remove the link", "no undeclared topic needs it")
+            return
 
 
 def _swapped_names(file: str, tail: Node, head: Node) -> NearMiss | None:

@@ -13,8 +13,10 @@ from momlint.lint.causes.relaxations import (
     filters,
     links,
     numbers,
+    placement,
     selectors,
     spellings,
+    standbys,
     syntaxes,
 )
 from momlint.lint.causes.relaxations.form import Relaxation
@@ -33,6 +35,8 @@ def relaxations_for(symptoms: Symptoms, findings: Sequence[Finding]) -> list[Rel
     """Return each relaxation once, by tier and rating."""
     relaxations = [*cells.missed_cells(symptoms, findings), *spellings.relaxations(symptoms, findings)]
     relaxations += syntaxes.relaxations(symptoms, findings)
+    relaxations += placement.relaxations(symptoms.estate, findings)
+    relaxations += standbys.relaxations(symptoms.estate, findings)
     topology = symptoms.estate.topology
     # Without requirements, any edit that stops the messages would seem to repair a loop.
     states_all_traffic = bool(topology.topics or topology.subscriptions) and not topology.partial_topics

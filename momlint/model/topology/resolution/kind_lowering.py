@@ -9,12 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from momlint.base.phrasing import reason_of
 from momlint.findings import Draft, Place, Problem, RelatedDraft, Span
 from momlint.model.facts.choices import ChoiceCause
-from momlint.model.facts.forwarding import FORWARDING
+from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS
+from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.wiring import Variant
 from momlint.model.network.designed import DesignedLink, is_implied, link_number
 from momlint.model.network.protocols import translated
@@ -108,7 +110,8 @@ class KindLowering:
         indices: dict[Place, list[int]] = {}
         for link in written:
             if link.place in lowered:
-                added = [(links.add(part, has_id=False), part) for part in lowered[link.place].links]
+                carrying = map(self._without_skipped_topics, lowered[link.place].links)
+                added = [(links.add(part, has_id=False), part) for part in carrying]
                 # A discovered link only has the place of a written one.
                 indices[link.place] = [index for index, part in added if not part.wiring.is_discovered]
             else:
@@ -116,6 +119,28 @@ class KindLowering:
         for link in written:
             if link.place in lowered:
                 links.name(link, entries[link.place], indices[lowered[link.place].connection])
+
+    def _without_skipped_topics(self, link: Link) -> Link:
+        """Deny the topics that the kind of a link never carries, if an entry of ``topics`` names one."""
+        kind = self._check.kind_of(link)
+        if kind is None or kind.skipped_prefix not in self._named_prefixes:
+            return link
+        skipped = f"{kind.skipped_prefix}#"
+        advice = "add a link with `kind: shovel` for this topic, or publish it to a named exchange"
+        selector = LinkSelector(f"{kind.noun} never carries `{skipped}`", advice, None, frozenset({skipped}))
+        filters = (LinkFilter(link.place, "#"),) if link.filters is None else link.filters
+        return replace(link, filters=(LinkFilter(link.place, skipped, deny=True), *filters), selector=selector)
+
+    @cached_property
+    def _named_prefixes(self) -> set[str]:
+        """The values of `LinkKind.skipped_prefix` with which the topic of an entry begins."""
+        prefixes = {kind.skipped_prefix for kind in LINK_KINDS.values() if kind.skipped_prefix}
+        named = set()
+        for _, model in self._context.models:
+            for key, entry in (model.topics or {}).items():
+                topic = (entry and entry.topic) or key
+                named.update(prefix for prefix in prefixes if topic.startswith(prefix))
+        return named
 
     def lower(self, written: Sequence[Link], *, is_compared: bool) -> dict[Place, LoweredLink]:
         """Return what each of the `written` links with a kind becomes. A link with a mistake becomes nothing.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.facts.forwarding import DEFAULT_KINDS, LINK_KINDS, LinkKind, is_deployed
+from momlint.model.facts.forwarding import LINK_KINDS, LinkKind, is_deployed, kind_of, takes_key
 from momlint.model.topology.foreign_filters import fitting_forms, matches_no_mirrored_topic
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.resolved import Link
@@ -55,9 +55,7 @@ class KindCheck:
 
     def kind_of(self, link: Link) -> LinkKind | None:
         """Return the kind of a link, or None if the link behaves as its own keys say."""
-        if link.kind is not None:
-            return LINK_KINDS[link.kind]
-        return DEFAULT_KINDS.get(self._product or "")
+        return kind_of(link.kind, self._product)
 
     def valid_links(self, links: Sequence[Link]) -> list[Link]:
         """Return those of some links with a kind that have no mistake, and report the others."""
@@ -89,7 +87,7 @@ class KindCheck:
             yield link.place.below("from").key, _Mistake("MOM102", phrase("kind-is-two-way", noun=kind.noun), help_)
         for key in BRIDGED_KEYS["links"]:
             is_stated = key in entry.model_fields_set and getattr(entry, key) is not None
-            if is_stated and key != "kind" and key not in kind.keys:
+            if is_stated and key != "kind" and not takes_key(link.kind, self._product, key):
                 message = phrase("kind-lacks-key", noun=kind.noun, key=key)
                 help_ = _INSTEAD_FOR_KIND.get((link.kind or "", key)) or _INSTEAD.get(key, f"remove `{key}`")
                 yield link.place.below(key).key, _Mistake("MOM102", message, help_)

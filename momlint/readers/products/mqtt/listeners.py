@@ -183,7 +183,10 @@ def _with_echo(broker: BrokerBuilder, route: Route, remote: BrokerBuilder) -> Ro
     if not route.outward or echo is Echo.SUPPRESSED or route.connection not in server_of(broker).private:
         return route
     if echo is Echo.SENT:
-        return route._replace(echoes=True)
+        remedy = "set `bridge_protocol_version mqttv50` on the bridge" if broker.kind == "mosquitto" else ""
+        if remote.kind == "emqx":
+            remedy = "set `mqtt.ignore_loop_deliver = true` in EMQX"
+        return route._replace(echoes=True, echo_remedy=remedy)
     inward = (other for other in broker.routes if other.connection == route.connection and not other.outward)
     meet = may_overlap if server_of(broker).has_unknown_topics else overlap
     if any(

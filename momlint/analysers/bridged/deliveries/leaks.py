@@ -1,0 +1,231 @@
+"""Words MOM819 for a copy that reaches a forbidden broker, and chooses the link to blame.
+
+    links:
+      - {from: control, to: pump, topics: [cmd]}
+      - {from: dmz, to: control, topics: [cmd]}
+
+A forged ``cmd`` from ``dmz`` crosses both links. If ``pump`` requires ``cmd`` from ``control``, the first link must
+keep the topic. So the finding is at the last link of the path that no required route needs for the forbidden topics.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import cached_property
+from itertools import islice
+from typing import TypeAlias
+
+from momlint.analysers.bridged.deliveries.violations import DeliveryVerdict, Trip
+from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TopicSets, whole
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.picks import picked_addresses
+from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
+from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
+from momlint.analysers.bridged.search.classes import Passed
+from momlint.analysers.bridged.search.scope import FilterIndex
+from momlint.base.phrasing import phrase
+from momlint.findings import Affected, Draft, RelatedDraft, Witness
+from momlint.model.facts.forwarding import kind_of, takes_key
+from momlint.model.topology.resolved import UNLISTED
+
+#: The search for needed links follows this many entries for each leak, and this many publishers of each entry.
+_MAX_ENTRIES, _MAX_PUBLISHERS = 4, 3
+#: For each broker, the arc by which a message first reaches it. That is None for the publisher's own broker.
+_Arrivals: TypeAlias = dict[int, int | None]
+
+
+def witness_of(relay: Relay, trip: Trip) -> Witness:
+    """Return the ends, the topic and the path of a copy."""
+    walk = (relay.names[trip.source], *(relay.names[relay.arcs[step.arc].head] for step in trip.path))
+    return Witness(source=walk[0], destination=walk[-1], walk=walk, topic=relay.language.text(trip.topic))
+
+
+def steps_of(relay: Relay, trip: Trip) -> list[RelatedDraft]:
+    """Locate the filter that forwards each hop of a copy."""
+    hops = ((relay.arcs[step.arc], step.entry) for step in trip.path)
+    return [
+        RelatedDraft(arc.entries[entry].place, f"`{relay.names[arc.tail]}` forwards it to `{relay.names[arc.head]}`")
+        for arc, entry in hops
+    ]
+
+
+class LeakFindings:
+    """Builds the findings for the forbidden copies of one verdict."""
+
+    def __init__(self, verdict: DeliveryVerdict) -> None:
+        self._verdict = verdict
+        self._needs: dict[int, _NeededLinks] = {}
+
+    def draft(self, trip: Trip) -> Draft:
+        """Return the finding for a copy. The last link of its path identifies it, whichever link is blamed."""
+        relay = trip.relay or self._verdict.relay
+        if id(relay) not in self._needs:
+            self._needs[id(relay)] = _NeededLinks(relay)
+        needed = self._needs[id(relay)].for_topics_of(trip)
+        position = _blamed_position(relay, trip, needed)
+        blamed = trip.path[position]
+        source = relay.names[trip.source]
+        broker = relay.names[trip.broker]
+        text = relay.language.text(trip.topic)
+        name = relay.language.text(trip.name)
+        label = trip.requirement.label
+        steps = steps_of(relay, trip)
+        related = [RelatedDraft(trip.requirement.topic.never_place(trip.broker), "forbidden here")]
+        help_ = _advice(relay, trip, blamed, needed.get(blamed.arc))
+        publication = unnamed_publisher(relay, trip)
+        if publication is not None:
+            related.append(publication)
+            help_ += f"; {unnamed_publisher_advice(relay, trip)}"
+        renamed = "" if name == text else phrase("under-name", name=name)
+        return Draft(
+            "MOM819",
+            steps[position].place,
+            phrase("forbidden-delivery", topic=text, source=source, broker=broker, renamed=renamed, filter=label),
+            help=help_,
+            witness=witness_of(relay, trip),
+            affected=Affected((label,), self._verdict.leaked[trip.route].bit_count()),
+            related=(*related, *picked_addresses(relay, (step.arc for step in trip.path))),
+            steps=steps,
+            label=f"forwards the topic to `{relay.names[relay.arcs[blamed.arc].head]}`",
+            data={"topic": text, "broker": broker, "source": source, "filter": label},
+            anchor=None if position == len(steps) - 1 else steps[-1].place,
+        )
+
+
+def _has_filters(relay: Relay, step: Passed) -> bool:
+    link = relay.topology.links[relay.arcs[step.arc].link]
+    return takes_key(link.kind, relay.topology.product, "topics")
+
+
+def _blamed_position(relay: Relay, trip: Trip, needed: dict[int, str]) -> int:
+    """Return the last step that no required route needs, and prefer one with filters. Without any, return the last."""
+    spare = [position for position, step in enumerate(trip.path) if step.arc not in needed]
+    editable = [position for position in spare if _has_filters(relay, trip.path[position])]
+    return (editable or spare or [len(trip.path) - 1])[-1]
+
+
+def _advice(relay: Relay, trip: Trip, step: Passed, needed_by: str | None) -> str:
+    """Return the help for the blamed step. `needed_by` is an entry that needs its link for the forbidden topics."""
+    arc = relay.arcs[step.arc]
+    link = relay.topology.links[arc.link]
+    kind = kind_of(link.kind, relay.topology.product)
+    if kind is not None and not _has_filters(relay, step):
+        return (
+            f"{kind.noun} has no filter, so a design cannot stop the topic there; remove `{relay.names[trip.broker]}` "
+            "from `never`, or restrict the topic in the servers' files and check those with `deployment`"
+        )
+    if needed_by is not None:
+        return (
+            f"no filter can stop the topic, because `{needed_by}` needs each link of this path for it; give the "
+            "forbidden messages a topic of their own, or give the required ones another path"
+        )
+    entry = arc.entries[step.entry]
+    if entry.given is None:
+        return "give this link `topics` that do not match the topic"
+    return "narrow the filter of this link so that it does not forward the topic"
+
+
+def unnamed_publisher(relay: Relay, trip: Trip) -> RelatedDraft | None:
+    """Return the line that makes the source of a copy a publisher, if the forbidding entry does not name it."""
+    topic = trip.requirement.topic
+    if UNLISTED not in topic.publisher_index:
+        return None
+    sets = TopicSets(relay.language)
+    # After a takeover, the source is the standby of one of the entry's publishers.
+    for broker in (trip.source, *topic.publishers):
+        for need in relay.published_index.along(broker, trip.topic):
+            if sets.selects(need.pattern, trip.topic):
+                return RelatedDraft(need.place, f"`{relay.names[broker]}` publishes the topic here")
+    return None
+
+
+def unnamed_publisher_advice(relay: Relay, trip: Trip) -> str:
+    """Return the clause of a help that says why ``never`` applies to a publisher that its entry does not name."""
+    return (
+        f"`{trip.requirement.label}` does not name `{relay.names[trip.source]}`, but `never` also binds the other "
+        "publishers of its topics, so narrow its filter if this copy is allowed"
+    )
+
+
+class _NeededLinks:
+    """Finds the links on the shortest paths of required routes. It follows one example topic of each entry."""
+
+    def __init__(self, relay: Relay) -> None:
+        self._relay = relay
+        self._sets = TopicSets(relay.language)
+        self._filters = FilterIndex(relay)
+        self._arrivals: dict[tuple[int, Tokens], _Arrivals] = {}
+        self._arcs: dict[tuple[str, int, Tokens], set[int]] = {}
+
+    def for_topics_of(self, trip: Trip) -> dict[int, str]:
+        """Map each arc that carries a required copy of the forbidden topics to an entry that requires it."""
+        on_path = [trip.source, *(self._relay.arcs[step.arc].head for step in trip.path)]
+        needed: dict[int, str] = {}
+        for requirement, topic in islice(self._overlapping(trip), _MAX_ENTRIES):
+            for publisher in _nearest_publishers(requirement, on_path):
+                arcs = self._arcs_of(requirement, publisher, topic)
+                for step in trip.path:
+                    if step.arc in arcs:
+                        needed.setdefault(step.arc, requirement.label)
+        return needed
+
+    @cached_property
+    def _required(self) -> list[Requirement]:
+        return [requirement for requirement in requirements_of(self._relay) if requirement.subscribers]
+
+    @cached_property
+    def _index(self) -> PrefixIndex:
+        return PrefixIndex(prefix_of(each.published(self._relay, each.publishers[0])) for each in self._required)
+
+    def _overlapping(self, trip: Trip) -> Iterator[tuple[Requirement, Tokens]]:
+        """Yield the entries that require forbidden topics, each with one. Those with the copy's topic come first."""
+        relay = self._relay
+        forbidden = trip.requirement.published(relay, trip.source)
+        numbers = [*self._index.along(trip.topic), *self._index.along(prefix_of(forbidden))]
+        for number in dict.fromkeys(numbers):
+            requirement = self._required[number]
+            published = whole(requirement.published(relay, requirement.publishers[0]))
+            if self._sets.matches(published, trip.topic):
+                yield requirement, trip.topic
+                continue
+            example = self._sets.example(Constrained((published, whole(forbidden)), ()))
+            if example is not None:
+                yield requirement, example
+
+    def _arcs_of(self, requirement: Requirement, publisher: int, topic: Tokens) -> set[int]:
+        """Return the arcs that take a topic from a publisher to the subscribers of an entry."""
+        key = requirement.topic.name, publisher, topic
+        if key not in self._arcs:
+            arrivals = self._arrivals_of(publisher, topic)
+            arcs: set[int] = set()
+            for subscriber in requirement.subscribers:
+                arc = arrivals.get(subscriber.broker)
+                while arc is not None and arc not in arcs:
+                    arcs.add(arc)
+                    arc = arrivals[self._relay.arcs[arc].tail]
+            self._arcs[key] = arcs
+        return self._arcs[key]
+
+    def _arrivals_of(self, publisher: int, topic: Tokens) -> _Arrivals:
+        if (publisher, topic) in self._arrivals:
+            return self._arrivals[publisher, topic]
+        relay = self._relay
+        arrivals: _Arrivals = {publisher: None}
+        copies = [(publisher, topic)]
+        for broker, name in copies:
+            for number in self._filters.arcs(broker, name):
+                arc = relay.arcs[number]
+                position = None if arc.head in arrivals else self._filters.first_match(number, name, self._sets)
+                if position is None or arc.entries[position].deny:
+                    continue
+                arrivals[arc.head] = number
+                if relay.guards[arc.head].passes_on:
+                    copies.append((arc.head, arc.entries[position].renamed(name, glued=relay.language.glued)))
+        self._arrivals[publisher, topic] = arrivals
+        return arrivals
+
+
+def _nearest_publishers(requirement: Requirement, on_path: Sequence[int]) -> list[int]:
+    """Return a few publishers of an entry. Those on the path of a leak are the most likely to share its links."""
+    near = [broker for broker in on_path if broker in requirement.publishers]
+    return [*dict.fromkeys((*near, *requirement.publishers[:_MAX_PUBLISHERS]))][:_MAX_PUBLISHERS]
