@@ -275,6 +275,8 @@ class Finding:
     root_cause: RootCause | None = field(default=None, hash=False, compare=False, repr=False)
     #: The file and span of `Draft.label_place`. Read `labelled_span` instead, because the finding may have moved.
     label_location: tuple[str, Span] | None = field(default=None, hash=False, compare=False, repr=False)
+    #: The commented lines of the entry with ``for_each`` that has made its location.
+    entry_comments: tuple[tuple[str, Span], ...] = field(default=(), hash=False, compare=False, repr=False)
     #: The topics and routes that the finding stands for, besides the `affected` ones. A baseline records them.
     faults: Sequence[RouteSet] = field(default=(), hash=False, compare=False, repr=False)
     #: With ``--base``: why it is an error. Workers send neither this field nor the next, so they must be the last.

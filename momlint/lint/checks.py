@@ -34,6 +34,7 @@ from momlint.lint.errors import ReportedErrors
 from momlint.lint.options import Options
 from momlint.lint.precedence import CandidateFinding, settle
 from momlint.lint.results import FileResult, TopologyFindings, add_counts, add_problem, add_proof, make_finding
+from momlint.lint.row_entries import RowEntries
 from momlint.lint.selection import FindingFilter, collect_suppressions
 
 if TYPE_CHECKING:
@@ -65,9 +66,11 @@ def run_checks(
                 result.sources[other.file] = other.lines
             collect_suppressions(result, other, options)
         first_finding, first_requirement = len(result.findings), len(result.proof.requirements)
+        entries = RowEntries(loaded, result.suppressions)
         for problem in loaded.problems:
             add_problem(result, problem, source.file, options)
             _mark_last(result, problem.shared_entry)
+            _cover_last(result, entries.covering_row(problem.file or source.file, problem.span))
             if problem.code == "MOM901":
                 result.summary.undecided += 1
         checked: list[frozenset[Property]] = []
@@ -185,9 +188,11 @@ def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis
 
         drafts = [*with_zone_advice(loaded.topology, drafts)]
         add_proof(result.proof, assumed_of_zones(loaded.topology))
-    kept = _reported(loaded, drafts, FindingFilter(options, result.suppressions), analysis.disagreed)
+    entries = RowEntries(loaded, result.suppressions)
+    kept = _reported(loaded, drafts, FindingFilter(options, result.suppressions), entries, analysis.disagreed)
     for draft in _with_rows(loaded, kept):
         _add_draft(result, loaded, draft, options)
+        _cover_last(result, entries.covering(draft.place))
     for draft in _omitted(drafts, kept):
         _add_draft(result, loaded, draft, options, is_hidden=True)
     outcome = analysis.outcome({draft.code for draft in drafts})
@@ -207,6 +212,7 @@ def _reported(
     loaded: LoadedTopology,
     drafts: Iterable[Draft],
     selection: FindingFilter,
+    entries: RowEntries,
     disagreed: Callable[[str, ReplayError], None],
 ) -> list[Draft]:
     """Return the findings of enabled rules that no other reported finding supersedes."""
@@ -214,9 +220,9 @@ def _reported(
     for draft in drafts:
         places = [place for place in (loaded.locate(draft.place)[:2], _anchor(loaded, draft)) if place is not None]
         if all(selection.options.selects_in(file, selector_of(draft)) for file, _ in places):
-            candidates.append(
-                CandidateFinding(draft, not any(selection.is_silenced(*location, draft) for location in places))
-            )
+            places += entries.covering(draft.place)
+            is_silenced = any(selection.is_silenced(*location, draft) for location in places)
+            candidates.append(CandidateFinding(draft, not is_silenced))
     return settle(candidates, selection.options.yields_to, disagreed)
 
 
@@ -276,6 +282,12 @@ def _mark_last(result: FileResult, entry: SharedEntry | None) -> None:
     """Mark the latest finding if its written entry stands for many things, so that reports can fold it."""
     if entry is not None:
         result.findings[-1] = replace(result.findings[-1], shared_entry=entry)
+
+
+def _cover_last(result: FileResult, comments: tuple[tuple[str, Span], ...]) -> None:
+    """Let the comments on an entry with ``for_each`` apply to the latest finding."""
+    if comments:
+        result.findings[-1] = replace(result.findings[-1], entry_comments=comments)
 
 
 def _related(loaded: LoadedTopology, draft: RelatedDraft) -> Related:

@@ -58,7 +58,9 @@ class FindingFilter:
 
     def hides(self, finding: Finding) -> bool:
         """Return whether a finding is disabled, suppressed or listed in the baseline."""
-        return finding.is_hidden or self.is_silenced(finding.file, finding.span, finding)
+        if finding.is_hidden or self.is_silenced(finding.file, finding.span, finding):
+            return True
+        return any(self.silenced_by(*location, selector_of(finding)) for location in finding.entry_comments)
 
     def is_silenced(self, file: str, span: Span, draft: Draft | Finding) -> bool:
         """Return whether a comment suppresses the finding or the baseline lists it."""
@@ -109,7 +111,7 @@ def is_kept(finding: Finding, selection: FindingFilter) -> bool:
 def _comments_on(finding: Finding, selection: FindingFilter) -> list[tuple[str, Span, str]]:
     return [
         comment
-        for location in ((finding.file, finding.span), finding.stable_location)
+        for location in ((finding.file, finding.span), finding.stable_location, *finding.entry_comments)
         for selector in selectors_of(finding)
         for comment in selection.silenced_by(*location, selector)
     ]

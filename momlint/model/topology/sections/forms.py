@@ -29,7 +29,7 @@ SELECTOR_KEYS = frozenset({"name", "site", "sites", "tag", "tags", "except"})
 
 
 def read_number(value: Any) -> int | float:
-    """Parse an unquoted scalar as a number. Reject any other value, including a quoted number."""
+    """Parse a scalar as a number, with or without quotes. Reject any other value."""
     if type(value) is str:
         number = resolve_plain(value)
         if isinstance(number, int | float) and not isinstance(number, bool):
@@ -56,7 +56,7 @@ def _check_digits(text: str) -> None:
 
 def read_float(value: Any) -> float:
     """Parse a scalar as a float. Reject values that overflow, or underflow to zero."""
-    if type(value) is not str:  # a quoted number equals the unquoted one, so keep it out of the cache
+    if type(value) is not str:  # The cache cannot hold a list or a mapping.
         raise _no_number()
     return _float_of(value)
 
@@ -93,7 +93,7 @@ def read_clients(value: Any) -> int | None:
 
 
 def read_flag(value: Any) -> bool:
-    """Parse an unquoted ``true`` or ``false``."""
+    """Parse ``true`` or ``false``."""
     if type(value) is str:
         flag = resolve_plain(value)
         if isinstance(flag, bool):
