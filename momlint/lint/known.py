@@ -3,6 +3,9 @@
 A *key* is a finding's file, its rule code, and its data as JSON text or as a digest. A finding first takes the entry
 with its own key. The entries that remain may come from an earlier release, which named brokers differently, kept the
 credentials in addresses, saw one broker for all replicas and chose other examples.
+
+An entry with ``faults`` hides a finding only if it lists all its topics and routes. It also hides one that has only
+some of them, and so has another key.
 """
 
 from __future__ import annotations
@@ -11,6 +14,7 @@ import json
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
+from dataclasses import replace
 from functools import partial
 
 from momlint.compat.addresses import credentials_in
@@ -36,7 +40,8 @@ def apply_baseline(
     new = list(findings)
     for keys in (matcher.own_keys, matcher.former_keys, matcher.keys_with_other_examples):
         new = [finding for finding in new if not matcher.take(finding, keys)]
-    report.findings += matcher.without_replicas(new)
+    new = [finding for finding in new if not matcher.take_with_more_faults(finding)]
+    report.findings += map(matcher.with_new_fault, matcher.without_replicas(new))
     checked = baseline.named(report.sources.keys() - unsearched)
     report.outdated = sum(count for (file, _, _), count in matcher.left.items() if file in checked)
 
@@ -57,11 +62,31 @@ class _Matcher:
         if finding.code in NEVER:
             return False
         for key in keys(finding):
-            if self.left.get(key):
+            if self.left.get(key) and self.baseline.new_fault(key, finding) is None:
                 self.left[key] -= 1
                 self.report.known.append(finding)
                 return True
         return False
+
+    def take_with_more_faults(self, finding: Finding) -> bool:
+        """Like `take`, for an entry with all the faults of a finding. The parts of a former finding share its entry."""
+        if finding.code in NEVER or not self.baseline.faults:
+            return False
+        key = self.baseline.key_with_more_faults(finding.file, finding)
+        if key is None or key == self.baseline.key(finding.file, finding):
+            return False
+        self.left[key] = max(self.left[key] - 1, 0)
+        self.report.known.append(finding)
+        return True
+
+    def with_new_fault(self, finding: Finding) -> Finding:
+        """Say why a finding is reported although it has an entry. That entry is not outdated."""
+        for key in self.own_keys(finding) if self.baseline.faults else ():
+            if (fault := self.baseline.new_fault(key, finding)) is not None:
+                self.left[key] = max(self.left[key] - 1, 0)
+                advice = f"the baseline has this finding, but not for {fault}"
+                return replace(finding, help=f"{advice}; {finding.help}" if finding.help else advice)
+        return finding
 
     def own_keys(self, finding: Finding) -> Iterator[Key]:
         yield from self.baseline.keys(finding.file, finding)

@@ -180,6 +180,7 @@ def make_finding(
         doubts=about.doubts if isinstance(about, Problem) else (),
         fix=about.fix if isinstance(about, Problem) else None,
         undelivered=about.undelivered if isinstance(about, Draft) else (),
+        faults=about.faults if isinstance(about, Draft) else (),
         wrong_value=about.wrong_value if isinstance(about, Draft) else "",
         meaning=meaning.as_note() if severity is Severity.NOTE else meaning,
         is_hidden=is_hidden,

@@ -25,6 +25,7 @@ from typing import NamedTuple, Protocol, TypeAlias
 from momlint.analysers.bridged.choices.certainty import Certainty, graph_of, meets_fork
 from momlint.analysers.bridged.choices.guarantees import Guarantees
 from momlint.analysers.bridged.choices.ways import TrafficEnds, Ways
+from momlint.analysers.bridged.deliveries.violations import route_sets
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.end_nodes import EndNode, EndNodes
 from momlint.analysers.bridged.model.form import Arc, Relay, ids_on_path
@@ -91,6 +92,8 @@ class Risk(NamedTuple):
     step: Passed
     cause: Passed
     durability: Durability
+    #: The publishers of all the routes with this cause, by topic and subscriber. The check adds to them.
+    routes: Mapping[tuple[str, Subscriber], int]
 
 
 class Hazard(NamedTuple):
@@ -247,6 +250,7 @@ class OutageCheck:
         self.at_risk: dict[tuple[str, str], str] = {}
         self.avoided: set[Hashable] = set()
         self._counts: Counter[str] = Counter()
+        self._routes: dict[Hashable, dict[tuple[str, Subscriber], int]] = defaultdict(lambda: defaultdict(int))
         self.relay = relay
         self._connections = hazard.connections
         self._durability = hazard.durability
@@ -287,6 +291,8 @@ class OutageCheck:
                         self.avoided.add(self.connection(step))
                         continue
                     exposed[number] |= 1 << source
+                    routes = self._routes[_setting(cause, stated)]
+                    routes[requirement.label, requirement.subscribers[number]] |= 1 << source
                     if is_settled:
                         continue
                     # The loss is in doubt if another path of unknown durability may deliver the message.
@@ -299,7 +305,7 @@ class OutageCheck:
                         continue
                     topic, subscriber = self.relay.language.text(topic_class.example), requirement.subscribers[number]
                     nodes = (source, *(relay.arcs[passed.arc].head for passed in path))
-                    risk = Risk(requirement, subscriber, topic, nodes, step, cause, durability)
+                    risk = Risk(requirement, subscriber, topic, nodes, step, cause, durability, routes)
                     self.risks[_setting(cause, durability)] = risk
                     self._counts[durability.state] += 1
                     if after_notice:
@@ -544,4 +550,5 @@ def _draft(ends: EndNodes, risk: Risk) -> Draft:
         label="loses messages",
         data={"topic": topic.name, "link": link},
         wrong_value=durability.value,
+        faults=route_sets(relay, risk.routes),
     )

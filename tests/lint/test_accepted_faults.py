@@ -1,0 +1,182 @@
+"""Tests that a baseline or a comment accepts only the faults that its finding showed."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+import momlint
+from momlint.base.errors import UsageError
+from momlint.cli import main
+
+BASELINE = Path("momlint-baseline.json")
+BRIDGED = """\
+momlint: 1
+routing: {{product: mosquitto}}
+brokers: [east, west, hub, lake, pond]
+links:
+  - {{from: east, to: hub, durable: true}}
+  - {{from: west, to: hub, durable: true}}
+  - {{from: hub, to: lake, {keys}}}
+  - {{from: lake, to: pond, durable: true}}
+topics:
+"""
+ROUTED = """\
+momlint: 1
+brokers: [east, west, hub, lake, pond]
+links: [[east, hub], [west, hub], [hub, lake], [lake, pond]]
+{keys}
+topics:
+"""
+#: For each rule, a file in which all routes from `east` or `west` to `lake` or `pond` share a finding, and the keys
+#: that their entries need.
+FAULTY = {
+    "bridged MOM803": (BRIDGED.format(keys="topics: [clicks]"), ""),
+    "bridged MOM820": (BRIDGED.format(keys="durable: false"), ", durable: true"),
+    "bridged MOM502": (BRIDGED.format(keys="durable: true"), ", tolerate: {brokers: 1, among: [hub]}"),
+    "routed MOM502": (ROUTED.format(keys="failures: {tolerate: {brokers: 1, among: [hub]}}"), ""),
+    "routed MOM301": (ROUTED.format(keys="").replace("[hub, lake], ", ""), ""),
+}
+AUDIT = ("audit", "east", "lake")
+FURTHER = {
+    "topic": [AUDIT, ("payments", "east", "lake")],
+    "publisher": [("audit", "east, west", "lake")],
+    "subscriber": [("audit", "east", "lake, pond")],
+}
+
+
+@pytest.fixture(autouse=True)
+def _in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def with_entries(rule: str, entries: list[tuple[str, str, str]]) -> str:
+    text, keys = FAULTY[rule]
+    for topic, publishers, subscribers in entries:
+        text += f"  {topic}: {{publishers: [{publishers}], subscribers: [{subscribers}]{keys}}}\n"
+    return text
+
+
+def record(text: str) -> None:
+    Path("topology.yaml").write_text(text)
+    assert main(["baseline", "write", "--quiet", "topology.yaml"]) == 0
+    assert new_faults(text) == []
+
+
+def new_faults(text: str) -> list[momlint.Finding]:
+    Path("topology.yaml").write_text(text)
+    report = momlint.check(["topology.yaml"], baseline=BASELINE, ignore=["MOM2", "MOM501", "MOM805"])
+    return report.findings
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("further", FURTHER)
+@pytest.mark.parametrize("rule", FAULTY)
+def test_a_further_fault_is_reported(rule: str, further: str) -> None:
+    record(with_entries(rule, [AUDIT]))
+    assert {finding.code for finding in new_faults(with_entries(rule, FURTHER[further]))} == {rule.split()[1]}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("rule", FAULTY)
+def test_a_finding_with_fewer_faults_stays_hidden(rule: str) -> None:
+    record(with_entries(rule, [("audit", "east, west", "lake, pond"), ("payments", "east, west", "lake, pond")]))
+    assert new_faults(with_entries(rule, [("payments", "west", "pond")])) == []
+
+
+def test_one_fault_cannot_replace_another() -> None:
+    record(with_entries("bridged MOM803", [AUDIT, ("payments", "east", "lake")]))
+    (finding,) = new_faults(with_entries("bridged MOM803", [AUDIT, ("payments", "west", "lake")]))
+    assert finding.help.startswith("the baseline has this finding, but not for `payments` from `west` to `lake`; ")
+
+
+def test_an_entry_without_faults_hides_whatever_has_its_key() -> None:
+    record(with_entries("bridged MOM803", [AUDIT]))
+    document = json.loads(BASELINE.read_text())
+    (entry,) = (entry for entry in document["findings"] if entry["code"] == "MOM803")
+    assert entry["about"] == {"broker": "lake", "source": "east", "topic": "audit"}
+    assert entry.pop("faults") == [{"topic": "audit", "from": ["east"], "to": ["lake"]}]
+    BASELINE.write_text(json.dumps(document))
+    assert new_faults(with_entries("bridged MOM803", FURTHER["topic"])) == []
+
+
+def test_a_topic_that_only_a_scenario_loses_at_the_same_link_is_new() -> None:
+    text = with_entries("bridged MOM803", [AUDIT, ("payments", "west", "pond")])
+    text = text.replace("topics:\n", "  - {id: direct, from: west, to: pond}\ntopics:\n")
+    record(text)
+    assert [finding.code for finding in new_faults(text + "colours: {cut: [direct]}\n")] == ["MOM803"]
+
+
+@pytest.mark.parametrize("faults", [3, [3], [{}], [{"topic": 1}], [{"from": ["a"]}], [{"from": [1], "to": ["b"]}]])
+def test_invalid_faults_are_refused(faults: object) -> None:
+    entry = {"file": "topology.yaml", "code": "MOM803", "about": {}, "faults": faults}
+    BASELINE.write_text(json.dumps({"version": 1, "findings": [entry]}))
+    with pytest.raises(UsageError, match="entry 1 is invalid"):
+        new_faults(with_entries("bridged MOM803", [AUDIT]))
+
+
+LOOP = """\
+momlint: 1
+routing: {{product: mosquitto}}
+brokers: [a, b, c, d, spare]
+links:
+  - {{from: a, to: b}}
+  - {{from: b, to: c}}
+  - {{from: c, to: a, topics: ["debug/#"]}}{comment}
+  - {{from: c, to: d}}
+{further}
+topics:
+  prices: {{publishers: [a], subscribers: [c]}}
+{entries}
+"""
+BACK = '  - {from: d, to: b, topics: ["orders/#"]}'
+DECLARED = "  debug/1: {publishers: [a], subscribers: [c]}\n  orders/1: {publishers: [a], subscribers: [c]}"
+#: A second loop over `b → c`: the links that close it, and the rest of the file.
+SECOND_LOOPS = {
+    "both undeclared": (BACK, ""),
+    "both declared": (BACK, DECLARED),
+    "only the first declared": (BACK, DECLARED.splitlines()[0]),
+    "in a scenario": (
+        '  - {from: d, to: spare, topics: ["orders/#"], alternatives: {spare: [b]}}',
+        DECLARED + "\ncolours: {down: [spare]}",
+    ),
+}
+
+
+def looping_topics(findings: list[momlint.Finding]) -> list[str]:
+    return [str(finding.data["topic"]).split("/")[0] for finding in findings if finding.code == "MOM801"]
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("second", SECOND_LOOPS)
+def test_the_search_goes_on_after_a_suppressed_loop(second: str) -> None:
+    further, entries = SECOND_LOOPS[second]
+    text = LOOP.format(comment="  # momlint: ignore[MOM801]", further=further, entries=entries)
+    findings = momlint.check_text(text).findings
+    assert looping_topics(findings) == ["orders"]
+    assert "MOM109" not in {finding.code for finding in findings}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("second", SECOND_LOOPS)
+def test_the_search_goes_on_after_a_loop_in_the_baseline(second: str) -> None:
+    further, entries = SECOND_LOOPS[second]
+    record(LOOP.format(comment="", further="", entries=entries))
+    both = LOOP.format(comment="", further=further, entries=entries)
+    assert looping_topics(new_faults(both)) == ["orders"]
+    record(both)
+
+
+def test_a_suppressed_loop_of_undeclared_topics_still_allows_the_proof() -> None:
+    text = LOOP.format(comment="  # momlint: ignore[MOM801]", further="", entries="")
+    assert momlint.check_text(text).verdict.status == "proved"
+
+
+def test_a_further_topic_with_duplicates_is_reported() -> None:
+    text = BRIDGED.format(keys="durable: true").replace("topics:\n", "  - {from: east, to: lake}\ntopics:\n")
+    text += "  audit: {publishers: [east], subscribers: [lake]}\n"
+    record(text)
+    findings = new_faults(text + "  payments: {publishers: [east], subscribers: [lake]}\n")
+    assert [finding.code for finding in findings] == ["MOM804"]
