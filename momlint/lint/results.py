@@ -25,7 +25,6 @@ from momlint.findings import (
 from momlint.findings.census import CensusEntry
 from momlint.findings.verdict import Property, add_credits, total_coverage
 from momlint.lint.options import Options
-from momlint.model.read_names import understanding_of
 
 if TYPE_CHECKING:
     from momlint.analysers.catalogue import Rule
@@ -112,7 +111,7 @@ class FileResult:
 
 def with_understanding(result: FileResult, opened: Opened) -> FileResult:
     """Record in `result` what excerpts may show of its input. Without that, they show only known words."""
-    understanding = understanding_of(opened)
+    understanding = opened.understanding()
     result.topology_files = tuple(sorted(understanding.topology_files))
     result.read_words = tuple(sorted(understanding.words))
     return result

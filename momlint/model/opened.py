@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 
 from momlint.findings import Severity
 from momlint.findings.masking import mask_lines, mask_problem
-from momlint.model.read_names import understanding_of
+from momlint.findings.masking.text import words_in
+from momlint.model.read_names import Understanding, addresses_in, names_in_topology, passwords_in
 
 if TYPE_CHECKING:
     from momlint.findings import Problem, Span
@@ -99,6 +100,38 @@ class Opened:
         """Return the content of `description` and of its includes."""
         return [checked.model for checked in self.description.checked if checked.model] if self.description else []
 
+    def understanding(self) -> Understanding:
+        """Return what excerpts may show of the input."""
+        if not self.is_configured:
+            files = {source.file for loaded in self.topologies for source in loaded.sources}
+            return Understanding(frozenset({self.source.file, *files}))
+        words = words_in(self.read_names() - self.read_passwords())
+        return Understanding(frozenset(self.topology_files()), frozenset(words))
+
+    def topology_files(self) -> set[str]:
+        """Return the topology files of the input, with their includes."""
+        files = {self.source.file} if self.deployment is None else set()
+        for loaded in filter(None, (*self.topologies, self.description)):
+            files.update(source.file for source, _ in loaded.documents if source.file not in loaded.kinds)
+        return files
+
+    def read_names(self) -> set[str]:
+        """Return the hosts, ports, topics and names of objects that the readers have found."""
+        names: set[str] = set()
+        for loaded in filter(None, (*self.topologies, self.description)):
+            if loaded.topology is not None:
+                names.update(names_in_topology(loaded.topology))
+        for part in self.joined.values():
+            names.update(addresses_in(part.network))
+        return names
+
+    def read_passwords(self) -> set[str]:
+        """Return the passwords that the readers have found."""
+        passwords: set[str] = set()
+        for part in self.joined.values():
+            passwords.update(passwords_in(part.network))
+        return passwords
+
 
 def without_included(units: Sequence[Opened]) -> list[Opened]:
     """Remove the topology files that another input includes."""
@@ -147,7 +180,7 @@ def located_gaps(opened: Opened, problems: Iterable[Problem], *, is_for_report: 
     """
     documents = (source for loaded in opened.topologies for source in loaded.sources)
     sources = {source.file: source for source in (opened.source, *documents)}
-    understanding = cache(lambda: understanding_of(opened))
+    understanding = cache(opened.understanding)
 
     @cache
     def lines(file: str) -> Sequence[str]:

@@ -6,11 +6,10 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.findings.masking.text import WORD_PATTERN, MaskedLines, unmasked
+from momlint.findings.masking.text import MaskedLines, unmasked
 
 if TYPE_CHECKING:
     from momlint.model.network.network import Network
-    from momlint.model.opened import Opened
     from momlint.model.topology import Topology
 
 _SHEETS = (".csv", ".tsv")
@@ -33,45 +32,8 @@ class Understanding(NamedTuple):
         return MaskedLines(original, self.words)
 
 
-def understanding_of(opened: Opened) -> Understanding:
-    """Return what the readers have understood of an input."""
-    if not opened.is_configured:
-        files = {source.file for loaded in opened.topologies for source in loaded.sources}
-        return Understanding(frozenset({opened.source.file, *files}))
-    words: set[str] = set()
-    for name in names_in(opened) - passwords_in(opened):
-        words.update(re.findall(WORD_PATTERN, name))
-    return Understanding(frozenset(topology_files_of(opened)), frozenset(words))
-
-
-def topology_files_of(opened: Opened) -> set[str]:
-    """Return the topology files of an input, with their includes."""
-    files = {opened.source.file} if opened.deployment is None else set()
-    for loaded in filter(None, (*opened.topologies, opened.description)):
-        files.update(source.file for source, _ in loaded.documents if source.file not in loaded.kinds)
-    return files
-
-
-def names_in(opened: Opened) -> set[str]:
-    """Return the hosts, ports, topics and names of objects that the readers have found."""
-    names: set[str] = set()
-    for loaded in filter(None, (*opened.topologies, opened.description)):
-        if loaded.topology is not None:
-            names.update(_names_in_topology(loaded.topology))
-    for part in opened.joined.values():
-        names.update(_addresses_in(part.network))
-    return names
-
-
-def passwords_in(opened: Opened) -> set[str]:
-    """Return the passwords that the readers have found."""
-    passwords: set[str] = set()
-    for part in opened.joined.values():
-        passwords.update(_passwords_in(part.network))
-    return passwords
-
-
-def _names_in_topology(topology: Topology) -> Iterator[str]:
+def names_in_topology(topology: Topology) -> Iterator[str]:
+    """Yield the names of the brokers, topics, queues and clients."""
     for broker in topology.brokers:
         yield from filter(None, (broker.id, broker.site, broker.prefix, *broker.tags))
     for link in topology.links:
@@ -88,7 +50,7 @@ def _names_in_topology(topology: Topology) -> Iterator[str]:
         yield from (use.name for use in hop.names if use.name)
 
 
-def _addresses_in(network: Network) -> Iterator[str]:
+def addresses_in(network: Network) -> Iterator[str]:
     """Yield the hosts, ports and virtual hosts that the brokers offer, and that links and clients connect to."""
     addresses = []
     for broker in network.brokers.values():
@@ -106,7 +68,7 @@ def _addresses_in(network: Network) -> Iterator[str]:
         yield from (address.host, str(address.port or ""), address.path)
 
 
-def _passwords_in(network: Network) -> Iterator[str]:
+def passwords_in(network: Network) -> Iterator[str]:
     """Yield the passwords that links and clients send, and those that brokers keep in clear text."""
     from momlint.model.network.passwords import PlainPassword  # a topology file needs no network
 

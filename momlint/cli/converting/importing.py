@@ -13,7 +13,6 @@ from momlint.cli import exits, topologies
 from momlint.cli.console import complain, read_stdin, refuse_input, write
 from momlint.findings.masking import mask_problem
 from momlint.model.opened import real_location
-from momlint.model.read_names import understanding_of
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import classify
 from momlint.readers.inputs.opened import OpenedDeployment
@@ -123,7 +122,7 @@ def _problems(topology: OpenedTopology) -> list[Problem]:
     packaging = [
         problem for loaded in opened.topologies if loaded.index not in opened.joined for problem in loaded.problems
     ]
-    understanding = understanding_of(opened)
+    understanding = opened.understanding()
     sources = (source for loaded in opened.topologies for source in loaded.sources)
     lines = {source.file: understanding.masked(source.file, source.lines) for source in sources}
     problems = []

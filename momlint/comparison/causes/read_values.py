@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, Final
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.findings.masking import mask_lines
 from momlint.findings.masking.comparisons import unread_words
-from momlint.findings.masking.understood import words_in
-from momlint.model.read_names import Understanding, names_in, passwords_in, topology_files_of
+from momlint.findings.masking.text import words_in
+from momlint.model.read_names import Understanding
 from momlint.source.credentials import MIN_VALUE
 
 if TYPE_CHECKING:
@@ -48,9 +48,9 @@ class ReadValues:
             self._add(opened)
 
     def _add(self, opened: Opened) -> None:
-        self._topology_files |= topology_files_of(opened)
-        self._names |= names_in(opened)
-        self._passwords.update(password for password in passwords_in(opened) if len(password) >= MIN_VALUE)
+        self._topology_files |= opened.topology_files()
+        self._names |= opened.read_names()
+        self._passwords.update(password for password in opened.read_passwords() if len(password) >= MIN_VALUE)
         for part in opened.joined.values():
             for broker in part.network.brokers.values():
                 self._configurations.update(_configurations_of(broker, opened))

@@ -62,6 +62,14 @@ def mask(text: str) -> str:
     return substitute(text, find_secrets(text, prose=True), lambda _: MASK)
 
 
+def words_in(texts: Iterable[str]) -> set[str]:
+    """Return the words of some texts."""
+    words: set[str] = set()
+    for text in texts:
+        words.update(re.findall(WORD_PATTERN, text))
+    return words
+
+
 def map_strings(value: Any, change: Callable[[str], str]) -> Any:
     """Apply `change` to every string in nested mappings, lists and tuples. Mapping keys are kept."""
     if isinstance(value, str):

@@ -22,7 +22,7 @@ from typing import Final, overload
 
 from momlint.base.spelling import is_near
 from momlint.findings.masking.harmless import is_plain_setting
-from momlint.findings.masking.text import WORD_PATTERN, MaskedLines, mask_lines
+from momlint.findings.masking.text import WORD_PATTERN, MaskedLines, mask_lines, words_in
 
 WORD: Final = re.compile(WORD_PATTERN)
 #: A word of this length, such as a QoS or a flag, is too short to be a secret.
@@ -42,7 +42,7 @@ _SPACED_KEY: Final = re.compile(rf"(?:^\s*+|(?<=\s)--)(?P<name>{_NAME})[ \t]|<(?
 _FIRST_VALUE: Final = re.compile(r"""[ \t]*+\[?\\?["']?(?P<value>[^\s"'=<]++)(?![=])""")
 #: A key whose value holds variables. Their author chooses the names, so a name says nothing about its value.
 _ENVIRONMENT: Final = re.compile(r"""(?i:env|environment|vars|variables|literals|data)["']?\s*+[:=]""")
-#: Patterns whose group `name` refers to other text.
+#: Patterns whose group `name` names an element, a variable or a file.
 _REFERENCES: Final = (
     re.compile(r"\$[{(](?:env[:.])?(?P<name>[\w.:]*?\w)(?=[})\[(]|:?[-=?+]|:[^:]|,)"),
     re.compile(r"(?<![^\W_])\$(?P<name>[A-Z][A-Z\d_]*+)(?![^\W_])"),
@@ -55,6 +55,8 @@ _REFERENCES: Final = (
         r"(?<![\w./-])(?P<name>[\w./-]{1,200}\.(?:conf|config|crt|env|ini|j2|jks|json|key|p12|pem|properties|py|sh|tf"
         r"|tftpl|toml|tpl|txt|xml|ya?ml))(?![\w-])"
     ),
+    # The name of an XML element.
+    re.compile(rf"(?<![^\s>])</?(?P<name>{_NAME})(?=[\s/>])"),
     # The labels of a block in HCL, such as `resource "kafka_topic" "orders" {`.
     re.compile(r"""^\s*+[a-z_]++(?P<name>(?: ++"[\w.-]++")++) ++\{"""),
 )  # fmt: skip
@@ -75,14 +77,6 @@ def is_known(word: str) -> bool:
         return True
     numbered = _NUMBERED.fullmatch(lower)
     return numbered is not None and (len(numbered[1]) <= _SHORT or numbered[1] in _known_words())
-
-
-def words_in(texts: Iterable[str]) -> set[str]:
-    """Return the words of some texts."""
-    words: set[str] = set()
-    for text in texts:
-        words.update(WORD.findall(text))
-    return words
 
 
 def is_slip_of(word: str, offered: Iterable[str]) -> bool:
@@ -121,10 +115,9 @@ def _explained_ranges(line: str) -> Iterator[tuple[int, int]]:
         if not has_variables:
             yield from _harmless_value(line, key["name"], key.end())
     for key in _SPACED_KEY.finditer(line):
-        group = "name" if key["name"] else "element"
-        if _is_misspelt_key(key[group]):
-            yield key.span(group)
-        yield from _harmless_value(line, key[group], key.end())
+        if key["name"] and _is_misspelt_key(key["name"]):
+            yield key.span("name")
+        yield from _harmless_value(line, key["name"] or key["element"], key.end())
 
 
 def _harmless_value(line: str, key: str, offset: int) -> Iterator[tuple[int, int]]:

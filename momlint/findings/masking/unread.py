@@ -12,8 +12,8 @@ from itertools import islice
 from typing import Final
 
 from momlint.findings import Finding, Problem
-from momlint.findings.masking.text import MaskedLines
-from momlint.findings.masking.understood import WORD, is_known, is_slip_of, understood_parts, words_in
+from momlint.findings.masking.text import MaskedLines, words_in
+from momlint.findings.masking.understood import WORD, is_known, is_slip_of, understood_parts
 
 #: This many occurrences of a word are compared with the excerpts of their lines.
 _MAX_OCCURRENCES: Final = 20

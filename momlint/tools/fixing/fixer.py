@@ -141,7 +141,7 @@ class Fixer:
             rows=trials.rows,
             notes=[*trials.notes, *trials.rejections],
             changes=changes,
-            masked=_masked_lines([start, state], [*contents]),
+            masked=_masked_lines([start, state], [*contents], start.findings),
         )
 
     def _verified(self, trials: FixTrials, start: Snapshot, end: Snapshot) -> Snapshot:
@@ -168,15 +168,15 @@ def _results_of(fix: ValueFix) -> list[FixResult]:
     owners = {key_and_line(edit.finding): result for edit, result in zip(fix.edits, results, strict=True)}
     for finding in fix.gone:
         owners.get(key_and_line(finding), results[0]).gone.append(finding)
-    stated = [text for finding in fix.gone for text in texts_of(finding)]
-    masked = _masked_lines([*fix.before, *fix.after], [*fix.contents], stated)
+    masked = _masked_lines([*fix.before, *fix.after], [*fix.contents], fix.gone)
     for result in results:
         result.masked = masked
     return results
 
 
-def _masked_lines(states: Iterable[Snapshot], files: Sequence[str], stated: Sequence[str]) -> dict[str, str]:
+def _masked_lines(states: Iterable[Snapshot], files: Sequence[str], findings: Iterable[Finding]) -> dict[str, str]:
     """Map each line of the edited files to its excerpt, where those differ."""
+    stated = [text for finding in findings for text in texts_of(finding)]
     masked = {}
     for state in states:
         for file in files:

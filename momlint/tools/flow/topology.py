@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from momlint.compat.part_names import current_part_name
 from momlint.findings.masking.understood import excerpt_lines
 from momlint.model.opened import gaps, real_location
-from momlint.model.read_names import Understanding, understanding_of
+from momlint.model.read_names import Understanding
 from momlint.model.topology.spellings import SCENARIO_KEYS
 
 if TYPE_CHECKING:
@@ -85,7 +85,7 @@ class OpenedTopology:
 
     @cached_property
     def _understanding(self) -> Understanding:
-        return understanding_of(self.opened)
+        return self.opened.understanding()
 
     def has_line_of(self, other: OpenedTopology, file: str, span: Span) -> bool:
         """Return whether a line of `other` is in any source of this topology, or is blank or missing."""

@@ -46,8 +46,9 @@ def assert_masked(reader, place, damage, secret, capsys):
     write(damaged(files, place, damage, secret))
     outputs = {}
     for command in COMMANDS:
-        assert main([*command, "."]) in (0, 1, 2, 3)
+        main([*command, "."])
         outputs[command] = "".join(capsys.readouterr())
+        assert "internal error" not in outputs[command]
     assert outputs[COMMANDS[0]]
     for path in Path("..").glob("*"):
         if path.is_file():

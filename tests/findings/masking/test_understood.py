@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from momlint.findings.masking.understood import is_known, understood_parts, words_in
+from momlint.findings.masking.text import words_in
+from momlint.findings.masking.understood import is_known, understood_parts
 from momlint.report import FORMATS
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import run, write
