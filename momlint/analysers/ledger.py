@@ -153,7 +153,8 @@ def _vacuous(topic: Topic, pairs: int) -> str:
     """Return why an entry with a number of required and forbidden `pairs` cannot be checked, or an empty string."""
     if topic.incomplete:
         return "it could not be read in full"
-    if pairs or (topic.publishers and topic.wildcard_subscribers):
+    # An entry with only a rate declares the messages that fill queues.
+    if pairs or (topic.publishers and (topic.wildcard_subscribers or (topic.rate and not topic.never))):
         return ""
     if not topic.publishers:
         return "it has no publishers"

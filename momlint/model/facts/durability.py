@@ -6,9 +6,12 @@ The product readers create these records, and `momlint.analysers.bridged.storage
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
-from typing import Final, Literal, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from momlint.findings import Span
+
+if TYPE_CHECKING:
+    from momlint.model.facts.queue_limits import ConfiguredLimit
 
 
 class BacklogFailover(NamedTuple):
@@ -47,6 +50,18 @@ class Durability(NamedTuple):
     after_stop: Durability | None = None
     #: The name of the assumption under which the state is ``kept``.
     assumes: str = ""
+    #: If the backlog expires: the earliest expiry, and the durability in any shorter outage.
+    expiry: ConfiguredLimit | None = None
+    before_expiry: Durability | None = None
+
+    def expiring(self, expiry: ConfiguredLimit) -> Durability:
+        """Return a durability that is only bad because the backlog expires, with that limit."""
+        return self._replace(expiry=expiry, before_expiry=KEPT)
+
+    @property
+    def until_expiry(self) -> Durability:
+        """Return the durability for an entry with ``max_outage``, which the check then compares with `expiry`."""
+        return self if self.before_expiry is None else self.before_expiry._replace(expiry=self.expiry)
 
     @property
     def may_replay(self) -> bool:
@@ -65,6 +80,10 @@ def worst(*parts: Durability) -> Durability:
     first = min(parts, key=lambda part: _RANKS[part.state], default=KEPT)
     if all(part is first or part is KEPT for part in parts):
         return first
+    if expiries := [part.expiry for part in parts if part.expiry is not None]:
+        earliest = min(expiries, key=lambda expiry: expiry.amount or 0)
+        others = ((part.before_expiry or part)._replace(expiry=None) for part in parts)
+        first = first._replace(expiry=earliest, before_expiry=worst(*others))
     return first._replace(
         lowers_qos=any(part.lowers_qos for part in parts),
         needs_qos=any(part.needs_qos for part in parts),

@@ -130,23 +130,23 @@ class LinkKind(NamedTuple):
 
 
 LINK_KINDS: Final[Mapping[str, LinkKind]] = {
-    "route": LinkKind("nats", "a NATS route", ("durable",)),
-    "gateway": LinkKind("nats", "a NATS gateway", ("durable",)),
+    "route": LinkKind("nats", "a NATS route", ("durable", "backlog")),
+    "gateway": LinkKind("nats", "a NATS gateway", ("durable", "backlog")),
     "leaf": LinkKind(
-        "nats", "a NATS leaf connection", ("topics", "alternatives", "returns", "durable"), dialler="tail"
+        "nats", "a NATS leaf connection", ("topics", "alternatives", "returns", "durable", "backlog"), dialler="tail"
     ),
-    "identity": LinkKind("kafka", "a MirrorMaker flow", ("topics", "durable"), is_two_way=False),
+    "identity": LinkKind("kafka", "a MirrorMaker flow", ("topics", "durable", "backlog"), is_two_way=False),
     "shovel": LinkKind(
         "rabbitmq",
         "a shovel",
-        ("topics", "durable", "deduplicated", "choice", "alternatives"),
+        ("topics", "durable", "backlog", "deduplicated", "choice", "alternatives"),
         is_two_way=False,
         keeps_filters=True,
     ),
     "federation": LinkKind(
         "rabbitmq",
         "a federation link",
-        ("topics", "max_hops", "durable", "deduplicated", "alternatives"),
+        ("topics", "max_hops", "durable", "backlog", "deduplicated", "alternatives"),
         is_two_way=False,
         keeps_filters=True,
         shares_queue=True,

@@ -10,6 +10,7 @@ from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.findings import Span
 from momlint.model.facts.durability import KEPT, Durability
+from momlint.model.facts.queue_limits import QueueLimits
 
 #: A file and a span in it.
 Location: TypeAlias = tuple[str, Span]
@@ -164,6 +165,8 @@ class Store(NamedTuple):
     racks: Racks | None = None
     #: The `holders` of each partition, if the configuration assigns different ones.
     partitions: tuple[tuple[str, ...], ...] = ()
+    #: How many messages it keeps and for how long, if momlint reads that for its product.
+    limits: QueueLimits | None = None
 
 
 class AffinityRule(NamedTuple):

@@ -102,7 +102,7 @@ def _empty_delivery(
         if topology.protocol != "relay" and is_heard and key:
             help_ = f"move `{key}` to the entry of the filter, or list the subscribers here"
             return _at_key(place, key, phrase("only-wildcard-subscribers"), help_)
-        if topology.protocol == "relay" and not (is_heard or key or first.arrives_as or first.durable):
+        if topology.protocol == "relay" and not (is_heard or key or first.arrives_as or first.durable or first.rate):
             help_ = "add `subscribers`, or declare the messages under `publications`"
             return empty_requirement(place.key, name, phrase("without-subscribers"), help_)
         return None

@@ -21,6 +21,7 @@ from pydantic import (
 
 from momlint.base.phrasing import reworded
 from momlint.model.facts.forwarding import FORWARDING, ProductName, Uplinks
+from momlint.model.topology.sections.backlog_model import Duration, Rate
 from momlint.model.topology.sections.delivery_model import ClientEntry, DeliveryEntry, SiteEntry
 from momlint.model.topology.sections.failures_model import (
     FailuresEntry,
@@ -164,6 +165,16 @@ class TopicEntry(Model):
     )
     durable: Flag | None = Field(
         None, description="Bridged topologies: if true, a message that is published while a link is down arrives later."
+    )
+    max_outage: Duration | None = Field(
+        None,
+        description="Bridged topologies: the longest outage of one link that `durable` must survive, including the "
+        "time to reconnect. The units are s, min, h and d.",
+    )
+    rate: Rate | None = Field(
+        None,
+        description="Bridged topologies: the messages of each publishing broker, averaged over the busiest period as "
+        "long as `max_outage`.",
     )
     replicas: Copies | None = Field(
         None,

@@ -31,6 +31,7 @@ from momlint.source.node_names import NO_NAMES, NodeNames
 if TYPE_CHECKING:
     from momlint.model.facts.designed_stores import EntryStore
     from momlint.model.facts.distribution import LocatedDistribution
+    from momlint.model.facts.queue_limits import Backlog
     from momlint.model.topology.resolved_clients import ClientEnd
     from momlint.model.topology.resolved_messages import RequiredMessage
     from momlint.model.topology.resolved_plans import PlanRecord
@@ -148,6 +149,12 @@ class Link:
     has_latency: bool = field(default=False, compare=False)
     returns: bool | None = None
     wiring: Wiring = UNWIRED
+    #: The limits that ``backlog`` states, for both directions together or for each.
+    backlogs: tuple[Backlog, ...] = ()
+
+    def backlog_from(self, sender: str) -> Backlog | None:
+        """Return the stated limits of the direction that leaves one of the link's own ends, given by its name."""
+        return next((backlog for backlog in self.backlogs if backlog.sender in (None, sender)), None)
 
     @property
     def wire(self) -> str | None:
@@ -230,6 +237,9 @@ class Topic:
     tolerate: Tolerate | None = None
     replicas: int | None = None
     min_insync_replicas: int | None = None
+    #: These two are as written (see `momlint.model.facts.amounts`).
+    max_outage: str | None = None
+    rate: str | None = None
 
     @property
     def has_latency_budget(self) -> bool:
@@ -521,6 +531,8 @@ class Topology:
     #: Whether ``routing.metric`` is ``latency``. The `cost` of each link is then its latency.
     routes_by_latency: bool = False
     product: str | None = None
+    #: The ``version`` of each designed broker that states one. None stands for a broker of another product.
+    releases: Mapping[int, tuple[int, ...] | None] = field(default_factory=dict)
     uplinks: Uplinks = "best"
     #: What a proof assumes about the return of the links that a checked failure can move.
     assumed_returns: frozenset[str] = frozenset()

@@ -68,6 +68,10 @@ CHOSEN = (
     "links: [{from: c, to: x, choice: {group: g, %s}}, {from: c, to: y, choice: {group: g}}], "
     "brokers: {x: {}, y: {}}, topics: {u: {publishers: [c], subscribers: [y]}}"
 )
+BACKLOG = (
+    "links: [{from: a, to: c, topics: [{filter: u}], durable: true%s}], "
+    "topics: {u: {publishers: [a], subscribers: [c], durable: true, max_outage: 2h%s}}"
+)
 DEMAND = "subscriptions: [{at: c, filter: t/#}, {at: c, filter: t/+}]"
 COLOUR = "colours: {normal: [], down: [b]}"
 FINDING = "findings: [{code: %s, at: %s, message: %s, help: %s}]"
@@ -130,6 +134,11 @@ CASES = {
     "links.to": "links: [{id: p, from: a, to: <<b|c>>}]",
     "links.cost": "links: [{between: [a, c], <<cost: 9>>}]",
     "links.latency_ms": TOPIC[:-2] + ", max_latency_ms: 5}}, links: [{between: [a, c], <<latency_ms: 9>>}]",
+    "links.backlog": BACKLOG % ("<<, backlog: {max_age: 1h}>>", ""),
+    "links.backlog.max_age": BACKLOG % (", backlog: {max_age: <<1h|3h>>}", ""),
+    "links.backlog.max_messages": BACKLOG % (", backlog: {max_messages: <<1|9999>>}", ", rate: 1/s"),
+    "topics.max_outage": BACKLOG.replace("2h", "<<2h|1h>>") % (", backlog: {max_age: 1h}", ""),
+    "topics.rate": BACKLOG % (", backlog: {max_messages: 1}", "<<, rate: 1/s>>"),
     "links.durable": "topics: {u: {publishers: [a], subscribers: [c], durable: true}}, "
     "links: [{from: a, to: c, topics: [{filter: u}], durable: <<false|true>>}]",
     "links.availability": "links: [{between: [a, c], <<availability: 0.5>>}]",

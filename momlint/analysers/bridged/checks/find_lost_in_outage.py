@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.findings.verdict import Limit
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.model.requirements import Requirement
+    from momlint.model.facts.durability import LinkDurability
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
@@ -29,21 +34,57 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     from momlint.analysers.bridged.storage.missing_streams import missing_streams
     from momlint.analysers.bridged.storage.moved_backlogs import check_moved_backlogs
 
-    configured = context.loaded.link_durability()
-    relay, durable = context.outcomes.relay, context.outcomes.listed.durable
-    context.durable_routes, drafts, assumed = check_durability(
-        relay, durable, configured, context.outcomes.cross_check, context.ledger
-    )
+    relay, durable, cross_check = context.outcomes.relay, context.outcomes.listed.durable, context.outcomes.cross_check
+    overflows = None
+    if any(requirement.topic.max_outage for requirement in durable):
+        from momlint.analysers.bridged.storage.max_outage import start_overflows
+
+        overflows = start_overflows(context)
+    drafts: list[Draft] = []
+    stranded: list[Draft] = []
+    may_lose_in_failure = False
+    context.durable_routes = 0
+    for requirements, configured in _by_expiry(context, durable):
+        routes, found, assumed = check_durability(
+            relay, requirements, configured, cross_check, context.ledger, overflows and overflows.add
+        )
+        context.durable_routes += routes
+        drafts += found
+        context.assumed |= assumed
+        found, assumed = check_moved_backlogs(relay, requirements, configured, cross_check, context.ledger, overflows)
+        stranded += found
+        context.assumed |= assumed
+        if context.has_scenarios and not (drafts or stranded):
+            may_lose_in_failure |= may_need_lossy_link(relay, requirements, configured)
+    if overflows is not None:
+        from momlint.analysers.bridged.storage.max_outage import conclude_overflows
+
+        drafts += conclude_overflows(context, overflows)
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
-    context.assumed |= assumed
-    stranded, assumed = check_moved_backlogs(relay, durable, configured, context.outcomes.cross_check, context.ledger)
-    context.assumed |= assumed
     for draft in missing_streams(relay, durable):
         context.ledger.violate("MOM820", [str(draft.data["topic"])])
         drafts.append(draft)
-    if context.has_scenarios and not (drafts or stranded) and may_need_lossy_link(relay, durable, configured):
+    if may_lose_in_failure and not (drafts or stranded):
         context.not_covered.add(Limit("outage-during-failure"))
     return [*drafts, *stranded]
+
+
+def _by_expiry(
+    context: BridgedContext, durable: Sequence[Requirement]
+) -> list[tuple[Sequence[Requirement], Mapping[str, LinkDurability]]]:
+    """Group some requirements by what the configured links do for them.
+
+    A backlog that expires is lost in an outage of any length. With ``max_outage``, the expiry is a limit instead.
+    """
+    configured = context.loaded.link_durability()
+    timed = [requirement for requirement in durable if requirement.topic.max_outage]
+    if not (timed and any(stated.expiry for link in configured.values() for stated in link.filters)):
+        return [(durable, configured)]
+    until_expiry = {}
+    for name, link in configured.items():
+        until_expiry[name] = link._replace(filters=tuple(stated.until_expiry for stated in link.filters))
+    untimed = [requirement for requirement in durable if not requirement.topic.max_outage]
+    return [(timed, until_expiry), (untimed, configured)] if untimed else [(timed, until_expiry)]
 
 
 def check_standbys(context: BridgedContext) -> list[Draft]:
@@ -88,10 +129,14 @@ def check_stores_in_restarts(context: BridgedContext) -> list[Draft]:
     """Return the findings about restarts. The stores that may lose messages make the result incomplete."""
     from momlint.analysers.bridged.storage.restarts import check_restarts
 
-    configured = context.loaded.link_durability()
     relay, keys = context.outcomes.relay, set(context.restarting_keys)
     durable = [requirement for requirement in context.outcomes.listed.durable if requirement.entry in keys]
-    drafts, assumed = check_restarts(relay, durable, keys, configured, context.outcomes.cross_check, context.ledger)
-    context.assumed |= assumed
+    drafts: list[Draft] = []
+    for requirements, configured in _by_expiry(context, durable):
+        found, assumed = check_restarts(
+            relay, requirements, keys, configured, context.outcomes.cross_check, context.ledger
+        )
+        drafts += (draft for draft in found if draft not in drafts)
+        context.assumed |= assumed
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
     return drafts

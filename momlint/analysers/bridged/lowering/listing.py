@@ -266,5 +266,6 @@ def _delivery(
             max_latency_ms=sink.entry.max_latency_ms,
             normal_latency_ms=sink.entry.normal_latency_ms,
             durable=sink.entry.durable,
+            max_outage=sink.entry.max_outage,
         )
     return Requirement(topic, publishers, subscribers, (), publication=source.need, subscription=sink.need)

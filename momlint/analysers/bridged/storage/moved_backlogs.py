@@ -10,9 +10,10 @@ A standby that the link may pick in normal operation needs no move, because the 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import chain
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.choices.certainty import meets_fork
 from momlint.analysers.bridged.choices.guarantees import Guarantees
@@ -22,10 +23,12 @@ from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.model.scenarios import failover_targets_of, rewired
 from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
+from momlint.analysers.bridged.search.states import Spot
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
 from momlint.analysers.bridged.storage.backlogs import standbys_of
 from momlint.analysers.bridged.storage.durability import (
     MAX_FINDINGS,
+    OutageCheck,
     moving_backlogs,
     other_picks,
     outages_of,
@@ -36,6 +39,12 @@ from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, RelatedDraft
 from momlint.model.facts.durability import KEPT, BacklogFailover, LinkDurability
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.storage.overflows import Overflows
+
+#: Examines one class of a requirement, given the bit set of the publishers that reach each subscriber.
+_Visit: TypeAlias = Callable[[Requirement, Followed, Mapping[int, int]], None]
 
 
 class _Move(NamedTuple):
@@ -78,15 +87,18 @@ def check_moved_backlogs(
     configured: Mapping[str, LinkDurability],
     cross_check: CrossCheck,
     ledger: Ledger,
+    overflows: Overflows | None = None,
 ) -> tuple[list[Draft], set[str]]:
     """Return a finding for each link whose backlog is stranded at a standby, and the conditions that the rest assume.
 
-    Fill the `ledger`. A route that never delivers is left to MOM803. Raises `TooLarge` or `ReplayError`.
+    Fill the `ledger`, and let `overflows` check the queues behind each standby. A route that never delivers is left to
+    MOM803. Raises `TooLarge` or `ReplayError`.
     """
     moving = moving_backlogs(relay, configured)
     if not moving:
         return [], set()
-    connections = outages_of(relay, configured).connections
+    outages = outages_of(relay, configured, followed=moving)
+    connections = outages.connections
     drafts: dict[int, Draft] = {}
     assumed: set[str] = set()
     for picked in chain([relay], (rewired(relay, changed) for changed in other_picks(relay, durable))):
@@ -95,7 +107,11 @@ def check_moved_backlogs(
         for move in _moves(relay, movable_arcs, connections):
             assumed.add("standby-backlog")
             arc_index_by_end = {_fixed_end(relay.arcs[index], at_head=move.at_head): index for index in move.arcs}
-            after_move = _follow(_moved(picked, move), durable, cross_check)
+            moved, visit = _moved(picked, move), None
+            if overflows is not None:
+                down = {connections[index] for index in move.arcs}
+                visit = partial(overflows.add, OutageCheck(moved, outages, cross_check), down=down)
+            after_move = _follow(moved, durable, cross_check, visit)
             for route in _stranded(durable, normal, after_move, assumed):
                 ledger.violate("MOM820", [route.topic.name])
                 # Report the client's own link. If it has none in this move, report the move's first link.
@@ -159,7 +175,9 @@ def _moves(relay: Relay, movable_arcs: Sequence[int], connections: Sequence[Hash
             yield _Move(standby, indices, at_head)
 
 
-def _follow(relay: Relay, requirements: Sequence[Requirement], cross_check: CrossCheck) -> _Deliveries:
+def _follow(
+    relay: Relay, requirements: Sequence[Requirement], cross_check: CrossCheck, visit: _Visit | None = None
+) -> _Deliveries:
     """Follow the messages of the requirements to each subscriber's own broker and to its failover targets."""
     widened = [_widen(relay, requirement) for requirement in requirements]
     to_follow = [requirement for requirement, _ in widened]
@@ -170,6 +188,8 @@ def _follow(relay: Relay, requirements: Sequence[Requirement], cross_check: Cros
         for followed in follower.follow(requirement):
             crossed_arcs.update(step.arc for steps in followed.found.steps.values() for step in steps)
             origins = _confirmed_origins(follower.relay, followed, cross_check)
+            if visit is not None:
+                visit(requirements[requirement_index], *_at_any_broker(followed, origins, positions))
             for subscriber_index, (home, failover_targets) in enumerate(positions):
                 at_home = everywhere = followed.publishers & ~origins.get(home, 0)
                 for target in failover_targets:
@@ -178,6 +198,20 @@ def _follow(relay: Relay, requirements: Sequence[Requirement], cross_check: Cros
                 before = missed[key]
                 missed[key] = _Missed(before.at_home | at_home, before.everywhere | everywhere)
     return _Deliveries(missed, crossed_arcs)
+
+
+def _at_any_broker(
+    followed: Followed, origins: Mapping[int, int], positions: Sequence[_Positions]
+) -> tuple[Followed, dict[int, int]]:
+    """Return the results for the original subscribers, each of which may read at home or at a failover target."""
+    accepted: dict[int, list[Spot]] = defaultdict(list)
+    reaching: dict[int, int] = defaultdict(int)
+    for subscriber_index, (home, failover_targets) in enumerate(positions):
+        for position in (home, *failover_targets):
+            if position in origins:
+                accepted[subscriber_index] += followed.accepted[position]
+                reaching[subscriber_index] |= origins[position]
+    return followed._replace(accepted=accepted), reaching
 
 
 def _widen(relay: Relay, requirement: Requirement) -> tuple[Requirement, list[_Positions]]:

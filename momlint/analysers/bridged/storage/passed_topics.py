@@ -31,13 +31,13 @@ def passed_topics(
         for (broker, name), steps in topic_class.steps.items():
             is_published = name == Rewritten() and followed.publishers >> broker & 1
             if broker in stores.with_topics and (steps or broker in ends) and not is_published:
-                topics = _renamed(published, topic_class.example, name, relay.language.separator)
+                topics = renamed_topics(published, topic_class.example, name, relay.language.separator)
                 if (broker, topics) not in seen:
                     seen.add((broker, topics))
                     yield from ((broker, held) for held in stores.matching(broker, topics))
 
 
-def _renamed(published: Pattern, example: Tokens, name: Rewritten, separator: str) -> Constraint:
+def renamed_topics(published: Pattern, example: Tokens, name: Rewritten, separator: str) -> Constraint:
     """Return the names of the `published` topics after a rewrite, which removes the beginning of `example`."""
     if name.is_fixed or published.is_topic:
         return whole(exactly((*name.add, *example[name.cut :])))

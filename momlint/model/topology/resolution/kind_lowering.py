@@ -231,7 +231,7 @@ class KindLowering:
         name_of, index = lowered.network.peers.name_of, self._brokers.index
         routes = {f"{name_of(link.owner)}.{link.route.id}": link.route for link in lowered.network.all_links()}
         resolver = Links(self._context, self._brokers, LinkFacts.of(lowered))
-        durable_wires = self._durable_wires(routes.values())
+        of_wires = self._written_wires(routes.values())
         for entry in self._entries_of(lowered):
             route = routes[entry.id]
             written = self._written[link_number(route.at.span)]
@@ -239,19 +239,22 @@ class KindLowering:
             if route.durability.state == "kept":  # For any other state, the network gives the reason too.
                 entry.durable = True
             overrides = {key: getattr(own_entry, key) for key in own_entry.model_fields_set & _OVERRIDES}
+            backlogs = written.backlogs
             if is_implied(route.at) and route.wiring.wire is not None:  # It only has the place of the written link.
-                overrides["durable"] = durable_wires.get(route.wiring.wire)
+                of_wire = of_wires.get(route.wiring.wire)
+                overrides["durable"] = None if of_wire is None else of_wire.durable
+                backlogs = () if of_wire is None else of_wire.backlogs
             stated = changed(entry, kind=route.kind, **overrides)
             # At the written place, the lists of the entry would get the positions of the written lists.
             link = resolver.link_of(stated, NOWHERE, index[entry.source], index[entry.target])
-            yield route, replace(link, place=written.place)
+            yield route, replace(link, place=written.place, backlogs=backlogs)
 
-    def _durable_wires(self, routes: Iterable[Route]) -> dict[str, bool | None]:
-        """Return the ``durable`` of the wires that written links stand for. A gateway joins all servers of its ends."""
+    def _written_wires(self, routes: Iterable[Route]) -> dict[str, Link]:
+        """Return the written link that stands for each wire. A gateway joins all servers of its ends."""
         stated = {}
         for route in routes:
             if route.wiring.wire is not None and not is_implied(route.at):
-                stated[route.wiring.wire] = self._written[link_number(route.at.span)].durable
+                stated[route.wiring.wire] = self._written[link_number(route.at.span)]
         return stated
 
     def _entries_of(self, lowered: Lowered) -> Iterator[LinkEntry]:

@@ -20,6 +20,7 @@ from momlint.model.topology.bans import unwanted_publishers
 from momlint.model.topology.guards import Guard
 from momlint.model.topology.key_expressions import is_refused
 from momlint.model.topology.membership import ClusterMembership
+from momlint.model.topology.resolution.backlogs import complete_backlogs
 from momlint.model.topology.resolution.bridged import resolve_bridged
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.clients import ClientResolver
@@ -191,6 +192,7 @@ class Resolver:
             report_unchecked_requirements(context, topology)
             reject_idle_takeover(context, topology)
             report_idle_restarts(context, topology)
+            complete_backlogs(context, topology, has_files=self._completing < len(context.documents))
             complete_failover(topology, membership, self._completing)
         elif not context.is_routing_unread():
             reject_bridged_fields(context, has_routers=has_routers)

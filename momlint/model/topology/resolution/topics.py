@@ -142,6 +142,8 @@ class TopicResolver:
             never=never,
             never_hosted=always.hosted + others.hosted,
             durable=bool(entry.durable),
+            max_outage=entry.max_outage,
+            rate=entry.rate,
             allows_duplicates=entry.duplicates == "allow",
             queues=tuple(queue for queue in queues if not queue.inlet.unknown),
             clients=clients,
@@ -328,6 +330,6 @@ def _idle_key(topic: Topic, *, is_partial: bool) -> tuple[str, str] | None:
         return next(((key, "publishers") for key, is_set in on_publishers.items() if is_set), None)
     if not has_subscribers:
         on_delivery["tolerate"] = topic.tolerate is not None and not topic.forbids
-        on_delivery["publishers"] = is_partial and not topic.forbids
+        on_delivery["publishers"] = is_partial and not (topic.forbids or topic.rate)
         return next(((key, "subscribers") for key, is_set in on_delivery.items() if is_set), None)
     return None

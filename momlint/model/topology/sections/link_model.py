@@ -17,6 +17,7 @@ from pydantic import (
 
 from momlint.base.phrasing import reworded
 from momlint.model.facts.forwarding import KindName
+from momlint.model.topology.sections.backlog_model import Backlogs
 from momlint.model.topology.sections.forms import (
     LARGEST_NUMBER,
     by_direction_form,
@@ -341,6 +342,11 @@ class LinkEntry(Model):
         None,
         description="Bridged topologies: whether the link delivers the messages of an outage once it is back. Unknown "
         "if omitted.",
+    )
+    backlog: Backlogs | None = Field(
+        None,
+        description="Bridged topologies: the limits of the messages that wait for the link, for `max_outage`. Give "
+        "one mapping, or one per direction: {a->b: {max_messages: 5000}}.",
     )
     syntax: Annotated[Syntax, Takes("mqtt, amqp, nats, jms or kafka")] | None = Field(
         None, description="Bridged topologies: the filter syntax of `topics`. Defaults to `routing.syntax`."

@@ -42,11 +42,12 @@ BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
         "unguarded",
         "forgets",
         "durable",
+        "backlog",
         "syntax",
     ),
     "": ("subscriptions", "publications", "queues"),
     "routing": ("guard",),
     "tolerate": ("clusters", "restarts", "machines", "zones", "drains"),
     "brokers": ("guard", "config", "prefix", *MEMBER_KEYS),
-    "topics": ("arrives_as", "never", "never_others", "durable", "duplicates", *COPY_KEYS),
+    "topics": ("arrives_as", "never", "never_others", "durable", "max_outage", "rate", "duplicates", *COPY_KEYS),
 }

@@ -16,8 +16,9 @@ from momlint.model.topology.takeover import ROLES, target_names
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 
 if TYPE_CHECKING:
-    from momlint.model.topology.model import TopologyFile
+    from momlint.model.topology.model import LinkEntry, TopologyFile
 
+_BACKLOG_OVERRIDE = frozenset({"source", "target", "backlog", "for_each", "where", "group_by"})
 #: The ranges of shells and of Ansible inventories.
 _FOREIGN_RANGE = re.compile(r"\{(\d+)\.\.(\d+)\}|\[(\d+):(\d+)\]")
 
@@ -30,9 +31,14 @@ def has_selectors(model: TopologyFile) -> bool:
         for items in (topic.publishers, topic.subscribers, topic.never, topic.never_others):
             if any(isinstance(item, str) and "{" in item for item in items or ()):
                 return True
-    if any(link.for_each for link in model.links or ()):
+    if any(link.for_each or is_backlog_override(link) for link in model.links or ()):
         return True
     return any(map(has_selector_syntax, references(model)))
+
+
+def is_backlog_override(link: LinkEntry) -> bool:
+    """Return whether a one-way entry states nothing but its ``backlog``, so that it may belong to a two-way link."""
+    return link.backlog is not None and link.model_fields_set <= _BACKLOG_OVERRIDE
 
 
 def entries_with_tables(checked: ValidatedDocument) -> Iterator[tuple[Path, Any]]:

@@ -5,6 +5,11 @@
 
 gives ``shop-7`` one link, with a cost of 2 and 600 ms. An entry with ``id``, ``connection`` or ``topics`` is a link of
 its own. A row that names both brokers overrides a pattern too, and an entry without rows overrides that row.
+
+A one-way entry with nothing but ``backlog`` gives its limits to one direction of any two-way link, even as a pattern:
+
+    - {between: [hub, "shop-*"], durable: true, backlog: {max_messages: 20000}}
+    - {from: hub, to: "shop-*", backlog: {max_messages: 3000000}}
 """
 
 from __future__ import annotations
@@ -15,6 +20,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import phrase
 from momlint.model.topology.rows import Row
+from momlint.model.topology.short_forms.detecting import is_backlog_override
 from momlint.model.topology.short_forms.expansion import Expansion
 from momlint.model.topology.validation.validate import changed
 
@@ -23,7 +29,7 @@ if TYPE_CHECKING:
 
 _ENDS = frozenset({"between", "source", "target"})
 #: The keys that may have a value for each direction.
-_DIRECTED = frozenset({"cost", "latency_ms"})
+_DIRECTED = frozenset({"cost", "latency_ms", "backlog"})
 
 
 @dataclass(slots=True)
@@ -62,12 +68,49 @@ def apply_overrides(expansions: Sequence[Expansion]) -> None:
                 of_rows.append(link)
             else:
                 of_patterns.append(link)
-    _override(of_patterns, of_rows)
-    _override([link for link in (*of_patterns, *of_rows) if not link.is_merged], written)
+    of_backlogs = _backlog_overrides([*of_patterns, *of_rows, *written])
+    _override(_unmerged(of_patterns), _unmerged(of_rows))
+    _override(_unmerged([*of_patterns, *of_rows]), _unmerged(written))
+    for override, links in of_backlogs:
+        for link in _unmerged(links):
+            _set_backlog(link, override)
     for expansion, links in zip(expansions, documents, strict=True):
         if links:
             expansion.model.links = [link.entry for link in links if not link.is_merged]
             expansion.set_positions(("links",), [link.index for link in links if not link.is_merged], ("links",))
+
+
+def _unmerged(links: Sequence[_Link]) -> list[_Link]:
+    return [link for link in links if not link.is_merged]
+
+
+def _backlog_overrides(links: Sequence[_Link]) -> list[tuple[_Link, list[_Link]]]:
+    """Mark the one-way entries that only give two-way links a ``backlog`` as merged. Return each with those links."""
+    candidates = [link for link in links if is_backlog_override(link.entry)]
+    two_way: dict[frozenset[str], list[_Link]] = {}
+    for link in links if candidates else ():
+        if link.entry.between:
+            two_way.setdefault(frozenset(link.ends), []).append(link)
+    overrides = []
+    for link in candidates:
+        if frozenset(link.ends) in two_way:
+            link.is_merged = True
+            overrides.append((link, two_way[frozenset(link.ends)]))
+    return overrides
+
+
+def _set_backlog(link: _Link, override: _Link) -> None:
+    """Give some directions of a link the ``backlog`` of an override, and record where each direction's is written."""
+    origins, place = link.expansion.origins, link.expansion.place("links", link.index, "backlog")
+    if not isinstance(link.entry.backlog, dict):
+        for direction in link.directions:
+            origins.add(place.below(direction), place)
+    written = override.expansion.place("links", override.index, "backlog")
+    for direction in _by_direction(override, "backlog"):
+        is_by_direction = isinstance(override.entry.backlog, dict)
+        origins.add(place.below(direction), written.below(direction) if is_by_direction else written)
+    link.entry = changed(link.entry, backlog=_directed_value(link, override, "backlog"))
+    link.entry.model_fields_set.add("backlog")
 
 
 def _names_both_ends(row: Row, expansion: Expansion) -> bool:
@@ -109,6 +152,9 @@ def _apply(override: _Link, links: Sequence[_Link]) -> None:
         if not override.directions <= covered or (override.entry.kind == "leaf" and override.entry.between):
             _make_two_way(link, override)
         for key in sorted(keys):
+            if key == "backlog" and not link.directions <= _by_direction(override, key).keys():
+                _set_backlog(link, override)
+                continue
             value = _directed_value(link, override, key) if key in _DIRECTED else getattr(override.entry, key)
             setattr(link.entry, key, value)
             _locate(link, override, key)
@@ -125,9 +171,9 @@ def _make_two_way(link: _Link, override: _Link) -> None:
     _locate(link, override, "between")
 
 
-def _directed_value(link: _Link, override: _Link, key: str) -> float | dict[str, float]:
-    """Return the cost or latency of a link. A direction that the override omits keeps its value."""
-    stated: float | dict[str, float] = getattr(override.entry, key)
+def _directed_value(link: _Link, override: _Link, key: str) -> object:
+    """Return the cost, latency or backlog of a link. A direction that the override omits keeps its value."""
+    stated = getattr(override.entry, key)
     if not isinstance(stated, dict) and link.directions <= override.directions:
         return stated
     values = _by_direction(link, key) | _by_direction(override, key)
@@ -135,8 +181,8 @@ def _directed_value(link: _Link, override: _Link, key: str) -> float | dict[str,
     return {direction: value for direction, value in values.items() if direction not in elsewhere}
 
 
-def _by_direction(link: _Link, key: str) -> dict[str, float]:
-    if key not in link.entry.model_fields_set:
+def _by_direction(link: _Link, key: str) -> dict[str, object]:
+    if key not in link.entry.model_fields_set or getattr(link.entry, key) is None:
         return {}
     value = getattr(link.entry, key)
     return value if isinstance(value, dict) else dict.fromkeys(sorted(link.directions), value)

@@ -52,6 +52,7 @@ EXAMPLES: Final[dict[str, dict[str, str]]] = {
         "max_hops": "1",
         "alternatives": "{hub-a: [hub-b]}",
         "durable": "true",
+        "backlog": "{max_messages: 20000}",
     },
     "topics": {
         "publishers": "[hub]",
@@ -61,6 +62,8 @@ EXAMPLES: Final[dict[str, dict[str, str]]] = {
         "tags": "[pii]",
         "arrives_as": '"eu/sales/#"',
         "durable": "true",
+        "max_outage": "8h",
+        "rate": "30/min",
         "duplicates": "allow",
         "for_each": '"shop-{n}"',
         "max_latency_ms": "100",

@@ -66,6 +66,27 @@ _GUARANTEE = MeantKey(
     "a design has no QoS, sessions or acknowledgements, so remove it; write `durable: true` on each link that keeps "
     "the messages of an outage, and on each topic that needs them",
 )
+_BACKLOG = MeantKey(
+    "backlog",
+    "state the limits of a link as `backlog: {max_messages: 20000, max_age: 4d}`, and give each `durable` topic its "
+    "`max_outage` and `rate`",
+    if_routed="remove the field; routers keep no backlog",
+)
+_MAX_OUTAGE = MeantKey(
+    "max_outage",
+    "give each `durable` topic the longest outage of a link that it must survive, as in `max_outage: 8h`",
+    if_routed="remove the field; a routed topology requires delivery after a failure with `failures.tolerate`",
+)
+_RATE = MeantKey(
+    "rate",
+    "give each topic the messages of one publishing broker, as in `rate: 30/min`; `max_outage` needs that",
+    if_routed="remove the field; `simulation.traffic` has the rates of a routed topology",
+)
+_CAPACITY = MeantKey(
+    "",
+    "momlint does not check bandwidth, capacity or sizes in bytes, so remove it; `max_outage`, `rate` and `backlog` "
+    "check whether a queue holds the messages of an outage",
+)
 _ORDER = MeantKey("", "a design does not model the order of messages or transactions, so remove it")
 _RECOVERY_TIME = MeantKey(
     "",
@@ -224,6 +245,13 @@ _ROW_WORDS = "row csv inventory loop with_item"
 _FAILOVER_WORDS = "failover standby backup fallback failover_to standby_for standby_of dr disaster_recovery"
 _DEDUPLICATION_WORDS = "dedup dedupe deduplicate deduplication duplicate_window"
 _EXCHANGE_WORDS = "exchange routing_key binding src_exchange dest_exchange src_exchange_key dest_exchange_key"
+_BACKLOG_WORDS = (
+    "retention retention_ms retention_hour log_retention_ms log_retention_hour buffer buffer_size buffering "
+    "max_queued_message max_queued queue_size queue_length queue_limit queue_depth max_queue max_queue_size max_length "
+    "x_max_length max_msg ttl message_ttl x_message_ttl expiry expire expiration persistent_client_expiration"
+)
+_OUTAGE_WORDS = "outage downtime max_downtime offline max_offline outage_duration max_disconnect survive_outage"
+_RATE_WORDS = "message_rate msg_rate publish_rate frequency messages_per_second msgs_per_sec mps tp"
 _CLIENT_WORDS = "producer consumer publisher subscriber app application service device client"
 
 #: Section → valid key → other words for it. The empty section is the top level. Case, punctuation and a final s do
@@ -263,6 +291,9 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _EXCEPTION: "except exclude deny blacklist denylist topics_exclude deny_import deny_export",
         _STANDBY: "standby backup failover fallback",
         _DURABLE: _DURABLE_WORDS,
+        _BACKLOG: f"{_BACKLOG_WORDS} max_message max_age",
+        _MAX_OUTAGE._replace(key=""): f"{_OUTAGE_WORDS} max_outage",
+        _RATE._replace(key=""): f"{_RATE_WORDS} rate",
         _ROWS: _ROW_WORDS,
         _LINK_LABEL: _LABEL_WORDS,
         MeantKey("id"): "name",
@@ -278,6 +309,9 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         MeantKey("add"): "prefix remote_prefix add_prefix",
         MeantKey("strip"): "local_prefix strip_prefix",
         MeantKey("deny"): "exclude block",
+        # These apply inside `backlog`.
+        MeantKey("max_messages"): "message count size length limit max_length max_msg max_queued_message",
+        MeantKey("max_age"): "age time duration ttl message_ttl retention retention_ms expiry expire",
         MeantKey("filter", "write a link for each direction, with `from` and `to`"): "direction",
     },
     "brokers": {
@@ -309,6 +343,8 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         _LABEL: _LABEL_WORDS,
         _ROWS: _ROW_WORDS,
         _DURABLE: _DURABLE_WORDS,
+        _MAX_OUTAGE: _OUTAGE_WORDS,
+        _RATE: f"{_RATE_WORDS} throughput",
         _DUPLICATES: f"allow_duplicate duplicates_allowed deduplicated idempotent copies {_DEDUPLICATION_WORDS}",
         _ONLY: "only only_to only_at allow allowed restrict restrict_to private local local_only stays_within",
         _RESIDENCY: "stays_in stay_in residency data_residency",
@@ -348,12 +384,16 @@ WORDS_ANYWHERE: Final[dict[MeantKey, str]] = {
     _POLICY: "replication_policy replication_policy_class",
     _OFFSETS: "offset checkpoint consumer_group group_id queue_group",
     _GUARANTEE: "qos ack acknowledgement confirm session cleansession clean_start persistence delivery guarantee "
-    "at_least_once at_most_once store_and_forward buffer no_loss lossless",
+    "at_least_once at_most_once store_and_forward no_loss lossless",
+    _BACKLOG._replace(key=""): f"{_BACKLOG_WORDS} backlog max_message max_age",
+    _MAX_OUTAGE._replace(key=""): _OUTAGE_WORDS,
+    _RATE._replace(key=""): "rate",
+    _CAPACITY: "bandwidth capacity throughput byte message_size",
     _ORDER: "ordered ordering fifo exactly_once transaction transactional",
     _RECOVERY_TIME: "rpo rto",
     UNMODELLED: "host hostname vhost port url uri ip endpoint listener bootstrap tls ssl mtls sasl auth authentication "
-    "user username password credential token account acl permission partition retention retain retained ttl expiry "
-    "cleanup compact compression bandwidth throughput rate byte batch prefetch timeout keepalive heartbeat interval "
+    "user username password credential token account acl permission partition retain retained "
+    "cleanup compact compression batch prefetch timeout keepalive heartbeat interval "
     "reconnect retry try_private client_id storage memory disk cpu image schema dlq dlx dead_letter priority policy "
     "policies tasks_max",
 }

@@ -32,6 +32,7 @@ _MAX_ALIKE = 10
 _MAX_RELATED = 20
 #: The types of error that may have a corrected line. Those that have one are merged from the first repeat.
 _WRONG_SHAPES = ("dict_type", "list_type", "model_type", "string_type", "momlint_number", "momlint_flag")
+_TYPED_VALUES = ("momlint_number", "momlint_flag", "momlint_amount")
 _CORRECTED = "corrected"
 #: The sections whose names and keys are common words, which a design uses in another sense.
 _RARE_SECTIONS = ("pubsub", "delivery", "simulation", "changes", "name", "sites", "clients", "groups", "queues")
@@ -239,12 +240,12 @@ class Mistakes:
             limit = detail["ctx"]["le"]
             most = f"{limit:,.0f}" if limit <= LARGEST_COUNT else f"{limit:g}".replace("e+", "e")
             takes = phrase("at-most", takes=takes, most=most)
-        help_ = value_help(detail["loc"], path)
+        help_ = detail["msg"] if kind == "momlint_amount" else value_help(detail["loc"], path)
         if kind == "literal_error":
             help_ = f"write `{fields_of(hint)['near']}`" if hint else "write one of these words"
         elif is_null(node) and takes == "an id":
             help_ = "to use the word null as an id, put it in quotes"
-        elif kind in ("momlint_number", "momlint_flag") and isinstance(node, ScalarNode) and "{" in node.text:
+        elif kind in _TYPED_VALUES and isinstance(node, ScalarNode) and "{" in node.text:
             help_ = "a variable must be the whole value here, and needs a `for_each` with rows in the same entry"
         return (
             Place(self.document, place_path, "value"),

@@ -13,8 +13,8 @@ from momlint.model.topology.validation.mistakes import Path, route_of
 if TYPE_CHECKING:
     from pydantic_core import ErrorDetails
 
-#: The errors of a text in the place of a number, a boolean or a keyword.
-_NOT_TEXT = ("momlint_number", "momlint_flag", "literal_error")
+#: The errors of a text in the place of a number, a boolean, a keyword or an amount with a unit.
+_NOT_TEXT = ("momlint_number", "momlint_flag", "momlint_amount", "literal_error")
 
 
 class TypedVariable(NamedTuple):

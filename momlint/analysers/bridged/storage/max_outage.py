@@ -1,0 +1,53 @@
+"""Starts the check of ``max_outage``, and turns its results into findings and into the lines of the verdict."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable
+from functools import partial
+
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.storage.backlog_settings import backlog_settings
+from momlint.analysers.bridged.storage.durability import outages_of
+from momlint.analysers.bridged.storage.overflow_findings import OverflowFindings
+from momlint.analysers.bridged.storage.overflows import Overflows
+from momlint.analysers.bridged.storage.queues import Queues
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft, Place
+from momlint.findings.verdict import Property
+from momlint.model.topology.load import LoadedTopology
+
+
+def start_overflows(context: BridgedContext) -> Overflows:
+    """Return the object to which the check of ``durable`` passes its surviving routes."""
+    relay, loaded = context.outcomes.relay, context.loaded
+    connections = outages_of(relay, loaded.link_durability()).connections
+    queues = Queues(relay, connections, has_files=loaded.configuration is not None)
+    return Overflows(queues, partial(_written_entry, loaded))
+
+
+def _written_entry(loaded: LoadedTopology, place: Place) -> Hashable:
+    """Return what identifies the written link or the setting at a place."""
+    written = loaded.origins.written(place)
+    return place.setting or (written.document, written.path[:2])
+
+
+def conclude_overflows(context: BridgedContext, overflows: Overflows) -> list[Draft]:
+    """Fill the ledger and the settings, and return the findings."""
+    links = context.topology.links
+    for (key, state), room in overflows.at_risk.items():
+        if state == "lost":
+            context.ledger.violate("MOM820", [key])
+        else:
+            why = f"it is unknown whether the link `{links[room.arc.link].id}` holds the messages of an outage"
+            context.ledger.leave_unchecked(why, [key])
+    findings = OverflowFindings(overflows.queues, context.loaded.origins)
+    drafts = [findings.draft(overflow) for overflow in overflows.worst.values()]
+    if overflows.undecided:
+        reason = phrase("search-too-large")
+        context.ledger.leave_undecided(reason, sorted(overflows.undecided))
+        if not context.looping:  # The finding about the loop explains it.
+            context.undecided.append((phrase("max-outage-check"), reason))
+    # The solver has confirmed the paths, but not the sums.
+    context.outcomes.cross_check.graph_alone(Property.DURABILITY)
+    context.settings.update(backlog_settings(overflows))
+    return drafts

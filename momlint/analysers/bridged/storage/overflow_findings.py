@@ -1,0 +1,227 @@
+"""Words the findings about ``max_outage``: the queue, what it must hold, its largest senders and the setting."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from fractions import Fraction
+from functools import cached_property
+
+from momlint.analysers.bridged.model.form import Relay, ids_on_path
+from momlint.analysers.bridged.model.picks import with_every_end
+from momlint.analysers.bridged.storage.overflows import Overflow
+from momlint.analysers.bridged.storage.queues import Queues, Room
+from momlint.base.phrasing import counted, joined, phrase
+from momlint.findings import Draft, Place, RelatedDraft, Witness
+from momlint.model.facts.amounts import duration_text, rate_text
+from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, LimitKey
+from momlint.model.topology.covering import TopicIndex
+from momlint.model.topology.resolved import Topic
+from momlint.model.topology.short_forms.origins import Origins
+from momlint.model.topology.takeover import targets_of
+from momlint.model.topology.written_entries import topic_label
+
+#: A finding names this many of the entries that fill a queue.
+_MAX_SENDERS = 3
+
+
+@dataclass
+class Sender:
+    """What one written entry or publication adds to a queue, in messages per second. `load` is None without a rate."""
+
+    label: str
+    place: Place
+    is_publication: bool
+    load: Fraction | None
+    brokers: set[int] = field(default_factory=set)
+    topics: list[Topic] = field(default_factory=list)
+
+    def describe(self, relay: Relay) -> str:
+        """Return a clause such as "`sales/#` sends 100/s from 200 brokers"."""
+        origin = (
+            f"`{relay.names[min(self.brokers)]}`" if len(self.brokers) == 1 else counted(len(self.brokers), "broker")
+        )
+        if self.load is None:
+            return f"`{self.label}` comes from {origin} at an unknown rate"
+        return f"`{self.label}` sends {rate_text(self.load)} from {origin}"
+
+
+def senders_of(queues: Queues, room: Room, origins: Origins) -> list[Sender]:
+    """Return what fills the queue of a room: the largest load first, and the unknown ones last. Raises `TooLarge`."""
+    senders: dict[tuple[Place, bool], Sender] = {}
+    for (entry, _), publishers, load in queues.loads.shares(room.queue):
+        topic, written = entry.topic, origins.written(entry.topic.place)
+        if (written, load is None) not in senders:
+            is_publication = entry.publication is not None
+            label = topic.name if is_publication else topic_label(written, topic.name)
+            start = None if load is None else Fraction()
+            senders[written, load is None] = Sender(label, topic.place, is_publication, start)
+        sender = senders[written, load is None]
+        sender.brokers.update(publishers)
+        sender.topics.append(topic)
+        if sender.load is not None and load is not None:
+            sender.load += load
+    return sorted(senders.values(), key=lambda sender: -(sender.load or 0))
+
+
+def queue_name(relay: Relay, room: Room) -> str:
+    """Name the queue of a room by its link, and by its sender unless the link has only one."""
+    link = relay.topology.links[room.arc.link]
+    if link.one_way and link.tail == room.arc.tail:
+        return f"`{link.id}`"
+    return f"`{link.id}` at `{relay.names[room.arc.tail]}`"
+
+
+class OverflowFindings:
+    """Builds the findings of one topology."""
+
+    def __init__(self, queues: Queues, origins: Origins) -> None:
+        self._queues = queues
+        self._relay = queues.relay
+        self._origins = origins
+
+    def draft(self, overflow: Overflow) -> Draft:
+        """Return MOM820 for a certain loss, and MOM816 for a possible one."""
+        room, topic = overflow.room, overflow.requirement.topic
+        label = topic_label(self._origins.written(topic.place), overflow.requirement.label)
+        required = RelatedDraft(topic.place.below("max_outage"), "`max_outage` is required here")
+        if room.state == "unknown":
+            why, help_, related = self._doubt(room)
+            message = phrase("backlog-unknown", topic=label, outage=room.outage, why=why)
+            return Draft("MOM816", room.place, message, help_, related=(*related, required))
+
+        help_ = self._raising(room, [key for key in LIMIT_KEYS if room.is_short(key)])
+        link = self._relay.topology.links[room.arc.link].id
+        data: dict[str, str | int] = {"topic": topic.name, "link": link, "queue_at": self._relay.names[room.holder]}
+        senders: list[Sender] = []
+        if room.is_short("max_messages"):
+            senders = [sender for sender in senders_of(self._queues, room, self._origins) if sender.load]
+            del senders[_MAX_SENDERS:]
+            data["needed_messages"] = room.need
+            if unread := next((sender for sender in senders if not self._is_read_behind(room, sender)), None):
+                help_ = (
+                    f"filter `{unread.label}` out of `{link}`, since no subscriber behind it is declared; or {help_}"
+                )
+        related = [RelatedDraft(sender.place.below("rate"), sender.describe(self._relay)) for sender in senders]
+        walk = ids_on_path(self._relay, overflow.walk)
+        destination = self._relay.names[overflow.subscriber]
+        return Draft(
+            "MOM820",
+            room.place,
+            self._loss(label, room),
+            help_,
+            Witness(source=walk[0], destination=destination, topic=overflow.example, walk=walk),
+            related=related or [required],
+            label="overflows" if senders else "expires too soon",
+            data=data,
+        )
+
+    def _loss(self, topic: str, room: Room) -> str:
+        queue, most, age = queue_name(self._relay, room), room.max_messages.amount, room.max_age.amount
+        if not room.is_short("max_messages"):
+            assert age is not None
+            return phrase("backlog-expires", topic=topic, outage=room.outage, queue=queue, age=duration_text(age))
+        assert isinstance(most, int)
+        need = f"{'at least ' if room.is_unrated else ''}{room.need:,}"
+        if room.is_for_subscribers:
+            return phrase(
+                "backlog-overflows-at-subscriber",
+                topic=topic,
+                outage=room.outage,
+                need=need,
+                broker=self._relay.names[room.holder],
+                link=self._relay.topology.links[room.arc.link].id,
+                limit=f"{most:,}",
+            )
+        lasts = duration_text(most / self._queues.loads.known(room.queue))
+        return phrase(
+            "backlog-overflows", topic=topic, outage=room.outage, queue=queue, need=need, limit=f"{most:,}", lasts=lasts
+        )
+
+    def _raising(self, room: Room, keys: Sequence[LimitKey]) -> str:
+        """Return the advice to raise some limits of a room to its need."""
+        rules, broker = QUEUE_RULES.get(room.product or ""), self._relay.names[room.holder]
+        settings, values, others = [], [], []
+        for key in keys:
+            limit, setting = room.limit(key), rules.setting(key) if rules else None
+            if limit.configured is not None and setting is not None:
+                setting = limit.configured.setting or setting
+            if rules is not None and setting is not None:
+                settings.append(f"`{setting.name}{rules.separator}{setting.text(room.needed(key))}`")
+            if limit.configured is None:
+                values.append(f"{key}: {room.need if key == 'max_messages' else room.outage}")
+            if limit.stated is not None and (room.is_for_subscribers or limit.stated is not room.backlog):
+                others.append(f"`{limit.link}`")
+        advice = f"set {joined(settings)} at `{broker}`" if settings else f"raise the real limit at `{broker}`"
+        if values:
+            advice += f", and state it as `backlog: {{{', '.join(values)}}}`"
+        if others:
+            advice += f"; `{broker}` has one limit for all that it sends, and {others[0]} states the lowest"
+        return advice
+
+    def _doubt(self, room: Room) -> tuple[str, str, list[RelatedDraft]]:
+        """Return why the room of a queue is unknown, the advice, and the entries that lack a rate."""
+        queue = queue_name(self._relay, room)
+        unknown = [key for key in LIMIT_KEYS if room.limit(key).amount is None]
+        if unknown:
+            return self._unknown_limits(room, unknown)
+        if any(map(room.is_short, LIMIT_KEYS)):
+            keys = [key for key in LIMIT_KEYS if room.is_short(key)]
+            return phrase("queue-short-beside-unknown-path", queue=queue), self._raising(room, keys), []
+        unrated = [sender for sender in senders_of(self._queues, room, self._origins) if sender.load is None]
+        first = unrated[0]
+        related = [RelatedDraft(sender.place.key, sender.describe(self._relay)) for sender in unrated[:_MAX_SENDERS]]
+        if first.is_publication:
+            help_ = (
+                f"declare `{first.label}` under `topics`, with `publishers` and `rate`, or filter it out of the link"
+            )
+            return phrase("queue-carries-publication", queue=queue, other=first.label), help_, related
+        help_ = f"add `rate` to `{first.label}`, because all topics of a link share one queue"
+        return phrase("queue-carries-unrated", queue=queue, other=first.label), help_, related
+
+    def _unknown_limits(self, room: Room, keys: Sequence[LimitKey]) -> tuple[str, str, list[RelatedDraft]]:
+        need, values = f"its messages for {room.outage}", [f"max_age: {room.outage}"]
+        if "max_messages" in keys and room.need and not room.is_unrated:
+            need = f"{counted(room.need, 'message')} for {room.outage}"
+            values.insert(0, f"max_messages: {room.need}")
+        configured = next(filter(None, (room.limit(key).configured for key in keys)), None)
+        if configured is not None:
+            help_ = f"state `{configured.name}` at `{self._relay.names[room.holder]}` with a literal value"
+        elif self._queues.has_files:
+            help_ = "check the real limits yourself, or state them as `backlog` in a topology file without broker files"
+        else:
+            help_ = f"state the real limits on the link; it needs at least `backlog: {{{', '.join(values)}}}`"
+        return phrase("limits-unknown", queue=queue_name(self._relay, room), need=need), help_, []
+
+    def _is_read_behind(self, room: Room, sender: Sender) -> bool:
+        """Return False only if no subscriber behind a link can need a sender's messages, even after a failover."""
+        topology, union = self._relay.topology, self._union
+        behind, used = [room.arc.head], {room.arc.connection}
+        behind += (arc.head for arc in union.arcs if arc.link == room.arc.link and arc.tail == room.arc.tail)
+        seen = {room.arc.tail, *behind}
+        for broker in behind:
+            leaving = [union.arcs[number] for number in union.outs[broker] if union.arcs[number].connection not in used]
+            used.update(arc.connection for arc in leaving)
+            for arc in leaving:
+                if arc.head not in seen:
+                    seen.add(arc.head)
+                    behind.append(arc.head)
+        # A renamed message may match any filter.
+        renames = any(entry.strip or entry.add or entry.whole for arc in union.arcs for entry in arc.entries)
+        filters = {topic.filter for topic in sender.topics}
+        overlapping = {other for text in filters for other in self._filters.overlapping(text)}
+        readers = {interest.broker for interest in topology.subscriptions or ()}
+        for topic in topology.topics:
+            if renames or topic.filter in overlapping:
+                readers.update(topic.subscribers, (queue.broker for queue in topic.queues))
+        for reader in [*readers]:
+            readers.update(targets_of(topology.takeover, reader, "subscribers"))
+        return any(broker in readers or topology.brokers[broker].external for broker in behind)
+
+    @cached_property
+    def _union(self) -> Relay:
+        return with_every_end(self._relay, with_standbys=True)
+
+    @cached_property
+    def _filters(self) -> TopicIndex:
+        return TopicIndex({topic.filter for topic in self._relay.topology.topics}, self._relay.topology.syntax)

@@ -1,0 +1,288 @@
+"""Finds the limits of each link's queue, and decides whether it has room for an outage.
+
+A queue has room for an outage of T seconds if ``T <= max_age`` and ``ceil(T * load) <= max_messages``. A limit comes
+from the sender's files, from ``backlog``, or from the product's default, in that order.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Hashable, Iterator, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+
+from momlint.analysers.bridged.matching.patterns import Constraint, TooLarge
+from momlint.analysers.bridged.model.form import Arc, Relay
+from momlint.analysers.bridged.model.required_stores import RequiredStores
+from momlint.analysers.bridged.storage.loads import Loads, Queue
+from momlint.analysers.bridged.storage.placements import addresses_of
+from momlint.findings import Place
+from momlint.model.facts.amounts import seconds_of
+from momlint.model.facts.forwarding import LINK_KINDS
+from momlint.model.facts.queue_limits import (
+    LIMIT_KEYS,
+    QUEUE_RULES,
+    Amount,
+    Backlog,
+    ConfiguredLimit,
+    LimitKey,
+    QueueLimits,
+)
+
+if TYPE_CHECKING:
+    from fractions import Fraction
+
+
+class QueueLimit(NamedTuple):
+    """One limit of a queue. `amount` is None if it is unknown."""
+
+    amount: Amount | None
+    #: The ``backlog`` that states it, and the id of that link.
+    stated: Backlog | None = None
+    link: str = ""
+    #: Its setting, if the broker's files decide it.
+    configured: ConfiguredLimit | None = None
+    is_from_files: bool = False
+
+
+_NO_LIMIT: Final = QueueLimit(math.inf)
+_UNKNOWN: Final = QueueLimit(None)
+
+
+class Room(NamedTuple):
+    """The comparison of the backlog of `queue` in one `outage` with the limits at the broker `holder`.
+
+    That broker is the sender of `arc`. If it is the receiver, the limits are those of its subscribers' queues.
+    """
+
+    state: Literal["kept", "lost", "unknown"]
+    queue: Queue
+    arc: Arc
+    holder: int
+    outage: str
+    product: str | None
+    max_messages: QueueLimit
+    max_age: QueueLimit
+    #: The messages of the outage that have a rate, and whether others have none. Unlimited queues are not counted.
+    need: int = 0
+    is_unrated: bool = False
+    #: The ``backlog`` of the link for this direction.
+    backlog: Backlog | None = None
+    max_bytes: ConfiguredLimit | None = None
+
+    @property
+    def is_for_subscribers(self) -> bool:
+        """Return whether the limits are those of the subscribers at the receiver."""
+        return self.holder != self.arc.tail
+
+    def limit(self, key: LimitKey) -> QueueLimit:
+        """Return one of the two limits."""
+        return self.max_messages if key == "max_messages" else self.max_age
+
+    def needed(self, key: LimitKey) -> int | Fraction:
+        """Return the lowest value of a limit that holds the known backlog."""
+        return self.need if key == "max_messages" else seconds_of(self.outage)
+
+    def is_short(self, key: LimitKey) -> bool:
+        """Return whether a limit is certainly too low."""
+        amount = self.limit(key).amount
+        return amount is not None and amount < self.needed(key)
+
+    @property
+    def place(self) -> Place:
+        """Return the setting or the written link to change."""
+        limits = [self.limit(key) for key in LIMIT_KEYS if self.is_short(key)]
+        limits += (limit for limit in map(self.limit, LIMIT_KEYS) if limit.amount != math.inf)
+        limit = limits[0] if limits else _NO_LIMIT
+        if limit.configured is not None:
+            return self.arc.place.at_setting(limit.configured.location)
+        backlog = limit.stated if self.is_for_subscribers else self.backlog
+        return self.arc.place if backlog is None else backlog.place
+
+
+class Queues:
+    """The queues of one topology. `connections` has the connection of each arc."""
+
+    def __init__(self, relay: Relay, connections: Sequence[Hashable], *, has_files: bool) -> None:
+        self.relay = relay
+        self._connections = connections
+        self.has_files = has_files
+        self._loads: Loads | TooLarge | None = None
+        self.stores = RequiredStores(relay)
+
+    @property
+    def loads(self) -> Loads:
+        """Return the loads, which are added up on first use. Raises `TooLarge`."""
+        if self._loads is None:
+            try:
+                self._loads = Loads(self.relay, self._connections)
+            except TooLarge as error:
+                self._loads = error
+        if isinstance(self._loads, TooLarge):
+            raise self._loads
+        return self._loads
+
+    def has_queue(self, arc: Arc) -> bool:
+        """Return whether an arc leads to another broker, and is not a step inside one or the link of a client."""
+        return not arc.is_client and self.relay.owners[arc.tail] != self.relay.owners[arc.head]
+
+    def depends_on_topics(self, broker: int) -> bool:
+        """Return whether the files of a broker give each topic its own limits."""
+        return self.has_files and broker in self.stores.with_topics
+
+    def of_link(
+        self, number: int, arc: Arc, outage: str, *, expiry: ConfiguredLimit | None, stores: Sequence[QueueLimits] = ()
+    ) -> Room:
+        """Return the room of the arc with some `number`, at the addresses of `arc`. Raises `TooLarge`.
+
+        `expiry` is that of its session. `stores` has the limits of the route's topics at the sender, if they have any.
+        """
+        link = self.relay.topology.links[arc.link]
+        product = self.relay.topology.product if link.kind is None else LINK_KINDS[link.kind].product
+        backlog = link.backlog_from(self.relay.names[self.relay.arcs[number].tail])
+        if arc.tail in self._of_brokers:
+            stores = [self._of_brokers[arc.tail]]
+        if stores:
+            product = stores[0].product
+        limits = {}
+        for key in LIMIT_KEYS:
+            stated = self._stated_at(arc.tail, key) if _is_per_broker(product) else _stated(backlog, link.id, key)
+            configured = [getattr(store, key) for store in stores]
+            if key == "max_age" and expiry is not None:
+                configured.append(expiry)
+            if stores:
+                limits[key] = _lowest([*map(_configured, configured), stated or _NO_LIMIT])
+                if limits[key].configured and limits[key].configured.is_lower_bound:
+                    limits[key] = _unknown_if_short(limits[key], seconds_of(outage))
+            elif stated is not None:
+                limits[key] = stated
+            else:
+                limits[key] = self._default(arc.tail, product, key, is_other_stated=backlog is not None)
+        room = Room(
+            "kept",
+            queue=(self._connections[number], arc.tail),
+            arc=arc,
+            holder=arc.tail,
+            outage=outage,
+            product=product,
+            max_messages=limits["max_messages"],
+            max_age=limits["max_age"],
+            backlog=backlog,
+            max_bytes=next((store.max_bytes for store in stores if store.max_bytes), None),
+        )
+        return self._compared(room if room.max_messages.amount == math.inf else self.counted(room))
+
+    def of_subscribers(self, link: Room) -> Room | None:
+        """Return the room at the receiver of a link, or None if its subscribers' queues have limits of their own.
+
+        A limit that neither the files nor the links state is the need, which then becomes a setting.
+        """
+        broker = link.arc.head
+        configured = self._of_brokers.get(broker)
+        if configured is not None:
+            product, limit = configured.product, _configured(configured.max_messages)
+        elif _is_per_broker(self.relay.topology.product) and self._has_defaults(broker):
+            product, limit = self.relay.topology.product or "", self._stated_at(broker, "max_messages") or _NO_LIMIT
+        else:
+            return None
+        room = self.counted(link)._replace(holder=broker, product=product, max_messages=limit, max_age=_NO_LIMIT)
+        return self._compared(room._replace(max_bytes=configured.max_bytes if configured else None))
+
+    def counted(self, room: Room) -> Room:
+        """Return a room with the messages of its outage. Raises `TooLarge` if a cycle feeds its queue."""
+        if self.loads.is_endless(room.queue):
+            raise TooLarge
+        need = math.ceil(seconds_of(room.outage) * self.loads.known(room.queue))
+        return room._replace(need=need, is_unrated=self.loads.is_unrated(room.queue))
+
+    def default_of(self, broker: int, product: str | None, key: LimitKey) -> Amount | None:
+        """Return the default of a limit at a broker, or None if it is unknown."""
+        rules = QUEUE_RULES.get(product or "")
+        if rules is None:
+            return None
+        setting = rules.setting(key)
+        if setting is None:
+            return math.inf
+        if not self._has_defaults(broker):
+            return None
+        if key == "max_messages":
+            return rules.default_messages(self.relay.topology.releases.get(broker) or ())
+        return setting.default
+
+    def _has_defaults(self, broker: int) -> bool:
+        """Return whether the file designs a broker, as an instance of its ``product``."""
+        topology = self.relay.topology
+        is_other_product = topology.releases.get(broker, ()) is None
+        return not (self.has_files or topology.brokers[broker].external or is_other_product)
+
+    def _default(self, broker: int, product: str | None, key: LimitKey, *, is_other_stated: bool) -> QueueLimit:
+        default = self.default_of(broker, product, key)
+        if default is not None:
+            return QueueLimit(default)
+        return _NO_LIMIT if is_other_stated else _UNKNOWN
+
+    @staticmethod
+    def _compared(room: Room) -> Room:
+        if any(map(room.is_short, LIMIT_KEYS)):
+            return room._replace(state="lost")
+        may_fill = room.is_unrated and room.max_messages.amount != math.inf
+        is_unknown = may_fill or None in (room.max_messages.amount, room.max_age.amount)
+        return room._replace(state="unknown" if is_unknown else "kept")
+
+    def _stated_at(self, broker: int, key: LimitKey) -> QueueLimit | None:
+        return self._lowest_stated.get((broker, key))
+
+    @cached_property
+    def _lowest_stated(self) -> dict[tuple[int, LimitKey], QueueLimit]:
+        """Return the lowest value of each limit among the links that a broker may send on."""
+        lowest: dict[tuple[int, LimitKey], QueueLimit] = {}
+        for sender, key, limit in self._stated_limits():
+            lowest[sender, key] = _lowest([lowest.get((sender, key), limit), limit])
+        return lowest
+
+    def _stated_limits(self) -> Iterator[tuple[int, LimitKey, QueueLimit]]:
+        relay = self.relay
+        for arc in relay.arcs:
+            link = relay.topology.links[arc.link]
+            backlog = link.backlog_from(relay.names[arc.tail])
+            for key in LIMIT_KEYS if backlog is not None else ():
+                if (limit := _stated(backlog, link.id, key)) is not None:
+                    yield from ((sender, key, limit) for sender in addresses_of(relay, arc, arc.tail))
+
+    @cached_property
+    def _of_brokers(self) -> dict[int, QueueLimits]:
+        """Return the limits that a broker's files give all its queues."""
+        limits = {}
+        for cluster in self.relay.topology.clusters:
+            store = cluster.subscriber_store
+            if store is not None and store.limits is not None:
+                brokers = (self.relay.numbers[node] for node in cluster.nodes if node in self.relay.numbers)
+                limits.update(dict.fromkeys(brokers, store.limits))
+        return limits
+
+    def of_topics(self, broker: int, topics: Constraint) -> list[QueueLimits]:
+        """Return the limits of some topics at a broker that `depends_on_topics`. Raises `TooLarge`."""
+        limits = [held.store.limits for held in self.stores.matching(broker, topics)]
+        return [] if None in limits else [*filter(None, limits)]
+
+
+def _is_per_broker(product: str | None) -> bool:
+    return product in QUEUE_RULES and QUEUE_RULES[product].scope == "broker"
+
+
+def _stated(backlog: Backlog | None, link: str, key: LimitKey) -> QueueLimit | None:
+    amount = None if backlog is None else backlog.amount(key)
+    return None if amount is None else QueueLimit(amount, backlog, link)
+
+
+def _configured(limit: ConfiguredLimit | None) -> QueueLimit:
+    return QueueLimit(math.inf if limit is None else limit.amount, configured=limit, is_from_files=True)
+
+
+def _unknown_if_short(limit: QueueLimit, needed: Amount) -> QueueLimit:
+    return limit if limit.amount is not None and limit.amount >= needed else limit._replace(amount=None)
+
+
+def _lowest(limits: Sequence[QueueLimit]) -> QueueLimit:
+    """Return the first of the lowest limits. An unknown one may be the lowest."""
+    return min(limits, key=lambda limit: limit.amount or 0)
