@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Sequence, Set
 from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
@@ -130,9 +130,13 @@ class EditChecks:
 
 
 class Replay:
-    """Checks edits in the failures of some samples only, and in a miniature of a large estate."""
+    """Checks edits in the failures of some samples only, and in a miniature of a large estate.
 
-    def __init__(self, checks: EditChecks, before: Outcome, symptoms: Symptoms) -> None:
+    No edit needs to remove the faults of the `accepted` rules, all of whose findings the user has hidden.
+    """
+
+    def __init__(self, checks: EditChecks, before: Outcome, symptoms: Symptoms, accepted: Set[str]) -> None:
+        self._accepted = accepted
         self._checks = checks
         self._whole_before = before
         self._codes = {finding.code for finding in before.faults}
@@ -176,14 +180,17 @@ class Replay:
         if narrowed is opened and not self._shortening:
             after = self._checks.check(opened)
             self._checks.remember(edits, after)
-            return len(after.faults) if after is not None and after.improves_on(self._whole_before) else None
+            return self._count(after) if after is not None and after.improves_on(self._whole_before) else None
         after = self._replayed(narrowed)
         if after is None:
             return None
         if after.is_decided and not after.faults:
             return 0
         before = self._baseline()
-        return len(after.faults) if before is not None and after.improves_on(before) else None
+        return self._count(after) if before is not None and after.improves_on(before) else None
+
+    def _count(self, outcome: Outcome) -> int:
+        return sum(fault.code not in self._accepted for fault in outcome.faults)
 
     def learn(self, outcome: Outcome) -> None:
         """Also replay a failure in which an edit has left or caused a fault, although it has passed its replay."""

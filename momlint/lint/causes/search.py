@@ -46,7 +46,9 @@ def find_root_causes(result: FileResult, opened: Opened, options: Options, servi
     }
     estate = Estate(opened)
     extents = Extents(estate.topology, unexplained.values())
-    search = _Search(estate, opened, options, result)
+    accepted = {finding.code for finding in result.findings if selection.hides(finding)}
+    accepted -= {finding.code for finding in unexplained.values()}
+    search = _Search(estate, opened, options, result, accepted)
     for _ in range(_MAX_CAUSES):
         findings = list(unexplained.values())
         repairs = search.repairs(findings)
@@ -68,7 +70,10 @@ def find_root_causes(result: FileResult, opened: Opened, options: Options, servi
 class _Search:
     """Searches one topology. All its causes share the budget of the trials."""
 
-    def __init__(self, estate: Estate, opened: Opened, options: Options, result: FileResult) -> None:
+    def __init__(
+        self, estate: Estate, opened: Opened, options: Options, result: FileResult, accepted: set[str]
+    ) -> None:
+        self._accepted = accepted
         self._estate = estate
         self._checks = EditChecks(estate, opened, options, result)
         #: The repairs that the latest findings carry themselves.
@@ -90,7 +95,7 @@ class _Search:
         if not is_searched or self._checks.is_exhausted or (before := self._checks.before) is None:
             return []
         self.removal = Removal(self._estate.topology, findings, self._checks, before)
-        replay = Replay(self._checks, before, symptoms)
+        replay = Replay(self._checks, before, symptoms, self._accepted)
         relaxations = relaxations_for(symptoms, findings)
         likely = [relaxation for relaxation in relaxations if relaxation.tier is not Tier.GUESS]
         partial: list[tuple[int, Relaxation]] = []

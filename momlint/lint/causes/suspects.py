@@ -17,8 +17,10 @@ from momlint.base.phrasing import listed
 from momlint.base.spelling import WORD
 from momlint.findings import Finding, Related, plainest_first
 from momlint.findings.root_causes import CutExtent, RootCause
+from momlint.lint.causes.relaxations.placement import is_about_members
 from momlint.lint.causes.symptoms import FAULTS, Fault
 from momlint.model.topology.written_nodes import value_place
+from momlint.source.nodes import MappingNode
 
 if TYPE_CHECKING:
     from momlint.lint.causes.extent import Extents
@@ -65,11 +67,30 @@ def add_suspects(estate: Estate, findings: Mapping[int, Finding], extents: Exten
         cause = _missing_link(estate, members, stranded, extents.of(members))
         indices += [index for index, finding in findings.items() if _is_starved(finding, members)]
         explained |= {index: replace(findings[index], root_cause=cause) for index in indices}
+    explained |= _by_members_entry(estate, findings)
     slow: dict[Related, RootCause] = {}
     for index, finding in findings.items():
         if index not in explained and (suspect := _slowest_link(estate, finding)):
             cause = RootCause(None, suspects=(suspect,))
             explained[index] = replace(finding, root_cause=slow.setdefault(replace(suspect, message=""), cause))
+    return explained
+
+
+def _by_members_entry(estate: Estate, findings: Mapping[int, Finding]) -> dict[int, Finding]:
+    """Join the stores that stop at the clusters of one ``for_each``, if one of them needs other members."""
+    stopped = {index: finding for index, finding in findings.items() if finding.code == "MOM504"}
+    explained: dict[int, Finding] = {}
+    for entry in estate.brokers if len(stopped) > 1 else ():
+        for_each = entry.node.get("for_each") if isinstance(entry.node, MappingNode) else None
+        clusters = {estate.names[broker] for broker in entry.members}
+        own = {index: finding for index, finding in stopped.items() if finding.data.get("cluster") in clusters}
+        if for_each is None or len(own) < 2 or not any(is_about_members(estate, each) for each in own.values()):
+            continue
+        lead, *others = plainest_first(own.values())
+        stores = {finding.help: finding.data["store"] for finding in others if finding.help != lead.help}
+        advice = "; ".join([lead.help, *(f"for `{store}`, {help_}" for help_, store in stores.items())])
+        cause = RootCause(Related(entry.file, for_each.key.span, "declares the members"), advice)
+        explained |= {index: replace(finding, root_cause=cause) for index, finding in own.items()}
     return explained
 
 
@@ -154,6 +175,11 @@ def link_advice(estate: Estate, findings: Sequence[Finding], stranded: Sequence[
     if extent is not None and not set(stranded).issuperset(extent.brokers):
         subject = "the cut-off brokers need"
     advice = f"{subject} a further link to the rest of the network{last_resort(estate, findings, extent)}"
+    if (forbidding := _forbidding_source(estate, findings)) is not None:
+        return (
+            f"narrow the filter of the entry `{forbidding}`, because the entries that it overlaps also require the "
+            f"messages of its publishers; if those must arrive, {advice}"
+        )
     if not _are_outages_of_durable_links(estate, findings):
         return advice
     affected = {name for finding in findings if finding.affected for name in finding.affected.topics}
@@ -166,6 +192,17 @@ def link_advice(estate: Estate, findings: Sequence[Finding], stranded: Sequence[
         f"{advice}; if the messages may wait for the link, give their entries `durable: true`, and remove the failure "
         "of links from `tolerate`"
     )
+
+
+def _forbidding_source(estate: Estate, findings: Sequence[Finding]) -> str | None:
+    """Return the key of an entry with only ``never``, if all the lost routes start at publishers that it has shared."""
+    sharing = estate.topology.sharing
+    keys = {key for finding in findings if finding.affected for key in finding.affected.topics}
+    sources = {sharing[key].source if key in sharing else None for key in keys}
+    if len(sources) != 1:
+        return None
+    entries = (topic for topic in estate.topology.topics if topic.name in sources)
+    return next((topic.name for topic in entries if topic.forbids and not topic.subscribers), None)
 
 
 def _are_outages_of_durable_links(estate: Estate, findings: Sequence[Finding]) -> bool:
