@@ -39,8 +39,13 @@ from momlint.model.topology.syntaxes import Syntax
 BrokerIds = Annotated[list[Id], Takes("a list of broker ids")]
 Texts = Annotated[list[Text], Takes("a list of strings")]
 # A row may fill an item, so `short_forms.members` checks the words.
-_ROLE_SCHEMA = {"anyOf": [{"enum": ["broker", "controller"]}, {"type": "string", "pattern": "[{,]"}]}
-Roles = Annotated[list[Annotated[Text, WithJsonSchema(_ROLE_SCHEMA)]], Takes("a list with broker, controller or both")]
+_ROLE_SCHEMA = {"anyOf": [{"enum": ["broker", "controller"]}, {"type": "string", "pattern": "[{,A-Z]"}]}
+Roles = Annotated[
+    list[Text],
+    BeforeValidator(lambda value: [value] if isinstance(value, str) else value),
+    WithJsonSchema({"anyOf": [{"type": "array", "items": _ROLE_SCHEMA}, *_ROLE_SCHEMA["anyOf"]]}),
+    Takes("broker, controller or a list of both"),
+]
 TopicNames = Annotated[list[Id], Takes("a list of topic names")]
 
 Cost = Annotated[
