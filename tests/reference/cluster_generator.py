@@ -71,6 +71,8 @@ def _sound(product, number):
             first_entry["durable"] = True
         elif subject == "overlap" and product == "kafka":
             _add_entries_with_numbers(design, draw)
+        if product == "nats":
+            _add_stream_keys(design, draw)
         design["failures"] = _failures(design, draw)
         _provide_for_lost_clients(design, draw)
         if subject == "standby" and first_entry["subscribers"][0] not in design["failures"].get("takeover", ()):
@@ -159,7 +161,7 @@ def _nats_links(design, draw):
             links.append({"id": f"leaf-{name}", "between": [name, draw.choice(joined)], "kind": "leaf"})
             joined.append(name)
     for link in links:
-        if link["kind"] == "leaf" and draw.random() < 0.5:
+        if draw.random() < (0.5 if link["kind"] == "leaf" else 0.25):
             link["durable"] = True  # A JetStream source carries the topics.
     return links
 
@@ -198,6 +200,28 @@ def _add_entries_with_numbers(design, draw):
         if is_mirrored and link["from"] in topics["order?"]["publishers"] and draw.random() < 0.6:
             entry = {"subscribers": [link["to"]], "duplicates": "allow", "tolerate": "none"}
             topics[f"{link['from']}.{first}"] = entry | _numbers(design, draw)
+
+
+def _add_stream_keys(design, draw):
+    """Place some JetStream origins, and let overlapping entries share one: inside it, across it, or as its readers."""
+    topics = design["topics"]
+    narrow, wide, _ = TOPICS["nats"]
+    if narrow in topics and wide in topics:
+        form = draw.choice(("inside", "inside", "equal", "reader", "crossing", "any"))
+        if form != "any":
+            topics[narrow].pop("replicas", None)
+        if form in ("equal", "crossing") and "replicas" in topics[wide]:
+            topics[narrow]["replicas"] = topics[wide]["replicas"]
+        if form == "reader":
+            reader = topics[draw.choice((narrow, wide))]
+            other = topics[wide if reader is topics[narrow] else narrow]
+            other["replicas"] = other.get("replicas", 3)
+            del reader["publishers"]
+        elif form == "crossing":
+            topics["shop.*.eu"], topics["shop.paid.*"] = topics.pop(wide), topics.pop(narrow)
+    for entry in topics.values():
+        if "replicas" in entry and "publishers" in entry and draw.random() < 0.3:
+            entry["placement"] = draw.choice(_cluster_names(design))
 
 
 def _numbers(design, draw):
@@ -261,6 +285,15 @@ def _change_numbers(design, draw):
     entry.pop("replicas", None)
     entry.pop("min_insync_replicas", None)
     entry |= _numbers(design, draw)
+    if "replicas" not in entry:
+        entry.pop("placement", None)
+
+
+def _change_placement(design, draw):
+    entry = draw.choice([*design["topics"].values()])
+    may_be_placed = design["routing"]["product"] == "nats" and {"publishers", "replicas"} <= entry.keys()
+    if may_be_placed and entry.pop("placement", None) is None:
+        entry["placement"] = draw.choice(_cluster_names(design))
 
 
 def _move_member(design, draw):
@@ -322,6 +355,7 @@ def _require_earlier_messages(design, draw):
 
 EDITS = (
     _change_numbers,
+    _change_placement,
     _move_member,
     _add_member,
     _remove_racks,

@@ -38,7 +38,7 @@ def _gateways(brokers, links):
     gateways = []
     for first, second in combinations(brokers, 2):
         if second in supercluster_of(first, links):
-            discovered = {"id": f"{first}--{second}", "between": [first, second]}
+            discovered = {"id": f"{first}--{second}", "between": [first, second], "kind": "gateway"}
             link = written.get(frozenset((first, second)), discovered)
             gateways.append(link | {"counter": "gateway", "max_hops": 1})
     return gateways

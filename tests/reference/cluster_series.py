@@ -1,6 +1,6 @@
 """Compares ``check`` with the reference on random designs with clusters. Each seed gives one for each product.
 
-python -m tests.reference.cluster_series FIRST COUNT [--shrink]
+python -m tests.reference.cluster_series FIRST COUNT [--product NAME] [--shrink]
 """
 
 import argparse
@@ -20,6 +20,8 @@ from tests.reference.shrinking import shrunk
 CLUSTER_KINDS = KINDS | {
     ("MOM504", "error"): {"store"},
     ("MOM820", "error"): {"empty-standby", "not-durable"},
+    ("MOM206", "error"): {"impossible-stream"},
+    ("MOM816", "warning"): {"undecided"},
 }
 #: Warnings about a part of the file that has no effect. The reference does not define them.
 ADVICE = {("MOM205", "warning"), ("MOM503", "warning"), ("MOM805", "warning")}
@@ -51,6 +53,10 @@ def disagreements(design, report):
         return [] if solved == proof.questions else ["z3 did not confirm the proof"]
     lines = [f"failure: {failure}" for failure in report.failures]
     findings = {(finding.code, finding.severity.value) for finding in report.findings if finding.severity != "note"}
+    for finding, kinds in CLUSTER_KINDS.items():
+        # Neither side defines the other results of a design whose streams are impossible or undecided.
+        if kinds & expected & {"impossible-stream", "undecided"}:
+            return lines if finding in findings else [*lines, f"missed {min(kinds)}"]
     reported = set()
     for code, severity in sorted(findings - ADVICE):
         kinds = CLUSTER_KINDS.get((code, severity), set())
@@ -118,13 +124,14 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("first", type=int, help="the first seed")
     parser.add_argument("count", type=int, help="the number of seeds")
+    parser.add_argument("--product", action="append", choices=PRODUCTS, help="check only this product")
     parser.add_argument("--shrink", action="store_true", help="print a shrunk file for each class of disagreement")
     arguments = parser.parse_args()
     gc.set_threshold(100_000)  # The collector would spend a tenth of the time on the caches.
     classes = Counter()
     verdicts = Counter()
     kinds = Counter()
-    for seed, name in product(range(arguments.first, arguments.first + arguments.count), PRODUCTS):
+    for seed, name in product(range(arguments.first, arguments.first + arguments.count), arguments.product or PRODUCTS):
         design = generate(name, seed)
         report = check(design, reduced=is_reduced(seed))
         verdicts[report.verdict.status.value] += 1

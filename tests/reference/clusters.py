@@ -10,6 +10,8 @@ adds these kinds of fault:
 | empty-standby | The subscribers of a durable entry move to a broker that has no earlier messages for them |
 | not-durable | A durable entry has no stream at a NATS cluster, or needs a NATS link without a backlog |
 | outage-during-failure | It needs such a link after a failure. A proof must name that as not covered |
+| impossible-stream | The entries of one JetStream origin disagree, or the servers refuse its subject |
+| undecided | The file does not decide which stream stores a message, or a link must deny a subject of core NATS |
 """
 
 from collections import defaultdict
@@ -19,6 +21,7 @@ from typing import NamedTuple
 from tests.reference.bridged import ROLES, SHORT_FORMS, Fault, Reference, Scenario, as_list
 from tests.reference.cluster_networks import folded
 from tests.reference.cluster_stores import clusters_of
+from tests.reference.jetstream import JetStream, contains
 
 NUMBERS = "replicas", "min_insync_replicas"
 
@@ -45,6 +48,7 @@ class ClusterReference(Reference):
         self.clusters = clusters_of(design)
         self._scenarios = {}
         super().__init__(folded(design))
+        self.jetstream = JetStream(self.document, self.clusters) if self.product == "nats" else None
 
     # What may fail
 
@@ -126,6 +130,9 @@ class ClusterReference(Reference):
         return super()._shares(entry, subscriber)
 
     def faults(self):
+        if self.jetstream and self.jetstream.has_conflict():
+            yield Fault("impossible-stream")
+            return
         for key in self.entries:
             routes = [route for route in self.requirements if route.subscriber.key == key]
             for outage, route in product(self.outages_of(key), routes):
@@ -149,13 +156,18 @@ class ClusterReference(Reference):
                 yield "stranded", client.home
         if all(ends) and self._is_cut_by_colour(route, outage, scenario, ends):
             yield "cut", route.subscriber.home
+        if self.jetstream:
+            yield from self._stream_violations(route, outage, scenario, ends)
+            if self.entry_of(route.subscriber).get("durable"):
+                yield from self._stream_durability_violations(route, scenario, ends)
+            return
         blocked = self._unwritable(route, scenario, outage.down) - scenario.failed
         if blocked.intersection(ends):
             yield "store", min(blocked.intersection(ends))
         elif blocked and all(ends) and self._depends_on(route, scenario, blocked):
             yield "store", min(blocked)
         if self.entry_of(route.subscriber).get("durable"):
-            yield from self._durability_violations(route, scenario, ends)
+            yield from self._durability_violations(route, ends)
 
     def _is_cut_by_colour(self, route, outage, scenario, ends):
         """Return whether a colour cuts a route. `bridged` sees no members, and may take it for a tolerated failure."""
@@ -214,18 +226,69 @@ class ClusterReference(Reference):
         """Return whether a route delivers, but only through some of these clusters or links."""
         return scenario.delivers(route) and not self._scenario(scenario.failed | elements).delivers(route)
 
-    def _durability_violations(self, route, scenario, ends):
+    def _stream_violations(self, route, outage, scenario, ends):
+        """Yield the faults of a route's streams. Those of normal operation must outlast the loss of any member."""
+        jetstream = self.jetstream
+        homes = route.publisher.home, route.subscriber.home
+        subject = jetstream.stream_of(route)
+        if subject is None:
+            stored = (subject for subject in jetstream.subjects if contains(subject, route.topic))
+            is_denied = any(jetstream.crosses_denied_link(*homes, subject) for subject in stored)
+            if is_denied or "replicas" in self.entry_of(route.subscriber):
+                yield "undecided", route.subscriber.home
+            return
+        usual = jetstream.needs(route, *homes)
+        if not usual:
+            yield "undecided", route.publisher.home
+            return
+        is_connected = all(ends) and jetstream.path(*ends, scenario.failed) is not None
+        current = jetstream.needs(route, *ends) if is_connected else []
+        if is_connected and not current:
+            yield "store", ends[0]
+        losses = [loss for needs in current for loss in self._lost_streams(route, needs, scenario)]
+        yield from (("store", broker) for broker, is_accepted in losses if not is_accepted)
+        for needs in usual if losses else usual + current:
+            for held in needs.streams:
+                cluster, entry = self.clusters.get(held.broker), self.entries[held.key]
+                if cluster is None or held.broker in scenario.failed:
+                    continue
+                is_refused = jetstream.refuses_excess(held, subject) and cluster.refuses(entry)
+                if is_refused or not cluster.is_writable(entry, outage.down):
+                    yield "store", held.broker
+
+    def _lost_streams(self, route, needs, scenario):
+        """Yield the broker of each stream that is lost or out of reach, and whether ``unprotected`` accepts that."""
+        unprotected = self.failures.get("unprotected", ())
+        is_tolerated = scenario.failed in self.level_of(self.entry_of(route.subscriber))
+        for held in needs.streams:
+            if held.broker in scenario.failed:
+                yield held.broker, held.broker in unprotected and (held.broker in self.clusters or is_tolerated)
+        for leg in needs.legs:
+            if scenario.failed.isdisjoint(leg) and self.jetstream.path(*leg, scenario.failed) is None:
+                yield leg[1], is_tolerated and any(end in unprotected for end in leg)
+
+    def _stream_durability_violations(self, route, scenario, ends):
+        jetstream = self.jetstream
+        source, target = ends
+        kind = "outage-during-failure" if scenario.failed else "not-durable"
+        has_stream = jetstream.stream_of(route) is not None
+        # A consumer resumes after the outage of a gateway.
+        lossy = (link for link in self.document["links"] if link["kind"] == "leaf" or not has_stream)
+        without_backlog = frozenset(link["id"] for link in lossy if not link.get("durable"))
+        if not has_stream and "replicas" not in self.entry_of(route.subscriber):
+            yield from (("not-durable", end) for end in ends if end in self.clusters)
+        if all(ends) and self._depends_on(route, scenario, without_backlog):
+            yield kind, target
+        if has_stream and all(ends) and any(needs.written != source for needs in jetstream.needs(route, *ends)):
+            yield kind, source
+        if not (has_stream and jetstream.keeps_consumer(route, target)):
+            yield from self._durability_violations(route, ends, without_backlog)
+
+    def _durability_violations(self, route, ends, without_backlog=frozenset()):
         entry = self.entry_of(route.subscriber)
         home = route.subscriber.home
         _, target = ends
-        without_backlog = frozenset()
-        if self.product == "nats":
-            without_backlog = frozenset(link["id"] for link in self.document["links"] if not link.get("durable"))
-            if "replicas" not in entry:
-                yield from (("not-durable", end) for end in ends if end in self.clusters)
-            if all(ends) and self._depends_on(route, scenario, without_backlog):
-                yield ("outage-during-failure" if scenario.failed else "not-durable"), target
-        has_all_clients = {*entry["publishers"], *entry["subscribers"]} == {home}
+        has_all_clients = {*entry.get("publishers", ()), *entry["subscribers"]} == {home}
         needs_copy = self.product == "kafka" or home in self.clusters or has_all_clients
         if needs_copy and target not in (home, None):
             to_standby = route._replace(subscriber=route.subscriber._replace(home=target))
