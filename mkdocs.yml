@@ -39,6 +39,7 @@ nav:
       - Bridged topologies: reference/bridged-topologies.md
       - Failures: reference/failures.md
       - Clusters, stores and zones: reference/clusters.md
+      - JetStream in a design: reference/jetstream.md
       - Topology keys: reference/topology-keys.md
       - Products and uplinks: reference/products-in-designs.md
       - NATS and Kafka designs: reference/nats-and-kafka-designs.md

@@ -153,8 +153,24 @@ class ClientLosses:
         if noun == "cluster":
             return advice
         spreading = f"spread the members of `{name}` evenly over {counted(places, noun)}"
+        if self._holds_only_origin(broker, standby):
+            advice += (
+                f"; `takeover` moves no stream, so also add a cluster over {counted(places, noun)}, and name it in the "
+                "`placement` of each stream"
+            )
+            return f"{spreading}, or {advice}"
         # Clusters usually span zones, and fail over between sites.
         return f"{advice}, or {spreading}" if noun == "site" else f"{spreading}, or {advice}"
+
+    def _holds_only_origin(self, broker: int, standby: int | None) -> bool:
+        """Return whether a cluster has a JetStream stream, and its standby can have none for the same subject."""
+        topology = self._topology
+        name = topology.brokers[broker].id
+        if topology.product != "nats" or not any(each.name == name and each.stores for each in topology.clusters):
+            return False
+        return not any(
+            {link.tail, link.head} == {broker, standby} and link.kind != "gateway" for link in topology.links
+        )
 
     def _standby(self, broker: int) -> int | None:
         """Return a neighbour that never fails with a broker. Prefer one that gets its messages."""

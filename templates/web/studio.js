@@ -386,7 +386,7 @@
     ...(now().estate.kind === "relayed" ? { kind: fields.kind.value, connection: fields.connection.value, max_hops: fields.max_hops.value, filters: filters() } : {}),
   }));
   onSubmit("add-topic", (fields) => ({
-    ...texts(fields, ["name", "max_latency_ms", "max_hops", "tolerate", "arrives_as", "never", "never_others", "replicas", "min_insync_replicas"]),
+    ...texts(fields, ["name", "max_latency_ms", "max_hops", "tolerate", "arrives_as", "never", "never_others", "replicas", "min_insync_replicas", "placement"]),
     publishers: many(fields.publishers),
     subscribers: many(fields.subscribers),
     duplicates: fields.duplicates.checked,

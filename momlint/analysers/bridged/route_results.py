@@ -12,7 +12,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property, reduce
 from itertools import islice, product
 from operator import or_
-from typing import Literal, NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Literal, NamedTuple, TypeAlias, TypeVar
 
 from momlint.analysers.bridged.deliveries.client_findings import stopped_client
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
@@ -39,6 +39,9 @@ from momlint.model.facts.stores import Store
 from momlint.model.topology.resolved import Tolerate, Topology
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.model.topology.service_levels import default_tolerate
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.storage.stream_check import ScenarioStreams, StreamFault
 
 Key = TypeVar("Key")
 #: A route delivers, is exempt, loses messages, has a client that cannot work, needs a store that accepts no writes, or
@@ -137,6 +140,7 @@ class RouteResults(StalledRouteSearch):
         self._outages = domain_outages(outcomes.relay.topology.tolerate)
         self._default_tolerate = default_tolerate(outcomes.relay.topology)
         self._losable: dict[Tolerate | None, dict[int, Store]] = {}
+        self._streams: ScenarioStreams | None = None
         self._repaired: RouteResults | None = None
         has_broken_links = declared is not None and declared.links is not outcomes.relay.topology.links
         if declared is not None and has_broken_links and any(routes.is_forbidden for routes in self.sets):
@@ -271,6 +275,11 @@ class RouteResults(StalledRouteSearch):
             yield "refused", everyone
         yield "lost", senders(violations.lost)
         yield "stalled", senders(violations.stalled)
+        if self._required.are_streams and scenario.failed:
+            for publisher in members_of(everyone):
+                fault = self._stream_fault(routes.route_from(publisher), scenario)
+                if fault is not None and fault.is_accepted:
+                    yield "exempt", 1 << publisher
         if key in results.stores:
             for publisher in members_of(everyone):
                 if self.stopped_store(routes.route_from(publisher), scenario) is not None:
@@ -294,12 +303,25 @@ class RouteResults(StalledRouteSearch):
         yield "blocked", routes.publishers
 
     def stopped_store(self, requirement: Requirement, scenario: Scenario) -> Store | None:
-        """Return a store at an end of a requirement that accepts no writes in a scenario."""
+        """Return a store at an end of a requirement that accepts no writes in a scenario, or is out of reach."""
+        fault = self._stream_fault(requirement, scenario) if self._required.are_streams else None
+        if fault is not None and not fault.is_accepted:
+            return fault.store
         outage = exactly(frozenset(scenario.members))
         for held in self._required.of(requirement.moved(scenario.moved.without_exempt())):
             if not self._judge.unknown(held) and self._judge.failure(held, outage) is not None:
                 return held.store
         return self._lost_cluster(requirement, scenario)
+
+    def _stream_fault(self, requirement: Requirement, scenario: Scenario) -> StreamFault | None:
+        """Return why a route of a requirement cannot use its JetStream streams. An accepted fault comes last."""
+        from momlint.analysers.bridged.storage.stream_check import ScenarioStreams, stored_routes
+
+        if self._streams is None or self._streams.scenario is not scenario:
+            self._streams = ScenarioStreams(scenario)
+        moved = (route.moved(scenario) for route in stored_routes(requirement, self._required))
+        faults = filter(None, map(self._streams.fault, filter(None, moved)))
+        return min(faults, key=lambda fault: fault.is_accepted, default=None)
 
     def _lost_cluster(self, requirement: Requirement, scenario: Scenario) -> Store | None:
         """Return a store for a failed cluster at an end, if a tolerated outage may take all its members."""
@@ -337,7 +359,7 @@ class RouteResults(StalledRouteSearch):
 
     def _stalled_on_the_way(self, scenario: Scenario, stores: dict[str, Store]) -> dict[tuple[str, Subscriber], int]:
         """Return the routes that fail without the links of the stopped stores, and add such a store to `stores`."""
-        if not self._relay.topology.clusters or not self._stoppers.may_stop:
+        if not self._relay.topology.clusters or self._required.are_streams or not self._stoppers.may_stop:
             return {}
         kinds = self._stoppers.stopped(scenario.members, scenario.members)
         stopped: list[Stopper] = [stopper for stopper in self._stoppers.of_kinds(kinds) if not stopper.unknown]

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from momlint.model.facts.designed_streams import StoredSubject
 from momlint.model.facts.stores import Cluster, ClusterMember, Location, Racks, Store, StoreSetting, majority
 
 
@@ -25,6 +26,8 @@ class Clustering(NamedTuple):
     deals_to_racks: bool = False
     #: Whether all readers of a topic share one store.
     shares_topics: bool = False
+    #: Whether one cluster stores a topic for all that gateways join (see `momlint.model.facts.designed_streams`).
+    has_origins: bool = False
     #: The conditions of a proof about any cluster, and about one with links.
     assumes: tuple[str, ...] = ()
     links_assume: tuple[str, ...] = ()
@@ -41,7 +44,15 @@ CLUSTERING: Final[Mapping[str, Clustering]] = {
         assumes=("acks-all", "topics-as-designed"),
         links_assume=("mirror-workers",),
     ),
-    "nats": Clustering("stream", "JetStream meta group", "server", keys=("rack",), default_copies=None, max_copies=5),
+    "nats": Clustering(
+        "stream",
+        "JetStream meta group",
+        "server",
+        keys=("rack", "placement"),
+        default_copies=None,
+        max_copies=5,
+        has_origins=True,
+    ),
     "rabbitmq": Clustering(
         "quorum queue",
         "metadata store",
@@ -66,10 +77,19 @@ class EntryStore(NamedTuple):
     min_insync_replicas: int
     replicas_location: Location
     min_insync_location: Location
-    #: The names of the brokers of its own publishers.
+    #: The names of the brokers of its own publishers. For a JetStream origin, also that of its ``placement``.
     publishers: frozenset[str] = frozenset()
     #: Whether it has ``replicas``.
     is_stated: bool = False
+    #: The subject of a JetStream origin. A NATS entry without publishers has none, and declares only a source.
+    stream: StoredSubject | None = None
+    placement: str = ""
+    placement_location: Location | None = None
+
+
+def stored_subject(entries: Iterable[EntryStore]) -> StoredSubject | None:
+    """Return the subject whose JetStream origins are among some stores."""
+    return next((entry.stream for entry in entries if entry.stream is not None), None)
 
 
 def store_at(cluster: Cluster, entry: EntryStore) -> Store:

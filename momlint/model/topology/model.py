@@ -178,11 +178,16 @@ class TopicEntry(Model):
     )
     replicas: Copies | None = Field(
         None,
-        description="The copies of the topic, quorum queue or stream in each cluster. Defaults to 1, or in NATS to no "
-        "stream.",
+        description="The replicas of the Kafka topic or quorum queue in each cluster, or of the JetStream stream. "
+        "Defaults to 1, or in NATS to no stream.",
     )
     min_insync_replicas: Copies | None = Field(
         None, description="Kafka clusters: the copies that a write needs, or all if there are fewer. Defaults to 1."
+    )
+    placement: Annotated[Id, Takes("the name of a cluster")] | None = Field(
+        None,
+        description="NATS clusters: the cluster of the stream that listens to the subject. By default, it may be any "
+        "cluster of the publishers.",
     )
     duplicates: Annotated[Literal["allow"], Takes("allow")] | None = Field(
         None, description="Bridged topologies: with allow, the subscribers accept several copies of a message."

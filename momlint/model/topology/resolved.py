@@ -237,6 +237,8 @@ class Topic:
     tolerate: Tolerate | None = None
     replicas: int | None = None
     min_insync_replicas: int | None = None
+    #: The name of the cluster of its JetStream stream.
+    placement: str | None = None
     #: These two are as written (see `momlint.model.facts.amounts`).
     max_outage: str | None = None
     rate: str | None = None

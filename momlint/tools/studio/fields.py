@@ -11,7 +11,7 @@ from typing import Any, Final
 from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.model.facts.forwarding import DEFAULT_KINDS, FORWARDING, LINK_KINDS, LinkKind
 from momlint.model.topology.keys.reference import TopologyKey
-from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, COPY_KEYS, MEMBER_KEYS, ROUTED_KEYS
+from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, MEMBER_KEYS, ROUTED_KEYS, STORE_KEYS
 from momlint.tools.studio.written_fields import BROKER_KEYS, TOPIC_KEYS
 
 _BROKER_KEYS: Final = ("site", "address", "tags", "processing_ms", "transit", *BROKER_KEYS)
@@ -56,7 +56,7 @@ def _keys(model: str, names: Iterable[str], without: Iterable[str] = ()) -> list
 
 def _lacking_cluster_keys(products: Iterable[str]) -> set[str]:
     """Return the keys of clusters that none of some products has."""
-    lacking = {*MEMBER_KEYS, *COPY_KEYS}
+    lacking = {*MEMBER_KEYS, *STORE_KEYS}
     for product in CLUSTERING.keys() & set(products):
         lacking -= {"cluster", "replicas", *CLUSTERING[product].keys}
     return lacking

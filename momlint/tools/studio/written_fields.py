@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
 
 BROKER_KEYS: Final = ("zone", "cluster", "rack", "roles")
-TOPIC_KEYS: Final = ("arrives_as", "never", "never_others", "replicas", "min_insync_replicas")
+TOPIC_KEYS: Final = ("arrives_as", "never", "never_others", "replicas", "min_insync_replicas", "placement")
 
 #: A text or a list of names. None is a value that no field can show, which a form leaves unchanged.
 WrittenValue: TypeAlias = "str | list[str] | None"

@@ -14,6 +14,7 @@ from momlint.findings.verdict import Limit
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.requirements import Requirement
+    from momlint.analysers.bridged.storage.resumed_gateways import Network
     from momlint.model.facts.durability import LinkDurability
 
 
@@ -33,6 +34,7 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     from momlint.analysers.bridged.storage.failover_paths import may_need_lossy_link
     from momlint.analysers.bridged.storage.missing_streams import missing_streams
     from momlint.analysers.bridged.storage.moved_backlogs import check_moved_backlogs
+    from momlint.analysers.bridged.storage.resumed_gateways import may_move_from_origin
 
     relay, durable, cross_check = context.outcomes.relay, context.outcomes.listed.durable, context.outcomes.cross_check
     overflows = None
@@ -44,18 +46,22 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     stranded: list[Draft] = []
     may_lose_in_failure = False
     context.durable_routes = 0
-    for requirements, configured in _by_expiry(context, durable):
+    for network, configured in _parts(context, durable):
+        requirements = network.requirements
         routes, found, assumed = check_durability(
-            relay, requirements, configured, cross_check, context.ledger, overflows and overflows.add
+            network.relay, requirements, configured, cross_check, context.ledger, overflows and overflows.add
         )
         context.durable_routes += routes
         drafts += found
-        context.assumed |= assumed
-        found, assumed = check_moved_backlogs(relay, requirements, configured, cross_check, context.ledger, overflows)
+        context.assumed |= network.conditions(assumed)
+        found, assumed = check_moved_backlogs(
+            network.relay, requirements, configured, cross_check, context.ledger, overflows
+        )
         stranded += found
-        context.assumed |= assumed
+        context.assumed |= network.conditions(assumed)
         if context.has_scenarios and not (drafts or stranded):
-            may_lose_in_failure |= may_need_lossy_link(relay, requirements, configured)
+            may_lose_in_failure |= may_need_lossy_link(network.relay, requirements, configured)
+            may_lose_in_failure |= network.has_streams and may_move_from_origin(relay, requirements)
     if overflows is not None:
         from momlint.analysers.bridged.storage.max_outage import conclude_overflows
 
@@ -67,6 +73,17 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     if may_lose_in_failure and not (drafts or stranded):
         context.not_covered.add(Limit("outage-during-failure"))
     return [*drafts, *stranded]
+
+
+def _parts(
+    context: BridgedContext, durable: Sequence[Requirement]
+) -> Iterator[tuple[Network, Mapping[str, LinkDurability]]]:
+    """Group some requirements by what the written and the configured links do for them."""
+    from momlint.analysers.bridged.storage.resumed_gateways import networks_of
+
+    for requirements, configured in _by_expiry(context, durable):
+        for network in networks_of(context.outcomes.relay, requirements):
+            yield network, configured
 
 
 def _by_expiry(
@@ -89,14 +106,22 @@ def _by_expiry(
 
 def check_standbys(context: BridgedContext) -> list[Draft]:
     """Return the findings about the failover targets of a design. Without ``durable``, an empty one is a limit."""
-    from momlint.analysers.bridged.storage.empty_standbys import StandbySearch
-    from momlint.analysers.bridged.storage.standby_findings import standby_findings
+    from momlint.analysers.bridged.storage.resumed_gateways import networks_of
 
     if context.verdict is None or context.topology.incomplete & {"brokers", "links", "failures.takeover"}:
         return []
     outcomes = context.outcomes
-    search = StandbySearch(outcomes.relay, context.loaded.origins.members)
     required = [entry for entry in outcomes.listed.required if entry.entry not in outcomes.skipped_keys]
+    return [draft for network in networks_of(outcomes.relay, required) for draft in _empty_standbys(context, network)]
+
+
+def _empty_standbys(context: BridgedContext, network: Network) -> list[Draft]:
+    from momlint.analysers.bridged.storage.empty_standbys import StandbySearch
+    from momlint.analysers.bridged.storage.standby_findings import standby_findings
+
+    assert context.verdict is not None
+    outcomes, required = context.outcomes, network.requirements
+    search = StandbySearch(network.relay, context.loaded.origins.members)
     durable = search.probes([entry for entry in required if entry.topic.durable])
     if not _has_designed_copies(context):
         if durable.requirements:
@@ -111,7 +136,7 @@ def check_standbys(context: BridgedContext) -> list[Draft]:
             context.not_covered.add(Limit("empty-standby", (copy,)))
 
     if durable.requirements:
-        context.assumed.update(search.assumptions())
+        context.assumed |= network.conditions(search.assumptions())
     standbys = search.empty_standbys(durable, outcomes, context.verdict)
     context.ledger.violate("MOM820", (standby.loss.requirement.topic.name for standby in standbys))
     return [*standby_findings(outcomes.relay, search.copying, standbys)]
@@ -129,14 +154,14 @@ def check_stores_in_restarts(context: BridgedContext) -> list[Draft]:
     """Return the findings about restarts. The stores that may lose messages make the result incomplete."""
     from momlint.analysers.bridged.storage.restarts import check_restarts
 
-    relay, keys = context.outcomes.relay, set(context.restarting_keys)
+    keys = set(context.restarting_keys)
     durable = [requirement for requirement in context.outcomes.listed.durable if requirement.entry in keys]
     drafts: list[Draft] = []
-    for requirements, configured in _by_expiry(context, durable):
+    for network, configured in _parts(context, durable):
         found, assumed = check_restarts(
-            relay, requirements, keys, configured, context.outcomes.cross_check, context.ledger
+            network.relay, network.requirements, keys, configured, context.outcomes.cross_check, context.ledger
         )
         drafts += (draft for draft in found if draft not in drafts)
-        context.assumed |= assumed
+        context.assumed |= network.conditions(assumed)
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
     return drafts

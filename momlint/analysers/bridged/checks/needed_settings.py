@@ -55,6 +55,14 @@ def _of_design(context: BridgedContext, finder: RouteFinder, routes: Sequence[Ro
         from momlint.analysers.bridged.settings.kafka import kafka_settings
 
         yield from kafka_settings(context.outcomes, finder, routes)
+    elif finder.stores.are_streams:
+        from momlint.analysers.bridged.settings.nats import nats_settings
+        from momlint.model.facts.nats_settings import SOURCES
+
+        for setting in nats_settings(finder, routes):
+            if setting.condition == SOURCES:
+                context.assumed.add(SOURCES)
+            yield setting
     elif product == "rabbitmq":
         from momlint.analysers.bridged.settings.rabbitmq import durable_shovel_settings, rabbitmq_settings
 

@@ -7,21 +7,25 @@ while its stores accept writes.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import Constraint, TopicSets, whole
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.mirrored_names import MirroredNames
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.topic_stores import TopicStores, has_topic_stores
-from momlint.model.facts.designed_stores import WITHOUT_ENTRY, EntryStore, store_at
+from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY, EntryStore, store_at, stored_subject
+from momlint.model.facts.designed_streams import StoredSubject
 from momlint.model.facts.stores import Cluster, Store, StoreSetting
 from momlint.model.topology.resolved import QueueSubscriber, Topic
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.model.topology.takeover import targets_of
 from momlint.model.topology.topic_numbers import TopicNumbers
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.model.stream_routes import HeldStream, StreamRoutes
 
 
 class ClusterStore(NamedTuple):
@@ -58,6 +62,8 @@ class RequiredStores:
         self._clusters = relay.topology.clusters
         #: Whether the topology file declares the clusters.
         self.are_designed = any(cluster.is_designed for cluster in self._clusters)
+        #: Whether their stores are JetStream's origins and sources, which `stream_routes` finds.
+        self.are_streams = self.are_designed and CLUSTERING[self._clusters[0].product].has_origins
         self._sets = TopicSets(relay.language)
         self._topics: dict[int, TopicStores] = {}
         self._queues: dict[int, dict[str, list[Store]]] = {}
@@ -69,12 +75,7 @@ class RequiredStores:
         """Yield the stores at the ends of a requirement, some of them more than once. Raises `TooLarge`."""
         if not requirement.publishers or not requirement.subscribers:
             return
-        used: dict[int, None] = {}
-        for held in self.written(requirement):
-            used[held.cluster] = None
-            yield held
-        for number in used:
-            yield from (ClusterStore(number, store) for store in self._clusters[number].own_stores)
+        yield from self.with_own_stores(self.written(requirement))
         if requirement.topic.clients:
             clients = (*requirement.writers, *(subscriber.client for subscriber in requirement.subscribers))
             yield from filter(None, map(self._address, filter(None, clients)))
@@ -86,9 +87,21 @@ class RequiredStores:
             assert quorum is not None
             yield ClusterStore(number, quorum)
 
+    def with_own_stores(self, stores: Iterable[ClusterStore]) -> Iterator[ClusterStore]:
+        """Yield some stores, and then those that their clusters need for any store."""
+        used: dict[int, None] = {}
+        for held in stores:
+            used[held.cluster] = None
+            yield held
+        for number in used:
+            yield from (ClusterStore(number, store) for store in self._clusters[number].own_stores)
+
     def written(self, requirement: Requirement) -> Iterator[ClusterStore]:
         """Yield the queues and topics that a requirement's messages are written to."""
         relay, topic = self._relay, requirement.topic
+        if self.are_streams:
+            yield from self.of_streams(self._streams(requirement))
+            return
         if self.are_designed:
             ends = (*requirement.publishers, *(subscriber.broker for subscriber in requirement.subscribers))
             for broker in dict.fromkeys(ends):
@@ -112,11 +125,43 @@ class RequiredStores:
         if number is None:
             return
         numbers = self._relay.topology.topic_numbers
-        entries = self.entries_of(requirement) if numbers is None else self._kafka_topics(numbers, requirement, broker)
+        if numbers is not None:
+            entries = self._kafka_topics(numbers, requirement, broker)
+        elif self.are_streams:
+            entries = [held.entry for held in self._streams(requirement) if held.broker == broker]
+        else:
+            entries = self.entries_of(requirement)
         for entry in entries:
-            if (number, entry) not in self._designed:
-                self._designed[number, entry] = ClusterStore(number, store_at(self._clusters[number], entry), entry)
-            yield self._designed[number, entry]
+            yield self._store_at(number, entry)
+
+    def _store_at(self, number: int, entry: EntryStore) -> ClusterStore:
+        if (number, entry) not in self._designed:
+            self._designed[number, entry] = ClusterStore(number, store_at(self._clusters[number], entry), entry)
+        return self._designed[number, entry]
+
+    @cached_property
+    def stream_routes(self) -> StreamRoutes:
+        """Return the routes through the streams of a NATS design, in normal operation."""
+        from momlint.analysers.bridged.model.stream_routes import StreamRoutes
+
+        return StreamRoutes(self._relay)
+
+    def subject_of(self, requirement: Requirement) -> StoredSubject | None:
+        """Return the subject of the JetStream origins that a requirement uses, if it uses any."""
+        return stored_subject(self.entries_of(requirement)) if self.are_streams else None
+
+    def _streams(self, requirement: Requirement) -> Iterable[HeldStream]:
+        entries = self.entries_of(requirement)
+        streams: dict[HeldStream, None] = {}
+        for pair in self.stream_routes.sample_pairs(requirement, stored_subject(entries)) if entries else ():
+            streams.update(dict.fromkeys(self.stream_routes.of(entries, *pair).streams))
+        return streams
+
+    def of_streams(self, streams: Iterable[HeldStream]) -> Iterator[ClusterStore]:
+        """Yield the stores of those of some streams that lie in a cluster."""
+        for held in streams:
+            if held.broker in self._cluster_at:
+                yield self._store_at(self._cluster_at[held.broker], held.entry)
 
     def _kafka_topics(self, numbers: TopicNumbers, requirement: Requirement, broker: int) -> Sequence[EntryStore]:
         """Return the topics that hold a requirement's records at a cluster, under each name that they have there."""
@@ -156,7 +201,11 @@ class RequiredStores:
         own = None if requirement.entry is None else stores.get(requirement.entry)
         if requirement.publication is None:
             return own or ()
-        return stores.get(requirement.publication.entry or WITHOUT_ENTRY, ()) if own is None else own
+        of_source = stores.get(requirement.publication.entry or WITHOUT_ENTRY, ())
+        if own is None:
+            return of_source
+        # A NATS entry without publishers declares a source, which copies the origins of its publishers' entry.
+        return (*of_source, *own) if self.are_streams and own and stored_subject(own) is None else own
 
     def _address(self, client: ClientEnd) -> ClusterStore | None:
         """Return the members that a client depends on, as a store that needs one of them.

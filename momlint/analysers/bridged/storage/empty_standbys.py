@@ -19,6 +19,7 @@ from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.lowering.listing import RequirementList
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Need, Relay
+from momlint.analysers.bridged.model.required_stores import RequiredStores
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.broker_losses import BrokerLosses
@@ -59,6 +60,7 @@ class StandbySearch:
     def __init__(self, relay: Relay, declared_clusters: Collection[str]) -> None:
         self._topology = relay.topology
         self._losses = BrokerLosses(relay.topology)
+        self._stores = RequiredStores(relay)
         self._default_tolerate = default_tolerate(relay.topology)
         self._entries = {topic.name: topic for topic in relay.topology.topics}
         self._written = {topic.place: topic for topic in relay.topology.topics if not _is_overlap(topic)}
@@ -120,7 +122,18 @@ class StandbySearch:
         for subscriber in requirement.subscribers:
             if subscriber.broker in self._topology.takeover_places and self._needs_copy(entry, subscriber.broker):
                 for failover in self._failovers(subscriber.broker, entry.tolerate or self._default_tolerate):
-                    yield subscriber, failover
+                    if not self._keeps_consumer(requirement, failover):
+                        yield subscriber, failover
+
+    def _keeps_consumer(self, requirement: Requirement, failover: Failover) -> bool:
+        """Return whether moved subscribers read the same JetStream origin as before. MOM504 reports its loss."""
+        stored = self._stores.subject_of(requirement)
+        if stored is None:
+            return False
+        routes = self._stores.stream_routes
+        of_target = routes.superclusters[failover.target]
+        has_only_origin = [*routes.regions(stored).by_supercluster] == [of_target]
+        return has_only_origin or routes.superclusters[failover.home] == of_target
 
     def _needs_copy(self, entry: Topic, home: int) -> bool:
         if self._topology.syntax == "kafka" or self._topology.brokers[home].id in self._clusters:

@@ -96,8 +96,8 @@ def _edit(relay: Relay, copying: Relay, fault: _Fault, standbys: Sequence[EmptyS
         return _Edit(direct.place, "does not forward the topic", advice)
     if lacks_backlogs(relay.topology):
         advice = (
-            f"give the stream at `{target}` a JetStream source at `{source}`, and state that with `durable: true` on "
-            "the links between them"
+            f"give `{target}` a JetStream source of the stream at `{source}`, and state that with `durable: true` on "
+            "the leaf links between them"
         )
         core_link = _arc_between(relay, fault.source, fault.target)
         return _Edit(takeover if core_link is None else core_link.place, "core NATS stores no messages", advice)

@@ -6,7 +6,7 @@ when too few of its copies are left to accept a write. A `Situation` is a set of
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import cached_property
@@ -27,6 +27,7 @@ from momlint.model.topology.resolved import Topic
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.storage.domain_check import DomainCheck
+    from momlint.analysers.bridged.storage.stream_findings import StreamFindings
 
 
 class _Writability(Enum):
@@ -56,7 +57,10 @@ class StoreCheck:
         self.domain_outages: list[str] = []
         #: The required stores of the declared clusters, one for each value of `ClusterStore.numbers`.
         self.designed: dict[Hashable, ClusterStore] = {}
+        #: The losses of JetStream streams that ``unprotected`` accepts, as pairs of a requirement's key and a broker.
+        self.accepted: set[tuple[str, int]] = set()
         self._domains: DomainCheck | None = None
+        self._stream_findings: StreamFindings | None = None
         self._outcomes, self._ledger = outcomes, ledger
         self._relay = relay = outcomes.relay
         self._required = RequiredStores(relay)
@@ -67,6 +71,8 @@ class StoreCheck:
     def drafts(self) -> list[Draft]:
         """Return the findings so far."""
         drafts = self._findings.drafts()
+        if self._stream_findings is not None:
+            drafts += self._stream_findings.drafts()
         if self._domains is None:
             return drafts
         # A store with too few copies fails under several keys, and needs one change.
@@ -110,6 +116,8 @@ class StoreCheck:
 
     def on_the_way(self, spread: TrialSpread | None = None) -> bool:
         """Check the routes without the links that stopped stores take with them. Raises `TooLarge` or `ReplayError`."""
+        if self._required.are_streams:
+            return True  # A NATS route has only one path, so `at_ends` has checked the streams on its way.
         stoppers = Stoppers(self._relay, self._judge, self._situations)
         stoppers.collect(self._requirements, self._required)
         self.assumed.update(stoppers.assumed)
@@ -168,22 +176,56 @@ class StoreCheck:
     def _uses(self) -> Iterator[tuple[dict[Hashable, _Use], list[Situation]]]:
         """Yield some stores by their identity, and the situations in which requirements need them."""
         usual = self._usual
-        if not usual and not self._relay.topology.takeover:
+        if not (usual or self._relay.topology.takeover or self._required.are_streams):
             return
         situations = self._situations
         always = [situation for situation in situations if not situation.moves]
         yield usual, always
+        if self._required.are_streams:
+            yield from self._uses_of_streams()
+            return
         for situation in (situation for situation in situations if situation.moves):
             after: dict[Hashable, _Use] = {}
             for requirement in self._requirements:
                 moved = requirement.moved(situation.moves)
                 if moved == requirement:
                     continue
-                for held in self._required.of(moved):
-                    known = usual.get(_identity(held))
-                    if known is None or requirement.topic.name not in known.topics:
-                        _add(after, held, requirement.topic)
+                self._add_unusual(after, self._required.of(moved), requirement.topic)
             yield after, [situation]
+
+    def _add_unusual(self, uses: dict[Hashable, _Use], stores: Iterable[ClusterStore], topic: Topic) -> None:
+        """Add those of some stores that an entry does not need in normal operation."""
+        for held in stores:
+            known = self._usual.get(_identity(held))
+            if known is None or topic.name not in known.topics:
+                _add(uses, held, topic)
+
+    def _uses_of_streams(self) -> Iterator[tuple[dict[Hashable, _Use], list[Situation]]]:
+        """Report the streams that are lost or out of reach. Yield those that routes need only after a failure."""
+        from momlint.analysers.bridged.storage.stream_check import StreamCheck, situations_during
+        from momlint.analysers.bridged.storage.stream_findings import StreamFindings
+
+        required = self._required
+        check = StreamCheck(self._relay, self._requirements, required)
+        self._stream_findings = findings = StreamFindings(self._relay, self._ledger)
+        for route in check.sample:
+            findings.in_normal_operation(route, check.normal)
+        core = [requirement for requirement in self._requirements if not required.entries_of(requirement)]
+        findings.check_core_routes(core, check.normal.routes)
+        for scenario, streams, routes in check.failures():
+            after: dict[Hashable, _Use] = {}
+            for route in routes:
+                topic, fault = route.requirement.topic, streams.fault(route)
+                if fault is None:
+                    findings.check_budget(route, streams)
+                    needed = required.with_own_stores(required.of_streams(streams.needs(route).streams))
+                    self._add_unusual(after, needed, topic)
+                elif fault.is_accepted and fault.held is not None:
+                    self.accepted.add((topic.name, fault.held.broker))
+                else:
+                    findings.add(fault)
+            if after:
+                yield after, situations_during(scenario)
 
     def _decide(self, held: ClusterStore, situations: list[Situation]) -> StoppedStore | _Writability:
         """Return the first failure that stops a store, or else whether it is known to stay writable."""

@@ -74,6 +74,7 @@ _TOPIC = {
     **EXAMPLES["topics"],
     "replicas": "3",
     "min_insync_replicas": "2",
+    "placement": "east",
     "message": "{detail-type: OrderPlaced}",
     "topic": '"sales/#"',
     "except": "[shop-4]",
@@ -271,6 +272,7 @@ COMPANIONS: Final[Mapping[tuple[str, str], Mapping[str, str]]] = {
     ("TopicEntry", "rate"): {"publishers": "[shop-1]", "subscribers": "[hub]", "durable": "true", "max_outage": "8h"},
     ("TopicEntry", "duplicates"): {"publishers": "[shop-1]", "subscribers": "[hub]"},
     ("TopicEntry", "min_insync_replicas"): {"replicas": "3"},
+    ("TopicEntry", "placement"): {"replicas": "3"},
     ("TolerateEntry", "among"): {"brokers": "1"},
     ("FilterEntry", "to_syntax"): {"to": "archive.sales"},
 }
@@ -284,6 +286,7 @@ ENTRIES: Final[Mapping[tuple[str, str], tuple[str, ...]]] = {
     ("BrokerEntry", "roles"): ("east-1",),
     ("TopicEntry", "replicas"): ("orders",),
     ("TopicEntry", "min_insync_replicas"): ("orders",),
+    ("TopicEntry", "placement"): ("orders",),
     ("TopicEntry", "message"): ("orders",),
     ("TopicEntry", "topic"): ("sales-reach-the-hub",),
 }

@@ -4,13 +4,18 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from difflib import get_close_matches
+from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.base.phrasing import joined, phrase
+from momlint.base.phrasing import joined, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
+from momlint.model.topology.sections.protocol_keys import STORE_KEYS
 from momlint.model.topology.written_members import MEMBER_ROLES, WrittenMember
+
+if TYPE_CHECKING:
+    from momlint.model.topology.model import TopicEntry
 
 
 class _Mistake(NamedTuple):
@@ -83,18 +88,39 @@ def _missing_roles(cluster: str, members: Sequence[WrittenMember]) -> Iterator[t
 def _of_topics(context: ResolutionContext, *, has_files: bool) -> Iterator[tuple[Place, _Mistake]]:
     for number, model in context.models:
         for name, entry in (model.topics or {}).items():
-            if entry is None or not (entry.replicas or entry.min_insync_replicas):
+            stated = [key for key in STORE_KEYS if entry is not None and getattr(entry, key)]
+            if entry is None or not stated:
                 continue
             place = Place(number, ("topics", name))
-            key = "replicas" if entry.replicas else "min_insync_replicas"
+            key = stated[0]
             if has_files and not context.is_design:
                 help_ = f"add `design: true` to compare it with the files, or remove `{key}`"
                 yield _inapplicable(place, key, phrase("files-decide-copies"), help_)
             elif not (has_files or context.origins.members):
                 help_ = f"list each member under `brokers`, as in `east-1: {{cluster: east}}`, or remove `{key}`"
                 yield _inapplicable(place, key, phrase("no-declared-cluster"), help_)
-            elif entry.min_insync_replicas:
-                yield from _of_other_product(place, "min_insync_replicas", context.product)
+            else:
+                if entry.min_insync_replicas:
+                    yield from _of_other_product(place, "min_insync_replicas", context.product)
+                if entry.placement:
+                    yield from _of_placement(context, place, entry)
+
+
+def _of_placement(context: ResolutionContext, place: Place, entry: TopicEntry) -> Iterator[tuple[Place, _Mistake]]:
+    clusters = context.origins.members
+    if context.product != "nats":
+        yield _inapplicable(place, "placement", phrase("key-of-products", products="`nats`"), "remove `placement`")
+    elif not entry.replicas:
+        help_ = "add `replicas: 3`, or remove `placement`"
+        yield _inapplicable(place, "placement", phrase("placement-without-stream"), help_)
+    elif entry.placement not in clusters:
+        why = phrase("placement-without-cluster", cluster=entry.placement)
+        owners = [name for name, members in clusters.items() if any(each.name == entry.placement for each in members)]
+        choices = owners or get_close_matches(entry.placement or "", [*clusters], n=1) or [*clusters]
+        help_ = "list each server under `brokers`, as in `east-1: {cluster: east}`"
+        if choices:
+            help_ = f"name one of the clusters {listed(choices)}" if choices[1:] else f"write `placement: {choices[0]}`"
+        yield place.below("placement"), _Mistake(phrase("key-cannot-apply", key="placement", why=why), help_)
 
 
 def _of_links(context: ResolutionContext) -> Iterator[tuple[Place, _Mistake]]:

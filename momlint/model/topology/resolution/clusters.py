@@ -96,7 +96,12 @@ def add_stores(context: ResolutionContext, topology: Topology, written: Sequence
                 min_insync_location=locate(topic.place.below("min_insync_replicas"))[:2],
                 publishers=frozenset(topology.brokers[broker].id for broker in topic.publishers),
                 is_stated=topic.replicas is not None,
+                placement=topic.placement or "",
+                placement_location=locate(topic.place.below("placement"))[:2] if topic.placement else None,
             )
+    if rules.has_origins:
+        _add_streams(context, topology, written, entries)
+        return
     without_entry = None
     if rules.default_copies is not None:
         location = locate(topology.publications[0].place if topology.publications else topology.place)[:2]
@@ -121,6 +126,20 @@ def add_stores(context: ResolutionContext, topology: Topology, written: Sequence
     topology.clusters = [
         cluster._replace(stores=tuple(store_at(cluster, entry) for entry in served[name]))
         for name, cluster in clusters.items()
+    ]
+
+
+def _add_streams(
+    context: ResolutionContext, topology: Topology, written: Sequence[Topic], entries: Mapping[Place, EntryStore]
+) -> None:
+    """Like `add_stores`, for NATS. A cluster gets the origins that may lie in it."""
+    from momlint.model.topology.resolution.streams import StreamResolver
+
+    streams = StreamResolver(context, topology, written, entries)
+    topology.entry_stores = streams.entry_stores()
+    topology.clusters = [
+        cluster._replace(stores=tuple(store_at(cluster, entry) for entry in streams.stores_at[cluster.name]))
+        for cluster in topology.clusters
     ]
 
 

@@ -10,7 +10,7 @@ from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.requirements.client_entries import is_client
 from momlint.model.topology.resolution.context import MAX_RELATED, ResolutionContext
 from momlint.model.topology.sections.failures_model import tolerated_cases
-from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, COPY_KEYS, MEMBER_KEYS, ROUTED_KEYS
+from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, MEMBER_KEYS, ROUTED_KEYS, STORE_KEYS
 from momlint.model.topology.validation.guessed_keys import BRIDGING_PRODUCT, QUEUES_AS_TOPICS
 from momlint.model.topology.validation.validate import Path
 
@@ -158,7 +158,7 @@ def _bridged_fields_of_topics(
         if topic is None:
             continue
         for key in BRIDGED_KEYS["topics"]:
-            if key not in COPY_KEYS and getattr(topic, key) is not None:
+            if key not in STORE_KEYS and getattr(topic, key) is not None:
                 yield f"{key} of topics", Place(number, ("topics", name, key), "key")
         for role in ("publishers", "subscribers"):
             path = ("topics", name, role)

@@ -151,6 +151,7 @@ class TopicResolver:
             stated_filter=entry.topic,
             replicas=entry.replicas,
             min_insync_replicas=entry.min_insync_replicas,
+            placement=entry.placement,
             undeclared_queues=tuple(queue for queue in queues if queue.inlet.unknown),
         )
 

@@ -24,6 +24,7 @@ ROUTED_KEYS: Final[dict[str, tuple[str, ...]]] = {
 #: The keys of a broker and of a topic that need a cluster. `resolution.cluster_keys` reports a wrong use.
 MEMBER_KEYS: Final = ("cluster", "rack", "roles")
 COPY_KEYS: Final = ("replicas", "min_insync_replicas")
+STORE_KEYS: Final = (*COPY_KEYS, "placement")
 #: Section → the keys of its entries that apply only to bridged topologies. The empty section is the top level.
 BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "links": (
@@ -49,5 +50,5 @@ BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "routing": ("guard",),
     "tolerate": ("clusters", "restarts", "machines", "zones", "drains"),
     "brokers": ("guard", "config", "prefix", *MEMBER_KEYS),
-    "topics": ("arrives_as", "never", "never_others", "durable", "max_outage", "rate", "duplicates", *COPY_KEYS),
+    "topics": ("arrives_as", "never", "never_others", "durable", "max_outage", "rate", "duplicates", *STORE_KEYS),
 }

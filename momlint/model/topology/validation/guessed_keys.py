@@ -233,7 +233,13 @@ _QUORUM_QUEUE = MeantKey(
     "replicas", _REPLICAS_ADVICE, if_routed="set `routing.product`, and write `replicas: 3` for a quorum queue"
 )
 _STREAMS = MeantKey("", _REPLICAS_ADVICE)
-_HOME = MeantKey("publishers", "name the brokers or clusters of its clients, as in `publishers: [a], subscribers: [b]`")
+_HOME = MeantKey(
+    "publishers",
+    "name the brokers or clusters of its clients, as in `publishers: [a], subscribers: [b]`",
+    if_product=(
+        ("nats", "name the cluster of its stream with `placement`, or those of its clients with `publishers`"),
+    ),
+)
 _MACHINES = MeantKey("machines", if_designed="write `brokers`, which counts plain brokers and the members of clusters")
 _WHOLE_CLUSTERS = MeantKey("clusters", if_routed="give the routers of each cluster one `site`, and write `sites: 1`")
 _FAILOVER = MeantKey("", "say where the clients of a broker move, as in `failures: {takeover: {east: [west]}}`")
@@ -357,6 +363,7 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         MeantKey("replicas"): "replication_factor replication rf num_replica initial_group_size "
         "x_quorum_initial_group_size",
         MeantKey("min_insync_replicas"): "min_insync_replica min_isr isr",
+        MeantKey("placement"): "placed placed_in stream_cluster origin origin_cluster home stored_in",
         MeantKey("publishers"): "producer sender from source",
         MeantKey("subscribers"): "consumer receiver to destination",
         MeantKey("never"): "deny forbid forbidden not_to must_not_reach",

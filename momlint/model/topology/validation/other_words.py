@@ -26,6 +26,8 @@ _KIND_ADVICE: Final = {
     "write `route`, which joins the servers of a NATS cluster": "cluster mesh",
     "write `gateway`, which joins the clusters of a NATS supercluster": "supercluster",
     "write `leaf`, and name the leaf node first": "leafnode leafnodes remote",
+    "write `leaf` or `gateway`, and `durable: true`, which stands for a JetStream source; the key `placement` of a "
+    "topic names the cluster of its stream": "source sources sourcing jetstream jetstreamsource streamsource stream",
     "remove `kind`: with `product: kafka`, a link is a flow that adds the name of its source": "default mirror mm2 "
     "mirrormaker prefix defaultreplicationpolicy",
     "remove `kind`: with `product: mosquitto`, a link is a bridge": "bridge mqtt",

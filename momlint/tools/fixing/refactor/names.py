@@ -74,6 +74,7 @@ BROKER_ROUTES: tuple[Route, ...] = (
     *INNER_ROUTES,
     ("links", "*", "alternatives", "@"),
     ("topics", "*", "subscribers", "*", "broker"),
+    ("topics", "*", "placement"),
     ("routing", "tables", "@"),
     ("routing", "tables", "*", "@"),
     ("routing", "tables", "*", "*", "*"),

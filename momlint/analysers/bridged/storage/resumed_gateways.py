@@ -1,0 +1,53 @@
+"""Separates the requirements that use a JetStream stream, because a gateway loses none of their messages.
+
+A durable consumer that reads its stream across a gateway resumes after an outage, as if the gateway were ``durable``.
+`stream_findings` reports a publisher that needs a gateway to reach its stream.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from momlint.analysers.bridged.model.form import Relay
+from momlint.analysers.bridged.model.required_stores import RequiredStores
+from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.storage.route_ends import RouteFinder
+from momlint.model.facts.nats_settings import SOURCES
+
+
+class Network(NamedTuple):
+    """Some requirements, and the topology in which each link that keeps their messages is ``durable``."""
+
+    relay: Relay
+    requirements: Sequence[Requirement]
+    has_streams: bool = False
+
+    def conditions(self, assumed: Iterable[str]) -> set[str]:
+        """Return the conditions of a check. With streams, the settings name each source and each standby's stream."""
+        return set(assumed) - {SOURCES, "standby-subscriptions"} if self.has_streams else set(assumed)
+
+
+def networks_of(relay: Relay, requirements: Sequence[Requirement]) -> Iterator[Network]:
+    """Yield the requirements with a stream, and then the others. Omit a part that has none."""
+    stores = RequiredStores(relay)
+    stored = [requirement for requirement in requirements if stores.subject_of(requirement) is not None]
+    if not stored:
+        yield Network(relay, requirements)
+        return
+    links = [replace(link, durable=True) if link.kind == "gateway" else link for link in relay.topology.links]
+    yield Network(replace(relay, topology=replace(relay.topology, links=links)), stored, has_streams=True)
+    if others := [requirement for requirement in requirements if stores.subject_of(requirement) is None]:
+        yield Network(relay, others)
+
+
+def may_move_from_origin(relay: Relay, requirements: Sequence[Requirement]) -> bool:
+    """Return whether a failure moves publishers to a broker from which they need a link to reach their origin."""
+    finder = RouteFinder(relay)
+    for ends in finder.ends(requirements):
+        stored = finder.stores.subject_of(ends.requirement)
+        certain = {origin.brokers for origin in stored.origins} if stored else set()
+        if any((relay.names[standby],) not in certain for standby in ends.publisher_standbys):
+            return True
+    return False
