@@ -48,11 +48,11 @@ def compose_file(services: Mapping[str, Any]) -> dict[str, str]:
 
 
 class Console:
-    """A client in a container of its own."""
+    """A client in a container of its own. `source` names its program."""
 
-    def __init__(self, project: Project) -> None:
+    def __init__(self, project: Project, source: str) -> None:
         self.project = project
-        program = JavaProgram(Path(__file__).with_name("KafkaConsole.java"), "kafka-4")
+        program = JavaProgram(Path(__file__).with_name(source), "kafka-4")
         self._process = project.run(_CONSOLE, Launch(program), stdin=subprocess.PIPE)
 
     def ask(self, commands: Iterable[str]) -> list[str]:
@@ -82,10 +82,10 @@ class Console:
 
 
 @contextmanager
-def running(services: Mapping[str, Any]) -> Iterator[Console]:
+def running(services: Mapping[str, Any], source: str = "KafkaConsole.java") -> Iterator[Console]:
     """Run the servers among some Compose services for the duration of the block."""
     with created(compose_file({**services, _CONSOLE: {"image": "console:1"}})) as project:
         assert project.start_servers(HANG_SECONDS), project.complaints()
-        yield Console(project)
+        yield Console(project, source)
         # A test may have stopped the other servers.
         project.archive_classes(project.servers[-1])

@@ -21,7 +21,7 @@ SETTINGS = {
 }
 
 
-def run_mirrormaker(console: Console, text: str) -> None:
-    """Start MirrorMaker in the service `MIRROR`, with the text of its ``mm2.properties``."""
+def run_mirrormaker(console: Console, text: str, service: str = "mirror") -> None:
+    """Start MirrorMaker in a service such as `MIRROR`, with the text of its ``mm2.properties``."""
     program = JavaProgram(Path(__file__).with_name("MirrorMakerMain.java"), "mirrormaker")
-    console.project.run("mirror", Launch(program, ("/mm2.properties",), files={"/mm2.properties": text}))
+    console.project.run(service, Launch(program, ("/mm2.properties",), files={"/mm2.properties": text}))
