@@ -88,6 +88,7 @@ public class KafkaClients {
     private String run(String action) throws Exception {
         return switch (action) {
             case "write" -> write(arguments.get(0), arguments.get(1));
+            case "repeat" -> repeat(arguments.get(0), arguments.get(1));
             case "read" -> read(arguments.get(0));
             case "share" -> share(arguments.get(0), arguments.subList(1, arguments.size()));
             default -> administer(action);
@@ -164,6 +165,15 @@ public class KafkaClients {
             }
         } finally {
             producer.close(Duration.ZERO);
+        }
+        return "";
+    }
+
+    /** Writes a record again and again, until the time is up. */
+    private String repeat(String topic, String value) throws Exception {
+        while (Instant.now().isBefore(deadline)) {
+            write(topic, value);
+            Thread.sleep(2000);
         }
         return "";
     }

@@ -8,7 +8,7 @@ import struct
 from tests.support.timing import HANG_SECONDS
 
 _METHOD, _HEADER, _BODY = 1, 2, 3
-_CONNECTION_CLOSE, _CHANNEL_CLOSE, _GET_EMPTY = (10, 50), (20, 40), (60, 72)
+_CONNECTION_CLOSE, _CHANNEL_CLOSE, _GET_EMPTY, _ACK = (10, 50), (20, 40), (60, 72), (60, 80)
 _NO_TICKET, _NO_ARGUMENTS = b"\0\0", b"\0\0\0\0"
 _NO_PROPERTIES, _PERSISTENT = b"\0\0", b"\x10\0\2"
 _ACCESS_REFUSED, _NOT_FOUND, NOT_ALLOWED = 403, 404, 530
@@ -45,6 +45,10 @@ class Client:
 
     def close(self) -> None:
         self._call(_CONNECTION_CLOSE, struct.pack(">H", 200) + _short("") + b"\0\0\0\0")
+        self.drop()
+
+    def drop(self) -> None:
+        """End the connection without a word to the broker."""
         self._stream.close()
         self._socket.close()
 
@@ -61,13 +65,24 @@ class Client:
 
     def publish(self, exchange: str, key: str, text: str = "", *, is_persistent: bool = False) -> bool:
         """Publish a message, and wait for its confirmation."""
+        self.send(exchange, key, text, is_persistent=is_persistent)
+        return self._attempt() is not None
+
+    def send(self, exchange: str, key: str, text: str, *, is_persistent: bool) -> None:
+        """Publish a message without waiting."""
         body = text.encode()
         self._send((60, 40), _NO_TICKET + _short(exchange) + _short(key) + b"\0")
         properties = _PERSISTENT if is_persistent else _NO_PROPERTIES
         self._write(_HEADER, 1, struct.pack(">HHQ", 60, 0, len(body)) + properties)
         if body:
             self._write(_BODY, 1, body)
-        return self._attempt() is not None
+
+    def is_confirmed(self) -> bool:
+        """Wait for the answer to one `send`. Return False if the broker refuses it, or the connection ends."""
+        try:
+            return self._reply() == _ACK
+        except (OSError, struct.error):
+            return False
 
     def drain(self, queue: str) -> list[str] | None:
         """Return the texts in a queue, or None if the broker refuses."""

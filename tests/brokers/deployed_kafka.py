@@ -150,22 +150,24 @@ class KafkaSite:
         def has_all() -> bool:
             got = self._shared_records(cluster, commands, missing, _ATTEMPT_SECONDS)
             for own, records in zip(missing, got, strict=True):
-                own -= records
+                own.difference_update(records)
             return not any(missing)
 
         wait_until(has_all, f"the share groups of {topic}")
 
-    def join_share_groups(self, cluster: str, topic: str, name: str = "share") -> None:
-        """Write records until each share group has got one. A group starts at the end of a topic by default."""
-        waiting = self._share_groups(cluster, topic, name)
+    def join_share_groups(self, cluster: str, topic: str) -> None:
+        """Write records until each share group has acknowledged one. Only then has it saved its position."""
+        waiting = self._share_groups(cluster, topic, "share")
 
         def have_joined() -> bool:
-            self.require(cluster, *self.writes(topic, "probe"))
-            got = self._shared_records(cluster, waiting, [{"probe"}] * len(waiting), _ATTEMPT_SECONDS // 2)
-            waiting[:] = [command for command, records in zip(waiting, got, strict=True) if not records]
+            waiting[:] = self._without_probe(cluster, topic, waiting, _ATTEMPT_SECONDS // 2)
             return not waiting
 
         wait_until(have_joined, f"the share groups of {topic}")
+
+    def failing_share_groups(self, cluster: str, topic: str) -> int:
+        """Write records for a while, and count the share groups that cannot acknowledge any."""
+        return len(self._without_probe(cluster, topic, self._share_groups(cluster, topic, "share"), _failing_seconds()))
 
     def records(self, cluster: str, topic: str) -> set[str]:
         """Return all records in the topics that the subscribers of an entry read at a cluster."""
@@ -196,6 +198,11 @@ class KafkaSite:
             self.require(cluster, *(f"configure GROUP {group}{_words(settings)}" for group in groups))
         topics = self._subscribed(cluster, topic)
         return [f"share {topics} group.id={group}" for group in groups]
+
+    def _without_probe(self, cluster: str, topic: str, groups: Sequence[str], seconds: int) -> list[str]:
+        """Run some share groups beside a producer. Return the commands of those that get none of its records."""
+        _, *answers = self._run(cluster, [f"repeat {topic} probe", *(f"{group} probe" for group in groups)], seconds)
+        return [group for group, answer in zip(groups, answers, strict=True) if "probe" not in answer]
 
     def _shared_records(
         self, cluster: str, commands: Sequence[str], expected: Sequence[set[str]], seconds: int

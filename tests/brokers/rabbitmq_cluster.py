@@ -32,23 +32,24 @@ def wait_until(is_reached: Callable[[], object], what: str) -> None:
 class Nodes:
     """The nodes in one folder. Like containers with one volume, they all have the same ``RABBITMQ_MNESIA_BASE``."""
 
-    def __init__(self, folder: Path, epmd_port: int) -> None:
+    def __init__(self, folder: Path, epmd_port: int, plugins: str) -> None:
         self.data = folder / "data"
         self._folder = folder
         self._epmd_port = epmd_port
         self._running: dict[str, tuple[subprocess.Popen[bytes], Rabbit]] = {}
-        (folder / "plugins").write_text("[rabbitmq_management].")
+        (folder / "plugins").write_text(f"[{plugins}].")
         (folder / ".erlang.cookie").write_text("momlint")
         (folder / ".erlang.cookie").chmod(0o400)
 
-    def start(self, name: str, settings: str = "") -> None:
+    def start(self, name: str, settings: str = "", amqp_port: int = 0) -> None:
         """Start the node ``NAME@localhost`` without waiting for it. `settings` extends ``rabbitmq.conf``."""
         installed = programs()
         assert installed is not None
         http, distribution = free_ports(2)
+        listeners = f"listeners.tcp.1 = 127.0.0.1:{amqp_port}" if amqp_port else "listeners.tcp = none"
         config = self._folder / f"{name}.conf"
         config.write_text(
-            f"listeners.tcp = none\nmanagement.tcp.port = {http}\nmanagement.tcp.ip = 127.0.0.1\n"
+            f"{listeners}\nmanagement.tcp.port = {http}\nmanagement.tcp.ip = 127.0.0.1\n"
             f"distribution.listener.interface = 127.0.0.1\ncollect_statistics_interval = 1000\n{settings}"
         )
         environment = {
@@ -70,7 +71,7 @@ class Nodes:
             process = subprocess.Popen(
                 [installed / "rabbitmq-server"], env=environment, stdout=out, stderr=out, start_new_session=True
             )
-        self._running[name] = process, Rabbit(http, 0, 0, environment)
+        self._running[name] = process, Rabbit(http, amqp_port, 0, environment)
 
     def ready(self, name: str) -> Rabbit:
         """Wait until a node has booted, and return a client for it."""
@@ -83,6 +84,10 @@ class Nodes:
         wait_until(has_booted, f"the node {name}")
         return client
 
+    def pause(self, name: str) -> None:
+        """Freeze a node, so that its connections stay open but get no answer."""
+        os.killpg(self._running[name][0].pid, signal.SIGSTOP)
+
     def kill(self, *names: str) -> None:
         """Kill these nodes, or else all that run."""
         for name in names or [*self._running]:
@@ -93,12 +98,12 @@ class Nodes:
 
 
 @contextmanager
-def nodes_in(folder: Path) -> Iterator[Nodes]:
+def nodes_in(folder: Path, plugins: str = "rabbitmq_management") -> Iterator[Nodes]:
     """Run a port mapper for the duration of a `with` block, and kill the nodes at its end."""
     program("rabbitmq-server")
     (port,) = free_ports(1)
     mapper = subprocess.Popen([program("epmd"), "-port", str(port), "-address", "127.0.0.1"])
-    nodes = Nodes(folder, port)
+    nodes = Nodes(folder, port, plugins)
     try:
         yield nodes
     finally:

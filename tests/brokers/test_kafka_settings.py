@@ -156,9 +156,7 @@ def test_share_groups_need_their_replicas_and_transactions_their_minimum() -> No
     design = ProvedDesign(TWO_REPLICAS).without("broker", "share.coordinator.state.topic.replication.factor")
     with deployed(design.without("broker", "transaction.state.log.min.isr")) as site:
         site.require("main", *site.transactions("orders", "committed"), *site.groups("main", "orders"))
-        site.shared("main", "orders", ["before"])
-        site.require("main", *site.writes("orders", "before"))
-        assert not site.shared("main", "orders", ["before"])
+        assert site.failing_share_groups("main", "orders") == CLIENTS
         site.kill(["k-a"])
         site.require("main", *site.writes("orders", "after"))
         assert site.failures("main", site.transactions("orders", "committed")) == CLIENTS

@@ -11,7 +11,7 @@ from tests.brokers.kafka import Console, cluster, running
 from tests.brokers.rabbitmq_cluster import wait_until
 from tests.brokers.zone_designs import Design, Trial, trials_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.release]
 
 
 def ids_of(members: list[str]) -> str:
@@ -47,10 +47,8 @@ def kill(console: Console, trial: Trial) -> None:
     ("sound_design", "broken_design", "keeps_quorum"),
     [
         pytest.param(Design("abc", 3, 2), Design("abc", 2, 2), True, id="copies"),
-        pytest.param(
-            Design("aabbc", 3, 2, racks="aabbc"), Design("aabbc", 3, 2), True, id="racks", marks=pytest.mark.release
-        ),
-        pytest.param(Design("abc", 3, 1), Design("aab", 3, 1), False, id="quorum", marks=pytest.mark.release),
+        pytest.param(Design("aabbc", 3, 2, racks="aabbc"), Design("aabbc", 3, 2), True, id="racks"),
+        pytest.param(Design("abc", 3, 1), Design("aab", 3, 1), False, id="quorum"),
     ],
 )
 def test_only_the_proved_design_survives(sound_design: Design, broken_design: Design, keeps_quorum: bool) -> None:

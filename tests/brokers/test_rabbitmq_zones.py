@@ -11,7 +11,7 @@ from tests.brokers.rabbitmq_cluster import Nodes, nodes_in, wait_until
 from tests.brokers.zone_designs import Design, Trial, trials_of
 from tests.support.timing import stretched
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.release]
 
 #: How long a working queue may take to answer.
 ANSWER_SECONDS = 3
@@ -74,7 +74,7 @@ def assert_serves(node: Rabbit, queue: str, text: str) -> None:
     ("sound_design", "broken_design"),
     [
         pytest.param(Design("abc", 3), Design("aab", 3), id="two-zones"),
-        pytest.param(Design("aabbc", 5), Design("aabbc", 3), id="placement", marks=pytest.mark.release),
+        pytest.param(Design("aabbc", 5), Design("aabbc", 3), id="placement"),
     ],
 )
 def test_only_the_proved_design_survives(sound_design: Design, broken_design: Design, tmp_path: Path) -> None:

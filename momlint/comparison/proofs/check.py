@@ -15,6 +15,7 @@ from momlint.comparison.proofs.gaps import GapsInProof
 from momlint.comparison.proofs.losses import PROOF_LOST, Losses, losses_between, may_have_lost
 from momlint.findings import Finding, Position, Problem, Severity, Span
 from momlint.findings.root_causes import LostProof
+from momlint.findings.settings import Setting
 from momlint.findings.verdict import Evidence, State, Verdict
 from momlint.lint.merging import reported_alone, verdict_alone
 from momlint.lint.options import Options
@@ -63,31 +64,50 @@ class LostProofs:
         """Raise the severity of findings in the results, and return the findings that no result has."""
         for unit, result in checked:
             file = topology_file_of(unit)
-            if file is None or not self._options.selects_in(file, PROOF_LOST):
+            if file is None:
                 continue
             verdict = verdict_alone(result, self._options)
             former_file = self._texts.former_name(relative_name(file))
-            if may_have_lost(verdict) and former_file is not None:
+            if verdict.settings:
+                self._mark_new_settings(unit, result, former_file)
+            elif former_file is not None and may_have_lost(verdict) and self._options.selects_in(file, PROOF_LOST):
                 self._compare(unit, result, verdict, former_file)
         return self._own
 
-    def _compare(self, unit: Unit, result: FileResult, verdict: Verdict, former_file: str) -> None:
+    def _mark_new_settings(self, unit: Unit, result: FileResult, former_file: str | None) -> None:
+        """Compare the settings of a proof with those of the base. A new file needed none there."""
+        from momlint.comparison.proofs.new_settings import with_new_marked
+
+        former_settings: frozenset[Setting] = frozenset()
+        if former_file is not None:
+            former_unit = self._edited_predecessor(unit, former_file)
+            if former_unit is None:
+                return
+            former_settings = self._formers().checked(former_unit).result.proof.settings
+        result.proof.settings = with_new_marked(result.proof.settings, former_settings)
+
+    def _edited_predecessor(self, unit: Unit, former_file: str) -> Unit | None:
+        """Return the unit in the base, or None if it has none, or if the change edits neither."""
         edited = self._texts.edited
         is_touched = self._has_other_settings or not edited.paths.isdisjoint(names_in(unit, self._options.workspace()))
         # An edit can also take a file out of a deployment.
         if not (is_touched or edited.deleted or (edited.modified and not isinstance(unit, str))):
-            return
-        file = topology_file_of(unit) or former_file
+            return None
         try:
             former_unit = predecessor(unit, self._formers().units(former_file))
         except UsageError:
-            self._note_uncompared(file, "its settings cannot be read")
-            return
+            self._note_uncompared(topology_file_of(unit) or former_file, "its settings cannot be read")
+            return None
+        if former_unit is None or not (is_touched or edited.paths.intersection(self._formers().files_of(former_unit))):
+            return None
+        return former_unit
+
+    def _compare(self, unit: Unit, result: FileResult, verdict: Verdict, former_file: str) -> None:
+        former_unit = self._edited_predecessor(unit, former_file)
         if former_unit is None:
             return
+        file = topology_file_of(unit) or former_file
         used_files = self._formers().files_of(former_unit)
-        if not is_touched and edited.paths.isdisjoint(used_files):
-            return
         former = self._checked_in_part(unit, result, former_unit) or self._formers().checked(former_unit)
         self.former_results[id(result)] = former.result
         if former.obstacle:

@@ -13,13 +13,15 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.required_stores import ClusterStore
+from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.bridged.storage.route_ends import RouteEnds, RouteFinder
 from momlint.analysers.stores.outages import MemberFailure, Outage, most_failed, placement_of, stopping_failure
 from momlint.base.phrasing import joined
 from momlint.findings.settings import Acknowledgement
 from momlint.model.facts.stores import Cluster, Store
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.resolved import Tolerate, Topology
 
 
 class AcknowledgedWrites(NamedTuple):
@@ -29,12 +31,20 @@ class AcknowledgedWrites(NamedTuple):
     cluster: Cluster
     store: Store
     lost_in: str
+    #: Whether the failures of members leave enough replicas for a write.
+    stays_writable: bool
+
+
+def writes_of(topology: Topology) -> list[AcknowledgedWrites]:
+    """Return the results for the entries of a topology that is not being checked. Raises `TooLarge`."""
+    finder = RouteFinder(relay_of(topology))
+    return [*acknowledged_writes(finder, finder.ends(requirements_of(finder.relay)))]
 
 
 def acknowledged_writes(finder: RouteFinder, routes: Iterable[RouteEnds]) -> Iterator[AcknowledgedWrites]:
     """Yield a result for each replicated store of a durable route that can lose a replica. Raises `TooLarge`."""
     clusters = finder.relay.topology.clusters
-    decided: dict[Hashable, str | None] = {}
+    decided: dict[Hashable, tuple[str | None, bool]] = {}
     for ends in routes:
         entry = ends.requirement.entry
         if entry is None or not ends.requirement.topic.durable:
@@ -45,10 +55,12 @@ def acknowledged_writes(finder: RouteFinder, routes: Iterable[RouteEnds]) -> Ite
                 continue
             key = held.kind, ends.tolerate
             if key not in decided:
-                decided[key] = _losing_failure(cluster, held.store, finder.outages(ends.tolerate), ends.tolerate)
-            lost_in = decided[key]
+                outages = finder.outages(ends.tolerate)
+                losing = _losing_failure(cluster, held.store, outages, ends.tolerate)
+                decided[key] = losing, _stays_writable(cluster, held.store, outages)
+            lost_in, stays_writable = decided[key]
             if lost_in is not None:
-                yield AcknowledgedWrites(entry, cluster, held.store, lost_in)
+                yield AcknowledgedWrites(entry, cluster, held.store, lost_in, stays_writable)
 
 
 def acknowledgements(writes: Iterable[AcknowledgedWrites]) -> list[Acknowledgement]:
@@ -69,6 +81,11 @@ def _has_known_replicas(held: ClusterStore, cluster: Cluster) -> bool:
     if store.copies is None or not store.needs or not cluster.is_size_known:
         return False
     return store.needs <= store.copies > 1 and (store.is_majority or store.is_topic)
+
+
+def _stays_writable(cluster: Cluster, store: Store, outages: Sequence[Outage]) -> bool:
+    placement = placement_of(cluster, store)
+    return all(stopping_failure(placement, store.copies or 0, store.needs or 0, outage) is None for outage in outages)
 
 
 def _losing_failure(cluster: Cluster, store: Store, outages: Sequence[Outage], tolerate: Tolerate | None) -> str | None:
