@@ -113,7 +113,7 @@ def test_the_verdict_names_a_query_above_the_limit(
         pytest.param([(0, 1, False)], "_Outages.delivers", True, id="false detour"),
         pytest.param([(0, 1, None)], "_Outages.delivers", True, id="false detour around an unknown link"),
         pytest.param([(0, 1, False), (0, 1, False)], "_Outages.delivers", False, id="missed detour"),
-        pytest.param([(0, 1, False)], "_Check._weak_steps", (), id="missed outage"),
+        pytest.param([(0, 1, False)], "OutageCheck._weak_steps", (), id="missed outage"),
     ],
 )
 def test_a_planted_disagreement_is_reported(
