@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Witness
@@ -43,6 +44,15 @@ def failed_with_targets(
         help=f"name a broker that does not fail together with `{broker}`",
         data={"broker": broker, "adopter": ", ".join(targets), **role},
         witness=Witness(colour, cut=(broker, *targets)),
+    )
+
+
+def exempting_tolerance(topology: Topology) -> Draft:
+    """Like `empty_tolerance`, if the failures exempt some routes only because they have an unprotected end."""
+    return replace(
+        empty_tolerance(topology),
+        help=f"remove `tolerate`, or give a route a second path so that some failure leaves it, or {_ACCEPT}",
+        label="each failure stops or cuts off an end of every route",
     )
 
 

@@ -10,7 +10,8 @@ verdict:
 why: >-
   A scenario exempts the routes that it disconnects, and those whose publisher or subscriber is on a failed broker. If
   it exempts them all, no message needs to arrive, so the scenario proves nothing. The same holds for a `tolerate` whose
-  failures each stop one end of every route. Declared subscriptions count as routes. A file that has only `never`
+  failures each stop one end of every route, or cut off an `unprotected` end.
+  Declared subscriptions count as routes. A file that has only `never`
   requires no route, and gets no warning. In a routed topology, a scenario that `tolerate` covers is judged together
   with the other tolerated failures. The finding is an error if the scenario cuts a route between working brokers, as
   for MOM506.

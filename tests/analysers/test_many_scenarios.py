@@ -3,7 +3,7 @@
 import pytest
 
 import momlint
-from momlint.analysers.bridged.fault_tolerance import failures, survival
+from momlint.analysers.bridged.fault_tolerance import failures, violation_search
 from momlint.analysers.routed.query_runner import QueryRunner
 from momlint.model.topology.short_forms import expansion
 from tests.analysers.many_scenarios import BRIDGED, PLANTS, sites, standbys
@@ -23,25 +23,37 @@ def calls_of(monkeypatch, owner, name):
     return calls
 
 
+def searches_of(monkeypatch):
+    """Return the list that collects the number of requirements in each search."""
+    counts, original = [], violation_search.check_in_batches
+
+    def recording(judge, *arguments):
+        counts.append(len(judge.query.requirements))
+        return original(judge, *arguments)
+
+    monkeypatch.setattr(violation_search, "check_in_batches", recording)
+    return counts
+
+
 def check(text):
     return momlint.check_text(text, "topology.yaml", ignore=["MOM501"])
 
 
 def test_harmless_colours_search_no_topic(monkeypatch):
-    searches = calls_of(monkeypatch, survival, "check_requirements")
+    searches = searches_of(monkeypatch)
     report = check(standbys())
     assert report.verdict.status == "proved"
-    assert [len(search["requirements"]) for search in searches] == [PLANTS]
+    assert searches == [PLANTS]
     assert report.proof.credits["fault-tolerance"].is_decided_by_solver
 
 
 def test_a_colour_that_cuts_a_route_searches_only_its_topic(monkeypatch):
     monkeypatch.setattr("momlint.lint.searches.needs_root_causes", lambda *_: False)
-    searches = calls_of(monkeypatch, survival, "check_requirements")
+    searches = searches_of(monkeypatch)
     report = check(standbys(first_plant_has=2))
     assert [(finding.code, finding.data["colour"]) for finding in report.findings] == [("MOM506", "hub-0-hub-1")]
     assert report.proof.exempt_routes == 1
-    assert [len(search["requirements"]) for search in searches] == [PLANTS, 1]
+    assert searches == [PLANTS, 1]
 
 
 def test_bridged_levels_that_hold_need_no_search_of_their_own(monkeypatch):

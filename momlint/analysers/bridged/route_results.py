@@ -229,7 +229,7 @@ class RouteResults(StalledRouteSearch):
             verdict.leaked = _completed(verdict.leaked, self._usual.leaked)
             # A failure may have a higher latency budget, so the slow routes of normal operation need a new check.
             slow = [entry for entry in self.requirements if entry.topic.name in self._usual.slowest]
-            again = self._check(scenario, slow, self.connected_in(scenario), self._usual.slowest)
+            again = self._search.in_one_way(scenario, slow, self.connected_in(scenario), self._usual.slowest)
             verdict.too_slow = _completed(verdict.too_slow, again.too_slow)
         return verdict
 

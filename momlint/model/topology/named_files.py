@@ -6,7 +6,8 @@ from contextlib import suppress
 
 from momlint.base.access import Access
 from momlint.model.topology.files import IncludedFiles, directory, is_address, join
-from momlint.model.topology.load import Loader, filled_documents
+from momlint.model.topology.includes import filled_documents
+from momlint.model.topology.load import Loader
 from momlint.model.topology.sections.failures_model import RecoveryFileEntry
 from momlint.model.topology.short_forms.detecting import entries_with_tables
 from momlint.source import Source

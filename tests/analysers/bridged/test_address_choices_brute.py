@@ -10,7 +10,7 @@ from typing import NamedTuple
 import pytest
 
 import momlint
-from momlint.analysers.bridged.fault_tolerance import survival
+from momlint.analysers.bridged.fault_tolerance import violation_search
 from momlint.analysers.bridged.propagation import outcomes
 from tests.analysers.bridged.certifying import certify
 from tests.support.budget import seeds
@@ -136,7 +136,7 @@ def test_the_verdict_covers_every_combination_of_picks(seed, is_reduced, engine,
     monkeypatch.chdir(tmp_path)
     if is_reduced:
         monkeypatch.setattr(outcomes, "REDUCE_FROM", 0)
-        monkeypatch.setattr(survival, "PRUNE_FROM", 0)
+        monkeypatch.setattr(violation_search, "PRUNE_FROM", 0)
     deployment = generate(seed)
     write(deployment.files)
     report = momlint.check(".", engine=engine)

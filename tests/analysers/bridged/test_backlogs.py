@@ -144,7 +144,8 @@ def test_a_lossy_link_behind_a_standby_limits_the_verdict(is_durable):
 
 
 def test_the_help_for_a_cut_uplink_leads_to_a_proof():
-    links = ["between: [shop, hq], durable: true"]
+    # The failure of the second link leaves the route, so `tolerate` still proves something.
+    links = ["between: [shop, hq], durable: true", "between: [hq, a], durable: true"]
     report = check("mosquitto", links, SALES, "failures: {tolerate: {links: 1}}\n")
     (finding,) = (finding for finding in report.findings if finding.code == "MOM502")
     assert "`durable`" in finding.help

@@ -20,7 +20,7 @@ import momlint
 from momlint.analysers.bridged.certificate.checking import Unproved
 from momlint.analysers.bridged.certificate.paths import check_deliveries
 from momlint.analysers.bridged.deliveries.delivering_paths import delivering_paths
-from momlint.analysers.bridged.fault_tolerance import survival
+from momlint.analysers.bridged.fault_tolerance import violation_search
 from momlint.analysers.bridged.specifications import spec_choices
 from tests.analysers.bridged import rendered_models
 from tests.analysers.bridged.certifying import certify, edit_record
@@ -159,7 +159,7 @@ def all_paths(links: Sequence[Json], broker: str, path: list[int]) -> Iterator[l
 @pytest.mark.slow
 @pytest.mark.parametrize("block", seeds(2))
 def test_outages_and_certificates_agree_with_the_oracle(block, monkeypatch):
-    monkeypatch.setattr(survival, "PRUNE_FROM", 0 if block % 2 else survival.PRUNE_FROM)
+    monkeypatch.setattr(violation_search, "PRUNE_FROM", 0 if block % 2 else violation_search.PRUNE_FROM)
     seen: Counter[str] = Counter()
     for seed in range(block * A_BLOCK, (block + 1) * A_BLOCK):
         compare_requirement(seed, seen)

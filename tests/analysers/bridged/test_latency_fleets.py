@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import momlint
-from momlint.analysers.bridged.fault_tolerance.survival import PRUNE_FROM, SAMPLE_FROM
+from momlint.analysers.bridged.fault_tolerance.violation_search import PRUNE_FROM, SAMPLE_FROM
 
 Estate = dict[str, Any]
 pytestmark = pytest.mark.slow

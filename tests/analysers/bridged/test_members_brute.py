@@ -11,7 +11,7 @@ from random import Random
 import pytest
 import yaml
 
-from momlint.analysers.bridged.fault_tolerance import survival
+from momlint.analysers.bridged.fault_tolerance import violation_search
 from momlint.findings import Position, Span
 from momlint.lint import Options, lint_bytes
 from momlint.model.facts.inlets import Inlet
@@ -138,7 +138,7 @@ def test_counts_and_losses_agree_with_every_combination_of_members(
     facts = {"clusters": [*world.clusters()], "parts": {STREAM: "n0"}, "hosts": {STREAM: "n0"}, "inlets": inlets}
     monkeypatch.setattr(Resolver, "run", partialmethod(Resolver.run, **facts))
     if is_pruned:
-        monkeypatch.setattr(survival, "PRUNE_FROM", 0)
+        monkeypatch.setattr(violation_search, "PRUNE_FROM", 0)
     text = world.text(as_subscriptions=as_subscriptions and STREAM not in world.subscribers)
     report = lint_bytes(text.encode(), "t.yaml", Options(engine="graph"))
     outcomes = [world.outcome(failed) for failed in world.failures()]

@@ -73,9 +73,9 @@ def test_one_requirement_for_many_agrees_with_brute_force(monkeypatch: pytest.Mo
     count, seen = 20 * SCALE, Counter[str]()
     for seed in range(count):
         estate = random_estate(random.Random(seed))
-        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 1 << 30)
+        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.violation_search.PRUNE_FROM", 1 << 30)
         _, expected, _ = results(estate)
-        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 0)
+        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.violation_search.PRUNE_FROM", 0)
         normal, found, applied = results(estate)
         assert found == expected, seed
         failing = {key for key, _ in normal.undelivered}
@@ -102,9 +102,9 @@ def test_outlines_without_dead_ends_change_no_result(monkeypatch: pytest.MonkeyP
     count, shortened = 8 * SCALE, 0
     for seed in range(count):
         estate = with_dead_ends(random.Random(seed))
-        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 1 << 30)
+        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.violation_search.PRUNE_FROM", 1 << 30)
         _, expected, _ = results(estate)
-        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 0)
+        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.violation_search.PRUNE_FROM", 0)
         assert results(estate)[1] == expected, seed
         relay = relay_of(topology_of(json.dumps(estate)))
         outlines = filter(None, map(Outlines(relay).of, requirements_of(relay)))
@@ -194,7 +194,7 @@ def test_an_estate_has_the_same_report_without_outlines(
 ) -> None:
     path = tmp_path / "topology.yaml"
     path.write_text(estate_text(name, 0.15 if name == "weather" else 0.01, has_mistake=has_mistake))
-    monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 0)
+    monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.violation_search.PRUNE_FROM", 0)
     report = without_query_counts(path)
     monkeypatch.setattr("momlint.analysers.bridged.propagation.outlines.MAX_ROUTES", 0)
     assert report == without_query_counts(path)

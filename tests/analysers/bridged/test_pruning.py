@@ -7,6 +7,7 @@ from collections import Counter
 
 import pytest
 
+from momlint.analysers.bridged.deliveries.batches import check_in_batches
 from momlint.analysers.bridged.deliveries.delivery import check_requirements
 from momlint.analysers.bridged.fault_tolerance import failover
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
@@ -84,9 +85,9 @@ def test_pruning_changes_no_finding_about_requirements(monkeypatch: pytest.Monke
     rng, count, failing = random.Random(1), 16 * SCALE, 0
     for number in range(count):
         relay = random_fleet(rng)
-        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 1 << 30)
+        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.violation_search.PRUNE_FROM", 1 << 30)
         full, _ = findings(relay)
-        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.PRUNE_FROM", 0)
+        monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.violation_search.PRUNE_FROM", 0)
         pruned, outcomes = findings(relay)
         assert pruned == full, number
         assert outcomes.applied["pruned scenarios"]
@@ -96,14 +97,14 @@ def test_pruning_changes_no_finding_about_requirements(monkeypatch: pytest.Monke
 
 def test_a_sample_of_twins_changes_no_verdict_of_normal_operation(monkeypatch: pytest.MonkeyPatch) -> None:
     for name, value in (("PRUNE_FROM", 0), ("SAMPLE_FROM", 0), ("SAMPLE_SHARE", 1)):
-        monkeypatch.setattr(f"momlint.analysers.bridged.fault_tolerance.survival.{name}", value)
+        monkeypatch.setattr(f"momlint.analysers.bridged.fault_tolerance.violation_search.{name}", value)
     checked = []
 
-    def recording(relay, *arguments, requirements, **options):
-        checked.append(len(requirements))
-        return check_requirements(relay, *arguments, requirements=requirements, **options)
+    def recording(judge, *arguments):
+        checked.append(len(judge.query.requirements))
+        return check_in_batches(judge, *arguments)
 
-    monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.survival.check_requirements", recording)
+    monkeypatch.setattr("momlint.analysers.bridged.fault_tolerance.violation_search.check_in_batches", recording)
     rng, count, failing, decided = random.Random(2), 50 * SCALE, 0, 0
     for number in range(count):
         relay = random_fleet(rng)

@@ -158,7 +158,9 @@ def test_an_unprotected_end_does_not_excuse_a_cut_of_the_core(sections):
     failures = {"tolerate": "single-link", "unprotected": ["kiosk"]}
     chain = {"between": ["office", "east"]}, {"between": ["kiosk", "east"]}
     assert result(*chain, failures=failures, **sections) == ("not-proved", ["MOM510 warning"])
-    assert result({"between": ["kiosk", "office"]}, failures=failures, **sections) == PROVED
+    # The only failure exempts the only route.
+    direct = {"between": ["kiosk", "office"]}
+    assert result(direct, failures=failures, **sections) == ("not-proved", ["MOM503 warning"])
 
 
 def test_a_declared_publisher_at_an_external_broker_is_checked_for_duplicates():

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 import momlint
-from momlint.analysers.bridged.deliveries.delivery import check_requirements
+from momlint.analysers.bridged.deliveries.delivery import DeliveryQuery, Judge, check_requirements
 from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.moves import Moves
@@ -87,7 +87,7 @@ def test_failed_brokers_move_their_clients_or_are_exempt():
     for target in (None, line1):
         result = check_requirements(relay, moved=Moves({line2: target}, {line2: target}))
         assert (result.routes, result.undelivered) == (1, {})
-    result = check_requirements(relay, connected=lambda *_: 1 << line1)
+    result = Judge(DeliveryQuery.of(relay, None)._replace(connected=lambda *_: 1 << line1), None).check_all()
     assert (result.routes, result.disconnected, result.undelivered) == (1, 1, {})
 
 

@@ -120,7 +120,7 @@ def check(text: str, **options) -> Report:
 
 
 def reduce_everything(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("propagation.outcomes.REDUCE_FROM", "fault_tolerance.survival.PRUNE_FROM"):
+    for name in ("propagation.outcomes.REDUCE_FROM", "fault_tolerance.violation_search.PRUNE_FROM"):
         monkeypatch.setattr(f"momlint.analysers.bridged.{name}", 0)
 
 

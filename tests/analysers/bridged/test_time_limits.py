@@ -14,7 +14,7 @@ from momlint.analysers.bridged.deliveries import delivery
 from momlint.analysers.bridged.failure_search.smt_goals import Goals
 from momlint.analysers.bridged.failure_search.smt_graphs import Graphs
 from momlint.analysers.bridged.failure_search.smt_tolerance import FailureSearch
-from momlint.analysers.bridged.fault_tolerance import failures, survival
+from momlint.analysers.bridged.fault_tolerance import failures, violation_search
 from momlint.analysers.bridged.fault_tolerance.failover import Failovers
 from momlint.base import clock
 from tests.support.repositories import run
@@ -121,7 +121,7 @@ def test_an_overdue_requirement_proves_none_that_it_stands_for(
         return self._name == "sales.eu.001.>" and (is_normal or not all(follower.relay.outs))
 
     Path("topology.yaml").write_text(estate_text("shops", 0.004))
-    monkeypatch.setattr(survival, "PRUNE_FROM", 0)
+    monkeypatch.setattr(violation_search, "PRUNE_FROM", 0)
     monkeypatch.setattr(delivery._Check, "run", costing(100, delivery._Check.run, is_first_sale))
     states, findings = check()
     assert len(findings) == 1

@@ -98,11 +98,14 @@ def test_a_protected_dead_end_behind_a_site_belongs_to_the_core(engine):
 
 @in_each_engine
 def test_a_listed_hub_on_the_way_to_a_site_is_no_empty_item(engine):
-    topology = routed("office-east kiosk-east", "kiosk-office", tolerate={"links": 1}, unprotected=["kiosk", "east"])
+    links = "office-east kiosk-east office-store"
+    topology = routed(links, "kiosk-office", tolerate={"links": 1}, unprotected=["kiosk", "east"])
     assert outcome(topology, engine) == ([], set())
 
 
 def test_the_solver_notices_a_cut_that_the_graph_engine_takes_for_exempt(monkeypatch):
     monkeypatch.setattr(UnprotectedEnds, "cut_off", lambda ends, overlay, colour: (ends.sources, ends.dests))
-    topology = routed("office-east kiosk-east", "kiosk-office", tolerate={"links": 1}, unprotected=["kiosk"])
+    topology = routed(
+        "office-east kiosk-east office-store", "kiosk-office", tolerate={"links": 1}, unprotected=["kiosk"]
+    )
     assert {finding.code for finding in momlint.check_text(json.dumps(topology)).findings} == {"MOM902"}

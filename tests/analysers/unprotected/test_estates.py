@@ -3,7 +3,7 @@
 import pytest
 
 from momlint.analysers.bridged.failure_search import suspects
-from momlint.analysers.bridged.fault_tolerance import survival
+from momlint.analysers.bridged.fault_tolerance import violation_search
 from tests.analysers.unprotected.checking import checked, failing
 
 pytestmark = pytest.mark.slow
@@ -41,7 +41,7 @@ def bridged_estate(count, fault):
 @pytest.mark.parametrize("count", [12, pytest.param(150, marks=pytest.mark.release)])
 def test_bridged(monkeypatch, count, fault, engine):
     if count == 12:
-        monkeypatch.setattr(survival, "PRUNE_FROM", 0)
+        monkeypatch.setattr(violation_search, "PRUNE_FROM", 0)
     monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
     topology = bridged_estate(count, fault)
     report = checked(topology, engine)

@@ -18,7 +18,7 @@ from bench.parallel.large_estate import write_estate, write_ring
 from bench.topologies import catalogues
 from bench.topologies.bench_estates import estate_text
 from momlint.analysers.bridged.fault_tolerance.previews import ScenarioPreview
-from momlint.analysers.bridged.fault_tolerance.survival import Survival
+from momlint.analysers.bridged.fault_tolerance.violation_search import ViolationSearch
 from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation.coverage import PublicationCoverage
 from momlint.analysers.interface import EngineChoice, FleetServices
@@ -278,15 +278,15 @@ def test_the_check_repeats_no_faulty_scenario(tmp_path: Path, monkeypatch: pytes
     # Without standbys, the failure of the first hub of each region loses messages.
     text = estate_text("shops", 0.003).replace("""    alternatives: {"hub-{r}-1": ["hub-{r}-*"]}\n""", "")
     file.write_text(text + "  colours: {a: [hub-ap-3], b: [hub-eu-1, hub-us-3], c: [hub-eu-2, hub-us-1]}\n")
-    serial, runner, check = checked(file, None), Copying(), Survival._check
+    serial, runner, check = checked(file, None), Copying(), ViolationSearch.in_one_way
     outside_shares = []
 
-    def recording(survival: Survival, scenario: Scenario, *arguments: Any) -> object:
+    def recording(search: ViolationSearch, scenario: Scenario, *arguments: Any) -> object:
         if not runner.is_running:
             outside_shares.append(scenario.names)
-        return check(survival, scenario, *arguments)
+        return check(search, scenario, *arguments)
 
-    monkeypatch.setattr(Survival, "_check", recording)
+    monkeypatch.setattr(ViolationSearch, "in_one_way", recording)
     assert checked(file, runner).findings == serial.findings
     assert [finding.code for finding in serial.findings].count("MOM502") == 3
     # The check times the first colour and the first tolerated failure.

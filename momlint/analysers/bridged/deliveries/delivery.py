@@ -18,6 +18,8 @@ Take this topology:
 Steps 2 and 3 add their violations to a `DeliveryVerdict`, and let the solver confirm their results. Other modules turn
 that verdict into findings.
 
+`check_requirements` does this for each requirement in turn. For long lists, `batches` shares them among workers.
+
 A loop that adds a prefix on each pass creates endless names, so the search stops there. *Saturation* then decides the
 rest, as it does if there are too many classes. It treats the levels of a topic as a stack, and computes reachability
 and hop counts in that pushdown system.
@@ -30,9 +32,9 @@ differ, which is a bug in momlint.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import cached_property, partial
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.deliveries.confirming import SolverShare
 from momlint.analysers.bridged.deliveries.forbidden_copies import ForbiddenCopies
@@ -47,167 +49,63 @@ from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.moves import NO_MOVES, Moves
 from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
 from momlint.analysers.bridged.model.time_limits import RequirementLimits
-from momlint.analysers.bridged.propagation.topic_blocks import TopicSpread, in_blocks
 from momlint.analysers.bridged.search.following import Follower, with_demand
-from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
+from momlint.analysers.bridged.solver.cross_check import CrossCheck
 from momlint.base.errors import ReplayError
+from momlint.base.progress import counting_in_step
 
-__all__ = ["DeliveryVerdict", "Lost", "Trip", "check_requirements"]
+__all__ = ["DeliveryQuery", "DeliveryVerdict", "Judge", "Lost", "Trip", "check_requirements"]
+
+#: Takes the key of a requirement in ``topics`` and the broker of a subscriber. Returns the publishers that must reach
+#: that broker, with one bit for each. The routes of the others are exempt.
+Connected: TypeAlias = Callable[[str, int], int]
 
 
 def check_requirements(
     relay: Relay,
     cross_check: CrossCheck | None = None,
     *,
-    moved: Moves = NO_MOVES,
-    connected: Callable[[str, int], int] | None = None,
     requirements: Sequence[Requirement] | None = None,
+    moved: Moves = NO_MOVES,
     undecided: list[str] | None = None,
-    follower: Follower | None = None,
-    into: DeliveryVerdict | None = None,
-    with_filters: bool = True,
-    limits: RequirementLimits | None = None,
-    spread: TopicSpread | None = None,
 ) -> DeliveryVerdict:
     """Check delivery, the budgets and ``never``. Raises `TooLarge` or `ReplayError`.
 
-    - `cross_check` runs the solver. Without it, the graph search decides alone.
-    - `moved` says where the clients of the failed brokers are.
-    - `connected` takes a requirement's key in ``topics`` and a subscriber's broker. It returns the publishers that must
-      reach that broker, with one bit for each. The routes of the others are exempt. By default, none is.
-    - `requirements` defaults to the entries of ``topics``.
-    - `undecided` collects the keys of the requirements that are too large, so that the others are still checked.
-    - `follower` is an existing one for the same topology and subscribers, which saves indexing the filters again.
-    - `into` is an empty verdict to fill, so that the caller keeps the violations found before a time limit.
-    - `with_filters` lets the solver also check the link filters that keep a topic from a forbidden broker.
-    - `limits` gives each requirement its own time limit. It records the overdue ones, and later calls skip them.
-    - `spread` lets workers find the requirements that hold. This process checks the others again, for the examples.
+    `DeliveryQuery.of` and `Judge` describe the arguments.
     """
-    chosen = requirements_of(relay) if requirements is None else requirements
-    chosen = _after_takeover(chosen, moved)
-    demanding = chosen
-    if requirements is not None and relay.has_demand_links:
-        # Such a link forwards only what some subscriber asks for, and that may be one of another requirement.
-        demanding = _after_takeover(requirements_of(relay), moved)
-    # A client that may connect to any of several brokers must be served at each of them.
-    chosen = [requirement.with_picks() for requirement in chosen]
-
-    verdict = into or DeliveryVerdict(relay)
-    verdict.relay = with_demand(relay, demanding)
-    limits = limits or RequirementLimits()
-    judge = _Judge(relay, verdict.relay, chosen, cross_check, connected, limits, with_filters, follower)
-    engines = None if cross_check is None else cross_check.engines
-    task = partial(_holding_runs, relay, verdict.relay, chosen, engines, connected, limits, with_filters)
-    for positions, runs in in_blocks(relay, task, len(chosen), spread):
-        position = positions.start
-        while position < positions.stop:
-            run = runs and runs.get(position)
-            if run:
-                verdict.routes += run.routes
-                verdict.disconnected += run.disconnected
-                if cross_check is not None:
-                    cross_check.queries.add(run.queries)
-                position += run.length
-                continue
-            try:
-                judge.add(chosen[position], verdict)
-            except TooLarge:
-                if undecided is None:
-                    raise
-                undecided.append(chosen[position].topic.name)
-            position += 1
-    return verdict
+    query = DeliveryQuery.of(relay, requirements, moved)
+    return Judge(query, cross_check, undecided=undecided).check_all()
 
 
-@dataclass
-class _Judge:
-    """Checks one of the `requirements` at a time. `demanded` is the topology with their subscribers as demand."""
+class DeliveryQuery(NamedTuple):
+    """The requirements to check in one topology, with their clients at the brokers that serve them."""
 
     relay: Relay
+    #: The same topology with the subscribers as subscriptions, because some links forward only on demand.
     demanded: Relay
     requirements: Sequence[Requirement]
-    cross_check: CrossCheck | None
-    connected: Callable[[str, int], int] | None
-    limits: RequirementLimits
-    with_filters: bool
-    follower: Follower | None = None
+    #: Without it, no route is exempt.
+    connected: Connected | None = None
+    #: Whether the solver also checks the link filters that keep a topic from a forbidden broker.
+    with_filters: bool = True
 
-    def __post_init__(self) -> None:
-        # Of many twins, the solver gets only two as publishers. One of them differs from any given subscriber.
-        self._share = SolverShare(self.relay, self.cross_check, with_filters=self.with_filters)
-        self._searches = self._searches_with(self.follower or Follower(self.demanded, self.requirements))
+    @classmethod
+    def of(cls, relay: Relay, requirements: Sequence[Requirement] | None, moved: Moves = NO_MOVES) -> DeliveryQuery:
+        """Return the query for some requirements, or for all entries of ``topics``.
 
-    def add(self, requirement: Requirement, verdict: DeliveryVerdict) -> None:
-        """Add the results for a requirement to a verdict, unless it is overdue. Raises `TooLarge`."""
-        key = requirement.topic.name
-        if key not in self.limits.overdue and not self.limits.attempt(partial(self._run, requirement, verdict), key):
-            # The timeout may have left their caches half filled.
-            self._searches = self._searches_with(Follower(self.demanded, self.requirements))
-
-    def _run(self, requirement: Requirement, verdict: DeliveryVerdict) -> bool:
-        check = _Check(requirement, verdict, self.cross_check, self._share, self.connected)
-        if requirement.has_clients:
-            check.run_with_clients(self._searches)
-        else:
-            check.run(self._searches.follower, self._searches.never_follower)
-        return True
-
-    def _searches_with(self, follower: Follower) -> _Searches:
-        never_follower = follower
-        if self.relay.topology.partial_topics and follower.relay.asks:
-            # Links forward on demand, but the subscriptions are not all known. A client of a forbidden broker may
-            # ask for any topic. Without any subscription, the search assumes demand everywhere.
-            never_follower = Follower(replace(self.relay, wanted=()), self.requirements)
-        client_routes = _ClientRoutes(self.demanded, self.requirements, self.cross_check, self.connected)
-        return _Searches(follower, never_follower, client_routes)
-
-
-@dataclass
-class _HoldingRun:
-    """The number of some consecutive requirements that hold, with their routes and their queries."""
-
-    length: int = 0
-    routes: int = 0
-    disconnected: int = 0
-    queries: Queries = field(default_factory=Queries)
-
-
-def _holding_runs(
-    relay: Relay,
-    demanded: Relay,
-    requirements: Sequence[Requirement],
-    engines: Engines | None,
-    connected: Callable[[str, int], int] | None,
-    limits: RequirementLimits,
-    with_filters: bool,
-    positions: range,
-) -> dict[int, _HoldingRun]:
-    """Check a block of requirements on a worker. Return the runs of those that hold, by their first positions."""
-    cross_check = CrossCheck(engines or Engines(), Queries())
-    limits = limits.copy()
-    judge = _Judge(relay, demanded, requirements, engines and cross_check, connected, limits, with_filters)
-    runs: dict[int, _HoldingRun] = {}
-    start = positions.start
-    for position in positions:
-        requirement = requirements[position]
-        verdict = DeliveryVerdict(demanded)
-        cross_check.queries = Queries()
-        # The solver reads a limited number of filters for ``never``, so its share depends on the earlier blocks.
-        holds = not (with_filters and requirement.forbids)
-        try:
-            if holds:
-                judge.add(requirement, verdict)
-        except (TooLarge, ReplayError):
-            holds = False  # The caller gets the same error, and reports it.
-        if not holds or verdict.violated or requirement.topic.name in limits.overdue:
-            start = position + 1
-            continue
-        run = runs.setdefault(start, _HoldingRun())
-        run.length += 1
-        run.routes += verdict.routes
-        run.disconnected += verdict.disconnected
-        run.queries.add(cross_check.queries)
-    return runs
+        `moved` says where the clients of the failed brokers are.
+        """
+        are_all = requirements is None
+        if requirements is None:
+            requirements = requirements_of(relay)
+        served = _after_takeover(requirements, moved)
+        demanding = served
+        if relay.has_demand_links and not are_all:
+            # Such a link forwards only what some subscriber asks for, and that may be one of another requirement.
+            demanding = _after_takeover(requirements_of(relay), moved)
+        # A client that may connect to any of several brokers must be served at each of them.
+        at_every_pick = [requirement.with_picks() for requirement in served]
+        return cls(relay, with_demand(relay, demanding), at_every_pick)
 
 
 def _after_takeover(requirements: Sequence[Requirement], moved: Moves) -> Sequence[Requirement]:
@@ -215,6 +113,75 @@ def _after_takeover(requirements: Sequence[Requirement], moved: Moves) -> Sequen
     if not moved:
         return requirements
     return [requirement.moved(moved) for requirement in requirements]
+
+
+class Judge:
+    """Checks the requirements of a query one at a time. They share the indexes of the filters."""
+
+    def __init__(
+        self,
+        query: DeliveryQuery,
+        cross_check: CrossCheck | None,
+        *,
+        undecided: list[str] | None = None,
+        limits: RequirementLimits | None = None,
+        follower: Follower | None = None,
+    ) -> None:
+        """Prepare the searches.
+
+        - `cross_check` runs the solver. Without it, the graph search decides alone.
+        - `undecided` collects the keys of the requirements that are too large. Without it, they raise `TooLarge`.
+        - `limits` gives each requirement its own time limit. It records the overdue ones, and later checks skip them.
+        - `follower` is an existing one for the same topology and subscribers, which saves indexing the filters again.
+        """
+        self.query = query
+        self.cross_check = cross_check
+        self.limits = limits or RequirementLimits()
+        self._undecided = undecided
+        # Of many twins, the solver gets only two as publishers. One of them differs from any given subscriber.
+        self._share = SolverShare(query.relay, cross_check, with_filters=query.with_filters)
+        self._searches = self._searches_with(follower or Follower(query.demanded, query.requirements))
+
+    def check_all(self) -> DeliveryVerdict:
+        """Return the verdict of all requirements."""
+        verdict = DeliveryVerdict(self.query.demanded)
+        for requirement in counting_in_step("topic", self.query.requirements):
+            self.add(requirement, verdict)
+        return verdict
+
+    def add(self, requirement: Requirement, verdict: DeliveryVerdict) -> None:
+        """Add the results for one requirement to a verdict, unless it is overdue."""
+        key = requirement.topic.name
+        if key in self.limits.overdue:
+            return
+        try:
+            has_finished = self.limits.attempt(partial(self._run, requirement, verdict), key)
+        except TooLarge:
+            if self._undecided is None:
+                raise
+            self._undecided.append(key)
+            return
+        if not has_finished:
+            # The timeout may have left the caches of the searches half filled.
+            self._searches = self._searches_with(Follower(self.query.demanded, self.query.requirements))
+
+    def _run(self, requirement: Requirement, verdict: DeliveryVerdict) -> bool:
+        """Return True, because `RequirementLimits.attempt` returns None for a timeout."""
+        check = _Check(requirement, verdict, self.cross_check, self._share, self.query.connected)
+        if requirement.has_clients:
+            check.run_with_clients(self._searches)
+        else:
+            check.run(self._searches.follower, self._searches.never_follower)
+        return True
+
+    def _searches_with(self, follower: Follower) -> _Searches:
+        query = self.query
+        never_follower = follower
+        if query.relay.topology.partial_topics and follower.relay.asks:
+            # Links forward on demand, but the subscriptions are not all known. A client of a forbidden broker may
+            # ask for any topic. Without any subscription, the search assumes demand everywhere.
+            never_follower = Follower(replace(query.relay, wanted=()), query.requirements)
+        return _Searches(follower, never_follower, _ClientRoutes(query, self.cross_check))
 
 
 class _Searches(NamedTuple):
@@ -234,7 +201,7 @@ class _Check:
         verdict: DeliveryVerdict,
         cross_check: CrossCheck | None,
         share: SolverShare,
-        connected: Callable[[str, int], int] | None,
+        connected: Connected | None,
     ) -> None:
         self._requirement = requirement
         self._name = requirement.topic.name
@@ -321,21 +288,15 @@ class _Check:
 
 
 class _ClientRoutes:
-    """Checks delivery from client to client. The arguments are those of `check_requirements`.
+    """Checks delivery from client to client.
 
     Each client becomes an *end node* of the graph. Its link to its broker passes only what it may send or read.
     """
 
-    def __init__(
-        self,
-        relay: Relay,
-        requirements: Sequence[Requirement],
-        cross_check: CrossCheck | None,
-        connected: Callable[[str, int], int] | None,
-    ) -> None:
-        self._ends = EndNodes(relay, requirements)
+    def __init__(self, query: DeliveryQuery, cross_check: CrossCheck | None) -> None:
+        self._ends = EndNodes(query.demanded, query.requirements)
         self._cross_check = cross_check
-        self._connected = connected
+        self._connected = query.connected
         self._share = SolverShare(self._ends.relay, cross_check)
 
     @cached_property

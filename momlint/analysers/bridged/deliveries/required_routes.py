@@ -106,7 +106,7 @@ class _ClassReach:
 
 
 class RequiredRoutes:
-    """Adds the violated routes of one requirement to a verdict. `check_requirements` describes `connected`."""
+    """Adds the violated routes of one requirement to a verdict. `DeliveryQuery` describes `connected`."""
 
     def __init__(
         self,

@@ -20,7 +20,7 @@ from momlint.analysers.unprotected import core_of
 
 
 class RequiredPublishers:
-    """The argument `connected` of `check_requirements`. Brokers are those that serve the clients after a takeover.
+    """The value of `DeliveryQuery.connected`. Brokers are those that serve the clients after a takeover.
 
     Without a takeover, the key None stands for any requirement between brokers.
     """

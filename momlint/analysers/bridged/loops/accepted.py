@@ -16,7 +16,7 @@ from momlint.findings.routes import RouteSet
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.form import Relay
-    from momlint.analysers.bridged.propagation.outcomes import Outcomes
+    from momlint.analysers.bridged.search.classes import Classes
     from momlint.analysers.bridged.search.topic_class import Passed, TopicClass
     from momlint.analysers.interface import Acceptance
     from momlint.findings.shown_faults import ShownFaults
@@ -48,15 +48,15 @@ def accepted_loops(loaded: LoadedTopology, relay: Relay, acceptance: Acceptance)
     return AcceptedLoops(frozenset(places), acceptance.recorded)
 
 
-def faults_on(outcomes: Outcomes, topic_class: TopicClass, steps: Sequence[Passed]) -> list[RouteSet]:
+def faults_on(classes: Classes, topic_class: TopicClass, steps: Sequence[Passed]) -> list[RouteSet]:
     """Describe some steps of a class for a baseline: the declared topics, and each hop with its filter.
 
     An example topic would not do, because an unrelated filter can change it.
     """
-    relay = outcomes.relay
+    relay = classes.relay
     faults = []
     for need in relay.published_index.along(topic_class.origin, topic_class.example):
-        if need.pattern is not None and outcomes.classes.sets.matches(whole(need.pattern), topic_class.example):
+        if need.pattern is not None and classes.sets.matches(whole(need.pattern), topic_class.example):
             faults.append(RouteSet(need.name))
     for step in steps:
         arc = relay.arcs[step.arc]

@@ -105,12 +105,12 @@ class _Cycle:
         self.connections = connections_of(self.relay, self.steps)
         self.rank = len(self.steps), self.walk, analysed.topic_class.origin
         self.analysed = analysed
-        self._outcomes = outcomes
+        self._classes = outcomes.classes
 
     @cached_property
     def faults(self) -> list[RouteSet]:
         """Return what a baseline records of the cycle."""
-        return faults_on(self._outcomes, self.analysed.topic_class, self.steps)
+        return faults_on(self._classes, self.analysed.topic_class, self.steps)
 
     @property
     def key(self) -> str:
@@ -465,7 +465,7 @@ def _duplicate(
     faults = {}
     for other, _ in group:
         steps = [*set(other.ways[0]).symmetric_difference(other.ways[1])]
-        faults.update((fault[:3], fault) for fault in faults_on(outcomes, other.analysed.topic_class, steps))
+        faults.update((fault[:3], fault) for fault in faults_on(outcomes.classes, other.analysed.topic_class, steps))
     draft = Draft(
         "MOM804",
         place_of(relay, last),

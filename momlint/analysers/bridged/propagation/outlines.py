@@ -90,7 +90,7 @@ class Outlines:
         scenario: Scenario,
         connected: Callable[[str, int], int] | None = None,
     ) -> list[list[Requirement]]:
-        """Group the requirements that fare alike in a scenario. `connected` is as in `check_requirements`."""
+        """Group the requirements that fare alike in a scenario. `connected` is as in `DeliveryQuery`."""
         failed = scenario.units
         groups: dict[Hashable, list[Requirement]] = defaultdict(list)
         for requirement in requirements:

@@ -99,7 +99,7 @@ class StalledRouteSearch(Survival):
             yield _Stalled(scenario.normal, failed, scenario.colour, links=links, senders=senders), requirements
 
     def connected_in(self, scenario: Scenario) -> RequiredPublishers | None:
-        """Return the argument `connected` of `check_requirements` for a scenario. None requires every route."""
+        """Return `DeliveryQuery.connected` for a scenario. None requires every route."""
         is_checked = scenario.colour is not None or is_tolerated(scenario)
         return RequiredPublishers.of(scenario, self.requirements) if is_checked else None
 

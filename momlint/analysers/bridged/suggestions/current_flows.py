@@ -16,7 +16,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from momlint.analysers.bridged.choices.ways import TrafficEnds, Ways
-from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, check_requirements
+from momlint.analysers.bridged.deliveries.delivery import DeliveryQuery, DeliveryVerdict, Judge, check_requirements
 from momlint.analysers.bridged.deliveries.lone_subscribers import lone_verdicts
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TopicSets, whole
 from momlint.analysers.bridged.model.form import Relay, relay_of
@@ -249,7 +249,7 @@ def _verdicts(
     relay: Relay, ways: Ways, requirements: Sequence[Requirement], follower: Follower | None = None
 ) -> Iterator[DeliveryVerdict]:
     """Yield the verdict of each way of picking addresses. `follower` serves the first way. Raises `TooLarge`."""
-    yield check_requirements(relay, requirements=requirements, follower=follower)
+    yield Judge(DeliveryQuery.of(relay, requirements), None, follower=follower).check_all()
     traffic = (
         TrafficEnds(
             requirement.publishers,

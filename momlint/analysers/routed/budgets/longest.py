@@ -398,7 +398,7 @@ class Towards:
                 choices.links.update(arc.link for arc in parallel)
             # An uplink that the edge does not use is down.
             has_lost_links = bool(parallel) and all(arc.link in failed.links for arc in parallel)
-            is_unused_uplink = bool(parallel) and next_hop == self._edge
+            is_unused_uplink = bool(parallel) and next_hop == self._edge and row in own_rows
             if not (model.withdraws_routes and (has_lost_links or is_unused_uplink or next_hop in failed.brokers)):
                 return row
         return NO_ROW

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from momlint.analysers.empty_scenarios import empty_colour, empty_tolerance
+from momlint.analysers.empty_scenarios import empty_colour, empty_tolerance, exempting_tolerance
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.findings import Draft
 from momlint.model.topology.takeover import ROLES, targets_of
@@ -26,6 +26,8 @@ def find(context: CheckContext) -> Iterator[Draft]:
     tolerance = exemptions.tolerance
     if tolerance.stops_brokers and (exemptions.tolerated == tolerance.failures).all():
         yield empty_tolerance(topology)
+    elif topology.unprotected and context.cutting.exempts_every_route():
+        yield exempting_tolerance(topology)
     empty = exemptions.empty_colours
     # MOM301 reports the routes that have no path even in normal operation.
     if not empty or len(context.pairs_of(context.cut_without_failure)) == exemptions.routes:

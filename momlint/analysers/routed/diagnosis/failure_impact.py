@@ -142,6 +142,28 @@ class FailureImpact:
         ends = UnprotectedEnds.of(overlay, self.context.topology.unprotected)
         return self.lacking_path(failed) & ~self.protected & ~ends.exempt_pairs(overlay, self.elements, failed)
 
+    def exempts_every_route(self) -> bool:
+        """Return whether each tolerated failure stops an end of every route, or cuts an unprotected end off.
+
+        Further failures restore no route, so the single ones decide.
+        """
+        topology, overlay = self.context.topology, self.context.overlay
+        if topology.tolerate is None or not self.connected.all():
+            return False
+        ends = UnprotectedEnds.of(overlay, topology.unprotected)
+        has_failures = False
+        for element in range(len(self.elements)):
+            links, brokers = self.elements.kills([element])
+            if not (links or brokers) or not self.elements.promises(topology.tolerate, links, brokers):
+                continue
+            if not brokers.isdisjoint(topology.takeover):
+                return False
+            is_cut_off = self.lacking_path([element]) & ends.exempt_pairs(overlay, self.elements, [element])
+            if not (is_cut_off | pairs_at(overlay, brokers)).all():
+                return False
+            has_failures = True
+        return has_failures
+
     def isolated_ends(self, failed: Sequence[int], witness: Witness) -> list[str]:
         """Name the ends of a disconnected pair that a failure leaves without a link in the needed direction."""
         links, brokers = self.elements.kills(failed)

@@ -209,7 +209,7 @@ class RouteScript:
         routes_for = {hub: self._routes_for(hub) for hub in hubs}
         routes = {}
         for broker in self.leaving:
-            own = self._static_routes(broker, model.edge_hops(broker, edge))
+            own = self._static_routes(broker, model.edge_hops(broker, edge), name_edge=True)
             conditions = {via: [applies] for via, applies in own.items()}
             for hub, is_used in hubs.items():
                 onward = {edge: "true"} if broker == hub else routes_for[hub][broker]
@@ -218,8 +218,11 @@ class RouteScript:
             routes[broker] = {via: any_of(terms) for via, terms in conditions.items()}
         return routes
 
-    def _static_routes(self, broker: int, next_hops: Sequence[int]) -> dict[int, str]:
-        """Return the term that each of some static routes applies. A broker takes the first that is in force."""
+    def _static_routes(self, broker: int, next_hops: Sequence[int], *, name_edge: bool = False) -> dict[int, str]:
+        """Return the term that each of some static routes applies. A broker takes the first that is in force.
+
+        An uplink that an edge does not use withdraws only the routes that `name_edge`, and not those for its hub.
+        """
         model = self._model
         if not next_hops:
             return {}
@@ -232,7 +235,8 @@ class RouteScript:
         for via in dict.fromkeys(next_hops):
             links_down = []
             for arc in model.hops[broker].get(via, ()):
-                failed, unused = self.scenarios.any_down([arc.link]), self.uplinks.unused(arc)
+                failed = self.scenarios.any_down([arc.link])
+                unused = self.uplinks.unused(arc) if name_edge else "false"
                 links_down.append(failed if unused == "false" else any_of([failed, unused]))
             is_down = any_of([self.scenarios.any_down(brokers=[via]), all_of(links_down) if links_down else "false"])
             routes[via] = all_of([*narrower_withdrawn, f"(not {is_down})"])

@@ -11,7 +11,7 @@ import pytest
 
 from momlint.analysers.bridged.certificate.checking import Unproved
 from momlint.analysers.bridged.certificate.paths import check_deliveries
-from momlint.analysers.bridged.fault_tolerance import survival
+from momlint.analysers.bridged.fault_tolerance import violation_search
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.findings import Report
 from momlint.findings.verdict import State, Status
@@ -103,8 +103,8 @@ def test_many_random_requirements_agree_with_the_oracle(check: Check, engine: st
 
 @pytest.mark.slow
 def test_the_sampling_of_large_topologies_keeps_every_client(check: Check, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(survival, "PRUNE_FROM", 0)
-    monkeypatch.setattr(survival, "SAMPLE_FROM", 0)
+    monkeypatch.setattr(violation_search, "PRUNE_FROM", 0)
+    monkeypatch.setattr(violation_search, "SAMPLE_FROM", 0)
     compare(check, seeds(50, first=30), "graph")
 
 

@@ -8,7 +8,7 @@ from itertools import combinations, product
 
 import pytest
 
-from momlint.analysers.bridged.fault_tolerance import failures
+from momlint.analysers.bridged.fault_tolerance import failures, violation_search
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -95,7 +95,7 @@ def test_entries_are_decided_after_the_last_finding_about_tolerate(
     )
     assert [*violations(text).values()] == [{"MOM502"}, {"MOM502"}, set()]
     assert not any(record.undecided for record in records(text).values())
-    monkeypatch.setattr(Survival, "prunes", True)
+    monkeypatch.setattr(violation_search.ViolationSearch, "prunes", True)
     assert "tolerated failure" in records(text)["s3" + suffix].undecided
 
 

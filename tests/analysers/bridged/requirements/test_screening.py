@@ -12,7 +12,7 @@ import pytest
 from momlint.analysers.bridged.deliveries import requirement_findings
 from momlint.analysers.bridged.failure_search import screening, suspects
 from momlint.analysers.bridged.failure_search.screening import Risks, Screening
-from momlint.analysers.bridged.fault_tolerance import survival
+from momlint.analysers.bridged.fault_tolerance import violation_search
 from tests.analysers.bridged.requirements.comparison import disagreements
 from tests.analysers.bridged.requirements.expected import expected_of
 from tests.analysers.bridged.requirements.layers import layered
@@ -28,7 +28,7 @@ def test_every_division_agrees_with_the_walker(tmp_path: Path, monkeypatch: pyte
     # These small topologies get the reductions of large ones.
     monkeypatch.setattr(suspects, "FEW_FAILURES", 0)
     monkeypatch.setattr(screening, "MANY_ALIKE", 2)
-    monkeypatch.setattr(survival, "PRUNE_FROM", 0)
+    monkeypatch.setattr(violation_search, "PRUNE_FROM", 0)
     monkeypatch.setattr(requirement_findings, "_MAX_DETOUR_BROKERS", 0)
     seen, in_one_process = Counter[str](), Screening.risks
 

@@ -13,7 +13,7 @@ from bench.topologies.bench_estates import estate_text
 from momlint.analysers.bridged import requirement_keys
 from momlint.analysers.bridged.analyser import check_only_requirements
 from momlint.analysers.bridged.deliveries import repairs
-from momlint.analysers.bridged.fault_tolerance import resilience, single_failures, survival
+from momlint.analysers.bridged.fault_tolerance import resilience, single_failures, violation_search
 from momlint.analysers.bridged.filters import dead_filters
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -49,7 +49,7 @@ def test_one_requirement_alone_agrees_with_the_walker(tmp_path: Path, monkeypatc
     monkeypatch.setattr(requirement_keys, "SKIP_FROM", 0)
     seen = Counter[bool]()
     for seed in SEEDS:
-        monkeypatch.setattr(survival, "PRUNE_FROM", 0 if seed % 2 else 10_000)
+        monkeypatch.setattr(violation_search, "PRUNE_FROM", 0 if seed % 2 else 10_000)
         rng = Random(seed)
         deployment = hubs_with_leaves(rng)
         entry = rng.choice(deployment.entries)
