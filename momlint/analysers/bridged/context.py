@@ -89,7 +89,7 @@ class BridgedContext:
         outcomes = Outcomes(relay_of(self.topology), request.engine, request.solver, request.timeout, request.spread)
         outcomes.queries.undecided, outcomes.limits = self.undecided, self.questions.limits
         if request.accepted_loops is not None:
-            from momlint.analysers.bridged.loops.accepted import accepted_loops
+            from momlint.analysers.bridged.propagation.accepted_loops import accepted_loops
 
             outcomes.accepted_loops = accepted_loops(self.loaded, outcomes.relay, request.accepted_loops)
         if request.is_trial:

@@ -1,7 +1,7 @@
 """Reports the loops and duplicates of a bridged topology, with one finding per root cause.
 
 Cycles or duplicates that share a connection count as one cause. The finding shows the shortest of them, and an
-`Adviser` adds the help line and the fix. A loop that the user has accepted stands for no other (see `accepted`).
+`Adviser` adds the help line and the fix. A loop that the user has accepted stands for no other (see `accepted_loops`).
 """
 
 from __future__ import annotations
@@ -12,7 +12,6 @@ from functools import cached_property, partial
 from itertools import pairwise
 from typing import Final, Protocol
 
-from momlint.analysers.bridged.loops.accepted import faults_on
 from momlint.analysers.bridged.loops.advice import ForwardingFault, Paths
 from momlint.analysers.bridged.loops.anchors import AnchorTrials, Duplicate, anchor_arc
 from momlint.analysers.bridged.loops.causes import (
@@ -27,6 +26,7 @@ from momlint.analysers.bridged.loops.unguarded import unguarded_classes
 from momlint.analysers.bridged.model.finding_limits import within_limit
 from momlint.analysers.bridged.model.form import Arc, Relay
 from momlint.analysers.bridged.model.ports import broker_channels, may_loop
+from momlint.analysers.bridged.propagation.accepted_loops import faults_on
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
 from momlint.analysers.bridged.search.classes import Passed
 from momlint.analysers.bridged.search.graph import Guards

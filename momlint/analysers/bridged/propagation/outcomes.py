@@ -54,7 +54,7 @@ from momlint.base.phrasing import joined, phrase
 from momlint.findings.verdict import Trusted
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.loops.accepted import AcceptedLoops
+    from momlint.analysers.bridged.propagation.accepted_loops import AcceptedLoops
     from momlint.analysers.interface import EngineChoice
 
 __all__ = ["AnalysedClass", "Outcomes"]
