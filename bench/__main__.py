@@ -37,7 +37,7 @@ SMALL: dict[str, list[list[str]]] = {
     "features": [["*/plain", "*/specification", "--brokers", "200", "--runs", "1"]],
     "fleet": [["memory"]],  # the others need Spark
     "irregular": [["budgets", "static", "bridged", "--brokers", "200"]],
-    "clusters": [["--clusters", "4", "--topics", "5", "--runs", "1"]],
+    "clusters": [["--clusters", "4", "--topics", "5", "--brokers", "0", "--runs", "1"]],
     "leaf_clusters": [["--clusters", "4", "--runs", "1"]],
     "large": [],  # it needs scipy
     "path_lengths": [["--graphs", "2"]],

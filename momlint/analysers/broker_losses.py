@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from momlint.base.phrasing import joined, phrase
+from momlint.base.phrasing import joined, phrase, reworded
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolved import Colour, Tolerate, Topology
 from momlint.model.topology.tolerated import ToleratedCase
@@ -78,13 +78,20 @@ class BrokerLosses:
 
     def when(self, loss: Loss) -> str:
         """Describe a failure as a clause of a finding."""
+        failed = reworded(self._named(loss, "broker"), self._named(loss, "member"))
+        return phrase(
+            "when-failed", failed=failed, verb="fails" if len(loss.groups) + len(loss.servers) == 1 else "fail"
+        )
+
+    def _named(self, loss: Loss, member_noun: str) -> str:
         names = []
         for number in loss.groups:
             group = self._topology.groups[number]
             names.append(f"{group.noun} `{group.name}`")
         for broker, member in loss.servers:
-            names.append(f"broker `{self._topology.brokers[broker].id}`" if member is None else f"member `{member}`")
-        return phrase("when-failed", failed=joined(names), verb="fails" if len(names) == 1 else "fail")
+            noun = "broker" if member is None else member_noun
+            names.append(f"{noun} `{member or self._topology.brokers[broker].id}`")
+        return joined(names)
 
     def _servers(self, brokers: Sequence[int]) -> list[Server]:
         servers = []

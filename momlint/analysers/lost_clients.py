@@ -147,12 +147,13 @@ class ClientLosses:
         # A majority must outlast the largest tolerated failure.
         cases = (topology.tolerate or Tolerate()).cases
         places = 2 * max(case.size - case.links.most for case in cases) + 1
+        server = next((cluster.server_noun for cluster in topology.clusters if name in cluster.nodes), "broker")
         if not loss.groups:
-            return f"give `{name}` {counted(places, 'member')}, or {advice}"
+            return f"give `{name}` {counted(places, server)}, or {advice}"
         noun = topology.groups[loss.groups[0]].noun
         if noun == "cluster":
             return advice
-        spreading = f"spread the members of `{name}` evenly over {counted(places, noun)}"
+        spreading = f"spread the {server}s of `{name}` evenly over {counted(places, noun)}"
         if self._holds_only_origin(broker, standby):
             advice += (
                 f"; `takeover` moves no stream, so also add a cluster over {counted(places, noun)}, and name it in the "

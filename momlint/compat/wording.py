@@ -6,10 +6,11 @@ Baselines, fingerprints and ``ignore: about:`` entries store that wording. The t
 - ``0.1.0.json`` maps rule codes to the reasons that 0.1.0 reported, and those to templates. ``parts`` holds the phrases
   that occur inside messages. A template may be an object that maps conditions to templates. A condition joins terms
   with ``&``, and a term is ``field=value`` or the reason of a nested phrase. The first true condition applies.
+- ``0.9.0.json`` has the templates of that release that have changed since. They identify nothing.
 
 Imported and masked findings have no fields, so the frozen templates recover them. Field names and values are part of
 the identity, including the text of a library's error. The ``about`` of an ``ignore`` entry searches the current message
-and both frozen wordings, so a quotation of any other wording stops matching when that wording changes.
+and the frozen wordings, so a quotation of any other wording stops matching when that wording changes.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from functools import cache, lru_cache
 from string import Formatter
 from typing import Any, NamedTuple
 
-from momlint.base.phrasing import Phrase, reason_of
+from momlint.base.phrasing import Phrase, reason_of, templates
 
 #: Maps a rule to the rule under which 0.1.0 reported its findings.
 _FORMER_CODES = {"MOM816": "MOM814"}
@@ -60,6 +61,16 @@ def wordings(code: str, message: str) -> list[ReleasedWording]:
     if isinstance(message, Phrase) and any(part.reason in _REPLACED_REASONS for part in _phrases(message)):
         forms.append(ReleasedWording(replaced_code(message) or code, _render(message, _REPLACED_REASONS)))
     return forms
+
+
+def quotable(code: str, message: str) -> list[str]:
+    """Return each earlier text of a finding that the ``about`` of an ``ignore`` entry may quote."""
+    return [*(form.message for form in wordings(code, message)), _render(message, _latest_templates())]
+
+
+@cache
+def _latest_templates() -> Mapping[str, str]:
+    return templates() | table("0.9.0")
 
 
 def replaced_code(message: str) -> str | None:

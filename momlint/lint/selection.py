@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import built_in_names, selector_named, selector_of
 from momlint.base.phrasing import phrase
-from momlint.compat.wording import replaced_code, wordings
+from momlint.compat.wording import quotable, replaced_code
 from momlint.findings import (
     OWN_FAULT,
     Draft,
@@ -192,7 +192,7 @@ def apply_ignores(result: FileResult, loaded: LoadedTopology, skipped: Sequence[
             return False
         is_own = path == loaded.source.file
         lines = result.sources.get(path, ())[span.start.line - 1 : span.end.line]
-        text = "\n".join([finding.message, *(form for _, form in wordings(finding.code, finding.phrase)), *lines])
+        text = "\n".join([finding.message, *quotable(finding.code, finding.phrase), *lines])
         return any(
             any(covers(code, selector) for selector in selectors_of(finding))
             and (file is None or os.path.normpath(path) == file)

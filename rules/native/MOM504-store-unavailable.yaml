@@ -1,10 +1,11 @@
 code: MOM504
 id: store-unavailable
-title: A required queue, stream or topic stops when members of its cluster fail
+title: A required queue, stream or topic stops when brokers of its cluster fail
 severity: error
 since: "0.3.0"
 verdict:
-  fault: unavailable store
+  fault: unwritable topic, queue or stream
+  faults: unwritable topics, queues or streams
   refutes: [fault-tolerance]
   withdrawn_by: [more-routes, wider-filters]
   by_reason:

@@ -55,7 +55,7 @@ def empty_promises(
         from momlint.analysers.temporal.premises import find_impossible_premises
 
         yield from find_impossible_premises(topology)
-    if loaded.origins.wanted_labels or policies:
+    if loaded.origins.wanted_labels or loaded.origins.members or topology.groups or policies:
         from momlint.analysers.checks.misspelt_labels import find_misspelt_labels
 
         yield from find_misspelt_labels(loaded, policies, enabled)

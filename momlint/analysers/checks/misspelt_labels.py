@@ -1,6 +1,7 @@
 """Reports the sites and tags that a slip separates from their selectors, in the topology or in a custom rule.
 
-A *label* is a site or a tag. A selector *wants* the labels that it matches.
+A *label* is a site or a tag. A selector *wants* the labels that it matches. `counted_labels` judges the labels that
+failures count, whether or not a selector wants them.
 """
 
 from __future__ import annotations
@@ -10,7 +11,8 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.base.phrasing import phrase
+from momlint.analysers.checks.counted_labels import CountedLabels
+from momlint.base.phrasing import fields_of, phrase
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.topology.label_slips import SlipIndex
 from momlint.model.topology.short_forms.cell_spellings import loose_forms
@@ -40,7 +42,7 @@ _Holders = dict[str, list[_Holder]]
 def find_misspelt_labels(
     loaded: LoadedTopology, policies: Sequence[CustomRule], enabled: Sequence[CustomRule]
 ) -> Iterator[Draft]:
-    """Yield MOM113 for each label that no selector wants, and MOM205 for each label of a rule that selects nothing.
+    """Yield MOM113 for each doubtful label, and MOM205 for each label of a rule that selects nothing.
 
     `enabled` has those of the `policies` that apply to the file.
     """
@@ -48,7 +50,9 @@ def find_misspelt_labels(
     assert topology is not None
     if not topology.incomplete.isdisjoint(("brokers", "links", "topics")):
         return  # An unreadable entry may have the label, or the selector that wants it.
-    for key, holders in _labels_of(topology, loaded.origins).items():
+    reported_sites = {fields_of(problem.message).get("cell", "") for problem in loaded.problems}
+    has_selectors = loaded.origins.wanted_labels or policies
+    for key, holders in _labels_of(topology, loaded.origins).items() if has_selectors else ():
         section, kind = key
         in_rules = {label.text for policy in policies for label in _labels_in(policy, key)}
         if section == "brokers":
@@ -60,7 +64,9 @@ def find_misspelt_labels(
                 yield _of_topic(loaded, holders[label][0], label, meant)
             elif not _is_missed_cell(loaded, holders[label][0], label, meant):
                 yield _of_broker(loaded, holders[label][0], kind, label, meant)
+                reported_sites.update([label] if kind == "site" else [])
         yield from _of_rules(topology, enabled, key, holders)
+    yield from CountedLabels(loaded).drafts(reported_sites)
 
 
 def _labels_in(policy: CustomRule, key: tuple[str, str]) -> list[RuleLabel]:

@@ -2,12 +2,15 @@
 
 Each candidate is applied to the records and checked again, so the advice is known to be enough. An entry has one
 ``replicas`` for all clusters, so a candidate must suit each cluster that holds its store.
+
+Kafka acknowledges a record once ``min_insync_replicas`` replicas have it, so a failure that takes as many can lose it.
+A ``durable`` entry gets numbers that avoid this if its clusters have room. Other advice names the risk.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import product
 from typing import Final, NamedTuple
 
@@ -20,8 +23,8 @@ from momlint.analysers.stores.member_changes import (
     rack_advice,
     rack_keys,
 )
-from momlint.analysers.stores.outages import Outage, placement_of, stopping_failure
-from momlint.analysers.stores.remedies import SAFE_NEEDS
+from momlint.analysers.stores.outages import Outage, most_copies_lost, placement_of, stopping_failure
+from momlint.analysers.stores.remedies import SAFE_NEEDS, may_lose_acknowledged
 from momlint.base.phrasing import counted, joined, listed
 from momlint.model.facts.designed_stores import CLUSTERING, EntryStore, store_at
 from momlint.model.facts.stores import Cluster, Store, majority
@@ -56,13 +59,19 @@ class EntryRemedies:
     def __init__(self) -> None:
         self._changes: dict[Hashable, MemberChange | None] = {}
 
-    def of(self, entry: EntryStore, clusters: Sequence[ExposedCluster]) -> EntryRemedy:
+    def of(self, entry: EntryStore, clusters: Sequence[ExposedCluster], *, is_durable: bool = False) -> EntryRemedy:
         """Return the smallest edit with which the store of an entry stays writable at all `clusters`."""
-        plan = next(self._plans(entry, clusters, may_grow=False), None)
+        cluster = clusters[0].cluster
+        keeps_records = is_durable and "min_insync_replicas" in CLUSTERING[cluster.product].keys
+        safer = [*_safer_numbers(entry)] if keeps_records else []
+        plans = self._plans(safer, clusters, may_grow=False)
+        plan = min(plans, key=lambda plan: _risked_needs(plan, clusters) is not None, default=None)
+        plan = plan or next(self._plans(_other_numbers(entry, clusters), clusters, may_grow=False), None)
         if plan is not None:
             return _worded(entry, plan, clusters)
-        remedy = EntryRemedy("replicas", "tolerate fewer failures, or spread the members more widely")
-        plan = min(self._plans(entry, clusters, may_grow=True), key=lambda plan: plan.added, default=None)
+        remedy = EntryRemedy("replicas", f"tolerate fewer failures, or spread the {cluster.server_noun}s more widely")
+        plans = self._plans(safer or _other_numbers(entry, clusters), clusters, may_grow=True)
+        plan = min(plans, key=lambda plan: plan.added, default=None)
         if plan is not None:
             remedy = _worded(entry, plan, clusters)
         unsafe = entry._replace(min_insync_replicas=1)
@@ -71,8 +80,10 @@ class EntryRemedies:
             return remedy._replace(help=f"{remedy.help}; {risk}")
         return remedy
 
-    def _plans(self, stated: EntryStore, clusters: Sequence[ExposedCluster], *, may_grow: bool) -> Iterator[_Plan]:
-        for entry in _other_numbers(stated, clusters):
+    def _plans(
+        self, candidates: Iterable[EntryStore], clusters: Sequence[ExposedCluster], *, may_grow: bool
+    ) -> Iterator[_Plan]:
+        for entry in candidates:
             changes = []
             for exposed in clusters:
                 change = self._change(entry, exposed, may_grow=may_grow)
@@ -110,6 +121,27 @@ def _other_numbers(entry: EntryStore, clusters: Sequence[ExposedCluster]) -> Ite
         counts = range(max(entry.replicas, needs) if fits else needs, most + 1)
         for replicas in sorted(counts, key=lambda count: abs(count - entry.replicas)):
             yield entry._replace(replicas=replicas, min_insync_replicas=needs)
+
+
+def _safer_numbers(entry: EntryStore) -> Iterator[EntryStore]:
+    """Yield the entry with each pair of numbers whose writes need several replicas, the nearest to its own first."""
+    stated_needs = max(entry.min_insync_replicas, SAFE_NEEDS)
+    for needs in sorted(range(SAFE_NEEDS, _MOST_COPIES // 2 + 1), key=lambda count: abs(count - stated_needs)):
+        counts = range(needs + 1, _MOST_COPIES + 1)
+        for replicas in sorted(counts, key=lambda count: (count < entry.replicas, abs(count - entry.replicas))):
+            yield entry._replace(replicas=replicas, min_insync_replicas=needs)
+
+
+def _risked_needs(plan: _Plan, clusters: Sequence[ExposedCluster]) -> int | None:
+    """Return the replicas that acknowledge a write, if an outage can take as many after a plan."""
+    for exposed, change in zip(clusters, plan.changes, strict=True):
+        cluster, outages = after_change(exposed, change)
+        store = store_at(cluster, plan.entry)
+        placement = placement_of(cluster, store)
+        lost = max(most_copies_lost(placement, store.copies or 0, outage) for outage in outages)
+        if store.needs_setting is not None and lost >= (store.needs or 0):
+            return store.needs
+    return None
 
 
 def _smallest_change(entry: EntryStore, exposed: ExposedCluster, sizes: Sequence[MemberChange]) -> MemberChange | None:
@@ -160,7 +192,11 @@ def _worded(entry: EntryStore, plan: _Plan, clusters: Sequence[ExposedCluster]) 
     steps += (rack_advice(alike, key) for key, alike in with_racks.items())
     keys = [key for key in ("replicas", "min_insync_replicas") if getattr(plan.entry, key) != getattr(entry, key)]
     steps += (f"set `{key}: {getattr(plan.entry, key)}`" for key in keys)
-    return EntryRemedy(keys[0] if keys else "", ", and ".join(steps))
+    help_ = ", and ".join(steps)
+    needs = _risked_needs(plan, clusters) if keys else None
+    if needs is not None:
+        help_ += f"; {may_lose_acknowledged(needs)}"
+    return EntryRemedy(keys[0] if keys else "", help_)
 
 
 def _new_members(exposed: ExposedCluster, change: MemberChange, present: Sequence[str], role: str) -> str:
@@ -170,7 +206,8 @@ def _new_members(exposed: ExposedCluster, change: MemberChange, present: Sequenc
     holds_copies = role == "broker" or not has_roles
     if holds_copies and not change.racks_by and any(member.rack for member in exposed.cluster.members):
         keys.append("a new `rack` each" if change.are_apart else "a new `rack`")
-    added = counted(change.added, "member") + new_places(exposed, change, present)
+    noun = role if has_roles else exposed.cluster.server_noun
+    added = counted(change.added, noun) + new_places(exposed, change, present)
     return f"{added}, with {joined(keys)}," if keys else added
 
 

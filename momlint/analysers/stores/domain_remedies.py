@@ -64,7 +64,7 @@ def domain_remedy(
             location, label, _ = steps[0]
         return DomainRemedy(location, label, "; ".join(dict.fromkeys(advice)))
     needed = counted(2 * outage.failures + 1, outage.key.removesuffix("s"))
-    help_ = f"spread the members evenly over more {outage.key}, and add members if needed: a majority needs {needed}"
+    help_ = f"spread the brokers evenly over more {outage.key}, and add brokers if needed: a majority needs {needed}"
     if any(pin.location == location for pin in cluster.placement.pins):
         help_ = f"remove or widen this restriction; {help_}"
     return DomainRemedy(location, label, help_)
@@ -97,7 +97,9 @@ def _store_changes(
     for store in stores:
         if outage.key == "zones" and store.racks is not None and store.racks.label != ZONE_LABEL:
             setting = store.racks.setting
-            steps.append(DomainRemedy(setting.location, "no `rack` makes the copies follow the zones", setting.help()))
+            steps.append(
+                DomainRemedy(setting.location, "no `rack` makes the replicas follow the zones", setting.help())
+            )
             with_racks.append(store._replace(racks=store.racks._replace(label=ZONE_LABEL)))
         else:
             with_racks.append(store)
@@ -111,7 +113,9 @@ def _store_changes(
             if place is not None and "{count}" in place.advice and (store.copies or 0) < copies <= room:
                 needs = majority(copies) if store.is_majority else store.requested_needs or store.needs
                 grown.append(store._replace(copies=copies, needs=needs))
-                more_steps.append(DomainRemedy(place.location, "too few copies for this placement", place.help(copies)))
+                more_steps.append(
+                    DomainRemedy(place.location, "too few replicas for this placement", place.help(copies))
+                )
             else:
                 grown.append(store)
         if more_steps:
@@ -160,13 +164,13 @@ def _weak_rule(placement: Placement, outage: DomainOutage, members: Collection[s
     kind, names = ASPECTS[outage.key][0], set(members)
     for rule in placement.affinities:
         if kind != "drain" and rule.domain in (kind, "machine") and names.intersection(rule.owners):
-            return rule.location, "this affinity keeps the members together"
+            return rule.location, "this affinity keeps the brokers together"
     for note in placement.weak_rules:
         if kind in note.aspects and names.intersection(note.members):
             return note.location, str(note.reason)
     for pin in placement.pins:
         if pin.domain == kind and len(pin.values) <= 2 * outage.failures and len(names.intersection(pin.members)) > 1:
-            return pin.location, f"this restricts the members to {listed(pin.values)}"
+            return pin.location, f"this restricts the brokers to {listed(pin.values)}"
     for spread in placement.spreads:
         if spread.domain == kind and names.intersection(spread.owners):
             return spread.location, _weakness(placement, spread)

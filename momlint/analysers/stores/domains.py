@@ -130,7 +130,9 @@ def _unknown(why: str, location: Location, advice: str) -> DomainResult:
 
 
 def _missing_fact(cluster: Cluster, store: Store) -> DomainResult | None:
-    advice = "declare the cluster and the store, with its replication, in the files that momlint checks"
+    advice = (
+        "declare the cluster and its topics, queues or streams, with their replicas, in the files that momlint checks"
+    )
     if cluster.placement is None:
         return _unknown(phrase("not-on-kubernetes"), cluster.location, OUTSIDE_KUBERNETES)
     if not cluster.is_size_known or not cluster.members:
@@ -207,7 +209,7 @@ def _unschedulable(cluster: Cluster, pools: MemberPools, stated: DomainOutage) -
         # The owners all follow the first of them into one domain.
         together, outage = any_member(cluster, rule.owners), stated._replace(key=f"{rule.domain}s", failures=1)
         if _searched(MemberPools(cluster, together), outage).failure is None:
-            advice = "remove the `podAffinity` term, which keeps the members together"
+            advice = "remove the `podAffinity` term, which keeps the brokers together"
             return _unknown(phrase("rules-contradict", kind=rule.domain), rule.location, advice)
     kinds: tuple[tuple[DomainKind, int | None], ...] = (
         ("zone", stated.fewest_zones),
@@ -222,7 +224,7 @@ def _unschedulable(cluster: Cluster, pools: MemberPools, stated: DomainOutage) -
             why = phrase("too-few-domains", needed=counted(needed, kind), stated=count)
             return _unknown(why, cluster.location, f"add {kind}s and update `domains`, or relax the placement rules")
         if count is not None and (crowding := _crowding_rule(cluster, pools, kind, rules._replace(fewest=count))):
-            advice = f"select only the members, or add a {kind} and update `domains`"
+            advice = f"select only the brokers, or add a {kind} and update `domains`"
             return _unknown(phrase("no-domain-for-other-pods", kind=kind), crowding.location, advice)
     return None
 

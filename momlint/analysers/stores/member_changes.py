@@ -104,13 +104,14 @@ def _dividing(groups: Sequence[RiskGroup], members: frozenset[str]) -> dict[str,
 def rack_advice(clusters: Sequence[ExposedCluster], key: str) -> str:
     """Word a change of racks."""
     names = listed([cluster.name for cluster, _ in clusters])
+    noun = clusters[0].cluster.server_noun
     if key != "group":
-        return f"set `rack` to the {key} of each member of {names}"
+        return f"set `rack` to the {key} of each {noun} of {names}"
     racks = _racks(clusters[0], key)
     largest = [name for name, rack in racks.items() if rack == next(iter(racks.values()))]
     if len(largest) == 1:
-        return f"give each member of {names} its own `rack`"
-    return f"in {names}, share a `rack` only among members that fail together, such as {listed(largest)}"
+        return f"give each {noun} of {names} its own `rack`"
+    return f"in {names}, share a `rack` only among {noun}s that fail together, such as {listed(largest)}"
 
 
 def new_places(exposed: ExposedCluster, change: MemberChange, present: Sequence[str]) -> str:

@@ -94,7 +94,7 @@ class CopyPlacement(NamedTuple):
             chosen += failed_first[:rounds]
             in_last_round += failed_first[rounds : rounds + 1]
         chosen += sorted(in_last_round, key=lambda name: name not in failed)[:left]
-        return tuple(name for name in self.concerned if name in chosen)
+        return tuple(filter(set(chosen).__contains__, self.concerned))
 
 
 def placement_of(cluster: Cluster, store: Store) -> CopyPlacement:
@@ -150,6 +150,8 @@ def _with_further(
     for name in chain.from_iterable(placement.zones):
         if len(failed) == size:
             break
+        if name in failed:
+            continue
         more = failed | {name}
         may_fail = outage.may_fail_alone(name) and not more.issuperset(placement.members)
         if may_fail and placement.lost(copies, more) > placement.lost(copies, failed):

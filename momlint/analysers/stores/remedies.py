@@ -28,6 +28,8 @@ class HolderCounts(NamedTuple):
     lacks_racks: bool = False
     #: Whether two groups that may each fail have all holders. No number of copies then keeps a majority.
     has_two_groups: bool = False
+    #: What the product calls a holder.
+    noun: str = "broker"
 
 
 class Remedy(NamedTuple):
@@ -39,12 +41,29 @@ class Remedy(NamedTuple):
     strength: tuple[bool, int]
 
 
-def remedy_for(store: Store, exposure: HolderCounts) -> Remedy:
+def may_lose_acknowledged(needs: int) -> str:
+    """Return the clause for advice after which a failure can take all the replicas that have acknowledged a write."""
+    return f"a write then needs only {counted(needs, 'replica')}, so acknowledged records can be lost"
+
+
+def remedy_for(store: Store, exposure: HolderCounts, *, is_durable: bool = False) -> Remedy:
     """Return the change after which a store survives its failures. Its copies and needs must be known."""
-    remedy = _with_other_numbers(store, exposure)
+    remedy = (_keeping_records(store, exposure) if is_durable else None) or _with_other_numbers(store, exposure)
     if exposure.lacks_racks and store.racks is not None:
         return remedy._replace(help=f"{store.racks.setting.help()}; otherwise, {remedy.help}")
     return remedy
+
+
+def _keeping_records(store: Store, exposure: HolderCounts) -> Remedy | None:
+    """Return the numbers with which a Kafka topic keeps its acknowledged records, if its own do not and these fit."""
+    needs = exposure.failed + 1
+    if store.needs_setting is None or not store.is_topic or _stated_needs(store) >= needs:
+        return None
+    copies = needs + exposure.failed
+    if copies > exposure.holders or copies <= (store.copies or 0):
+        return None
+    setting = _copies_setting(store)
+    return Remedy(setting.location, f"{setting.help(copies)}; {store.needs_setting.help(needs)}", (False, copies))
 
 
 def _with_other_numbers(store: Store, exposure: HolderCounts) -> Remedy:
@@ -52,10 +71,16 @@ def _with_other_numbers(store: Store, exposure: HolderCounts) -> Remedy:
     if copies > min(exposure.holders, store.max_copies or copies):
         return _without_room(store, exposure)
     lowered = _lowered(store, needs)
+    risk = _risk(store, needs, exposure.failed)
     if lowered and store.needs_setting is not None and copies == store.copies:
-        return Remedy(store.needs_setting.location, lowered, (False, -needs))
+        return Remedy(store.needs_setting.location, "; ".join(filter(None, (lowered, risk))), (False, -needs))
     setting = _copies_setting(store)
-    return Remedy(setting.location, "; ".join(filter(None, (setting.help(copies), lowered))), (False, copies))
+    return Remedy(setting.location, "; ".join(filter(None, (setting.help(copies), lowered, risk))), (False, copies))
+
+
+def _risk(store: Store, needs: int, failed: int) -> str:
+    is_at_risk = store.is_topic and store.needs_setting is not None and needs <= failed
+    return may_lose_acknowledged(needs) if is_at_risk else ""
 
 
 def _numbers(store: Store, failed: int, holders: int) -> tuple[int, int]:
@@ -75,18 +100,19 @@ def _without_room(store: Store, exposure: HolderCounts) -> Remedy:
     setting = _copies_setting(store)
     copies, needs = _numbers(store, exposure.failed_if_grown, exposure.holders)
     if store.max_copies is not None and copies > store.max_copies:
-        help_ = f"tolerate fewer failures: these need {copies} copies, and at most {store.max_copies} are allowed"
+        help_ = f"tolerate fewer failures: these need {copies} replicas, and at most {store.max_copies} are allowed"
     elif store.is_majority and exposure.has_two_groups:
-        added = counted(copies - exposure.holders, "member")
+        added = counted(copies - exposure.holders, exposure.noun)
         help_ = f"add {added} in a third group, because two cannot both leave a majority, and {setting.help(copies)}"
     elif store.holders is not None and "{count}" not in setting.advice:
         help_ = setting.help()
     else:
-        places = "zones" if store.zones and not store.racks else "members"
+        places = "zones" if store.zones and not store.racks else f"{exposure.noun}s"
         steps = [
-            f"the cluster needs more {places}: {copies} must be able to hold a copy, and only {exposure.holders} can"
+            f"the cluster needs more {places}: {copies} must be able to hold a replica, and only {exposure.holders} can"
         ]
         steps += filter(None, (f"add {places}, and {setting.help(copies)}", _lowered(store, needs)))
+        steps += filter(None, [_risk(store, needs, exposure.failed_if_grown)])
         assert store.copies is not None
         if store.needs_setting is not None and exposure.failed < store.copies <= exposure.holders:
             steps.append(f"alternatively, {store.needs_setting.help(1)}, but acknowledged messages can then be lost")
@@ -106,4 +132,4 @@ def _lowered(store: Store, needs: int) -> str:
 
 def _copies_setting(store: Store) -> StoreSetting:
     setting = store.copies_setting or StoreSetting(store.location)
-    return setting if setting.advice else setting._replace(advice="give it {count} copies")
+    return setting if setting.advice else setting._replace(advice="give it {count} replicas")

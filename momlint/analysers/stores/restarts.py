@@ -26,7 +26,7 @@ def _after_member_restart(cluster: Cluster, store: Store) -> Durability:
     alone = _alone(cluster, store)
     if alone.state == "lost" and store.copies is None:
         location = (store.copies_setting or StoreSetting(store.location)).location
-        return Durability("unknown", phrase("copies-unknown"), "state the number of copies", location)
+        return Durability("unknown", phrase("copies-unknown"), "state the number of replicas", location)
     return alone
 
 

@@ -1,14 +1,19 @@
 """Encodes the availability of a replicated store as a solver query, to cross-check `outages`.
 
 A `StoreQuery` holds no names, so stores and outages that differ only in names share one query.
+`StoreQuery.reduced` drops the interchangeable members of a large cluster that cannot change the answer.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import NamedTuple
 
 from momlint.analysers.stores.outages import CopyPlacement, Outage
 from momlint.base.rendering import template
+
+#: A query with more units than this is reduced.
+_MOST_UNITS = 30
 
 
 class FailingMember(NamedTuple):
@@ -24,6 +29,8 @@ class FailingMember(NamedTuple):
     #: The numbers of the partitions that are assigned to it.
     partitions: tuple[int, ...] = ()
     may_fail_alone: bool = True
+    #: The number of members that it stands for.
+    weight: int = 1
 
 
 class StoreQuery(NamedTuple):
@@ -46,14 +53,39 @@ class StoreQuery(NamedTuple):
     sites: int = 0
     most_sites: int = 0
 
+    @property
+    def is_everywhere(self) -> bool:
+        """Return whether every holder has a copy, as every voter has of a quorum."""
+        holders = [unit for unit in self.units if unit.zone >= 0]
+        has_room = self.are_racks or all(unit.zone == 0 for unit in holders)
+        return has_room and not self.partitions and 0 < self.copies == sum(unit.weight for unit in holders)
+
+    def reduced(self, most_units: int = _MOST_UNITS) -> StoreQuery:
+        """Return a query with the same answer and fewer units, if this one has more than `most_units`.
+
+        Of some equal units, at most `brokers` fail alone and at most `copies` hold a copy. One more shows that the
+        others exist. If all hold a copy, one unit stands for those that fail only with their groups.
+        """
+        if len(self.units) <= most_units:
+            return self
+        is_everywhere = self.is_everywhere
+        kept = self.brokers + 1 + (0 if is_everywhere else self.copies)
+        units = []
+        for unit, count in Counter(self.units).items():
+            units += [unit] * min(count, kept)
+            if is_everywhere and count > kept:
+                units.append(unit._replace(may_fail_alone=False, weight=count - kept))
+        return self._replace(units=tuple(units))
+
     def script(self) -> str:
         """Return a script that has a model if some placement and failure stop the store."""
-        return template("smt/stores.smt2.j2").render(self._asdict())
+        return template("smt/stores.smt2.j2").render(self._asdict(), is_everywhere=self.is_everywhere)
 
 
 def shape_of(placement: CopyPlacement, copies: int, needs: int, outage: Outage) -> StoreQuery:
     """Return the query about a store with some `copies`, of which a write `needs` some."""
     members = set(placement.concerned)
+    own_members = set(placement.members)
     zones = {name: number if zone[1:] else 0 for number, zone in enumerate(placement.zones, 1) for name in zone}
     # A failure outside the cluster matters only if it competes with the members for the budget.
     is_fixed = not outage.most_groups and outage.among is None and outage.brokers == len(outage.given)
@@ -64,7 +96,7 @@ def shape_of(placement: CopyPlacement, copies: int, needs: int, outage: Outage) 
     groups = [group.names for group in concerned if group.noun == "group"] + sites
     units = [
         FailingMember(
-            name in placement.members,
+            name in own_members,
             zones.get(name, -1),
             name in given,
             tuple(number for number, group in enumerate(groups) if name in group),

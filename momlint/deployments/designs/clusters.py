@@ -5,15 +5,19 @@ A *holder* is a member that may hold copies, and a *voter* is a member of the qu
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.answers.entry_stores import stores_of_entries
 from momlint.base.errors import TooLarge
-from momlint.base.phrasing import counted, phrase
+from momlint.base.phrasing import counted, phrase, reworded
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.findings.verdict import Limit
+from momlint.model.facts.stores import replica_count
+from momlint.model.topology.covering import TopicIndex, covers
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster, Location, Store, StoreSetting
@@ -53,7 +57,8 @@ class ClusterComparison:
         vote = next((store for store in cluster.own_stores if store.is_majority), None)
         if holders != designed_holders:
             found = counted(holders, "member that holds messages", "members that hold messages")
-            yield self._other_size(name, members, cluster.location, found, designed_holders)
+            shown = reworded(counted(holders, cluster.server_noun), found)
+            yield self._other_size(name, members, cluster.location, found, designed_holders, shown=shown)
         if vote is None or vote.copies is None:
             if self._topology.syntax == "kafka":
                 self.limits.add(Limit("unknown-cluster-size", (name,)))
@@ -61,13 +66,20 @@ class ClusterComparison:
             yield self._other_size(name, members, vote.location, counted(vote.copies, "controller"), designed_voters)
 
     def _other_size(
-        self, name: str, members: Sequence[WrittenMember], location: Location, found: str, wanted: int
+        self,
+        name: str,
+        members: Sequence[WrittenMember],
+        location: Location,
+        found: str,
+        wanted: int,
+        *,
+        shown: str = "",
     ) -> Difference:
         draft = Draft(
             DIFFERS,
             self._topology.place.at_setting(location),
-            phrase("design-cluster-differs", name=name, found=found, wanted=wanted),
-            f"deploy {wanted}, or change the members in the design",
+            phrase("design-cluster-differs", name=name, found=shown or found, wanted=wanted),
+            f"deploy {wanted}, or change the brokers in the design",
             related=[RelatedDraft(members[0].place.key, "designed here")],
             label="differs from the design",
             data={"broker": name, "found": found},
@@ -79,7 +91,7 @@ class ClusterComparison:
         if not stating:
             return
         try:
-            stores_of = stores_of_entries(self._topology, stating)
+            stores_of = stores_of_entries(self._topology, stating, self._sides.joined.inlets)
         except TooLarge:
             stores_of = {}  # Each entry then gets a limit.
         for key, topic in stating.items():
@@ -88,22 +100,42 @@ class ClusterComparison:
             for held in stores_of.get(key, ()):
                 yield from self._numbers(topic, self._topology.clusters[held.cluster], held.store)
 
+    @cached_property
+    def _filters(self) -> tuple[TopicIndex, dict[str, list[Topic]]]:
+        by_filter: dict[str, list[Topic]] = defaultdict(list)
+        for topic in self._topology.topics:
+            by_filter[topic.filter].append(topic)
+        return TopicIndex(by_filter, "kafka"), by_filter
+
+    def _decides(self, topic: Topic, key: str, store: Store) -> bool:
+        """Return False if another entry overrides a key of this one for a Kafka topic, as in `TopicNumbers`."""
+        if self._topology.syntax != "kafka" or not store.is_topic:
+            return True
+        index, by_filter = self._filters
+        is_mirror = not covers(topic.filter, store.name, "kafka")
+        for text in index.overlapping(store.name):
+            if covers(text, store.name, "kafka") and any(getattr(other, key) for other in by_filter[text]):
+                is_narrower = is_mirror or covers(topic.filter, text, "kafka")
+                if is_narrower and not covers(text, topic.filter, "kafka"):
+                    return False
+        return True
+
     def _numbers(self, topic: Topic, cluster: Cluster, store: Store) -> Iterator[Difference]:
         """Compare the numbers of one store. As in a design, a smaller cluster lowers them."""
         if store.copies is None or (topic.min_insync_replicas and store.needs is None):
             self.limits.add(Limit("unknown-copies", (topic.name,)))
             return
-        if topic.replicas:
+        if topic.replicas and self._decides(topic, "replicas", store):
             holders = sum(not member.holds_nothing for member in cluster.members)
             wanted = min(topic.replicas, holders) if cluster.is_size_known else topic.replicas
             if store.copies not in (wanted, topic.replicas):
-                how = phrase("design-other-value", found=counted(store.copies, "copy", "copies"), wanted=wanted)
+                how = phrase("design-other-value", found=replica_count(store.copies), wanted=wanted)
                 stated = topic.place.below("replicas")
                 yield self._other_number(stated, cluster, store, store.copies_setting, how=how, wanted=wanted)
-        if topic.min_insync_replicas and store.needs is not None:
+        if topic.min_insync_replicas and store.needs is not None and self._decides(topic, "min_insync_replicas", store):
             wanted = topic.min_insync_replicas
             if min(store.needs, store.copies) != min(wanted, store.copies):
-                how = phrase("design-other-needs", found=counted(store.needs, "copy", "copies"), wanted=wanted)
+                how = phrase("design-other-needs", found=replica_count(store.needs), wanted=wanted)
                 stated = topic.place.below("min_insync_replicas")
                 yield self._other_number(stated, cluster, store, store.needs_setting, how=how, wanted=wanted)
 

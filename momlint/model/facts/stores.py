@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Literal, NamedTuple, TypeAlias
 
+from momlint.base.phrasing import counted, reworded
 from momlint.findings import Span
 from momlint.model.facts.durability import KEPT, Durability
 from momlint.model.facts.queue_limits import QueueLimits
@@ -304,6 +305,10 @@ class Cluster(NamedTuple):
     product: str = ""
     #: Whether the topology file that declares it accepts its loss, also in a scenario.
     is_unprotected: bool = False
+    #: What its product calls a member.
+    server_noun: str = "broker"
+    #: Whether a subscriber's session, with its waiting messages, lies on one member alone.
+    has_local_sessions: bool = False
 
     @property
     def is_designed(self) -> bool:
@@ -319,7 +324,18 @@ class Cluster(NamedTuple):
         """Return the members that may hold a copy of a store."""
         if store.holders is None:
             return tuple(member for member in self.members if not member.holds_nothing)
-        return tuple(member for member in self.members if member.name in store.holders)
+        holders = set(store.holders)
+        return tuple(member for member in self.members if member.name in holders)
+
+
+def replica_count(copies: int) -> str:
+    """Word a number of copies for a finding."""
+    return reworded(counted(copies, "replica"), counted(copies, "copy", "copies"))
+
+
+def server_count(members: int, noun: str = "broker") -> str:
+    """Word a number of members for a finding."""
+    return reworded(counted(members, noun), counted(members, "member"))
 
 
 def majority(copies: int) -> int:

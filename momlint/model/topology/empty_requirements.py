@@ -77,15 +77,20 @@ def _empty_prohibition(place: Place, matches: Sequence[Topic]) -> Draft | None:
     has_always = has_others = False
     for topic in matches:
         never = topic.never
-        has_always = has_always or any((broker,) != topic.publishers for broker in never.always)
+        has_always = has_always or any(_binds(topic, broker) for broker in never.always)
         others = (broker for broker in never.others if broker not in never.subscribers)
-        has_others = has_others or any((broker,) != topic.publishers for broker in others)
+        has_others = has_others or any(_binds(topic, broker) for broker in others)
     help_ = "select the brokers that must not get the topic, for example with `*` in place of a variable"
     if matches[0].never.always and not has_always:
         return _at_key(place, "never", phrase("forbids-only-publisher"), help_)
     if matches[0].never.others and not has_others:
         return _at_key(place, "never_others", phrase("forbids-only-ends"), help_)
     return None
+
+
+def _binds(topic: Topic, forbidden: int) -> bool:
+    """Return whether some publisher of an entry must keep its messages from a broker."""
+    return (forbidden,) != topic.publishers or forbidden in topic.never.divided
 
 
 def _empty_delivery(
@@ -185,7 +190,7 @@ def _empty_takeover(topology: Topology, may_lose: Callable[[int], bool]) -> Iter
         help_ = "let one of its brokers fail in `tolerate` or in a scenario, or remove `takeover`"
         if not clusters.keys().isdisjoint(topology.takeover_places):
             help_ = (
-                "clients move only when all members are down, and `brokers` counts single members: fail the whole "
+                "clients move only when a whole cluster is down, and `brokers` counts single brokers: fail the whole "
                 "cluster in a scenario or with `sites: 1`, or remove `takeover`"
             )
         place = topology.section_places["failures.takeover"]

@@ -12,7 +12,7 @@ from momlint.base.errors import UsageError
 from momlint.findings import Place, Severity
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.load import LoadedTopology
-from momlint.model.topology.sections.selector_text import LinksBetween, items_of
+from momlint.model.topology.sections.selector_text import ATTRIBUTE, LinksBetween, PartOfCluster, as_compound, items_of
 from momlint.model.topology.spellings import SCENARIO_KEYS, SECTION_OF_BROKER_KEY
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 
@@ -55,6 +55,8 @@ def _plain(value: Any) -> Any:
     """Convert a validated value to dictionaries and lists, with only the keys that are set."""
     if isinstance(value, LinksBetween):
         return {"between": [list(items_of(end)) for end in value.ends]}
+    if isinstance(value, PartOfCluster):
+        return _written_selector(value.selector)
     if isinstance(value, BaseModel):
         plain = {}
         for name, field in type(value).model_fields.items():
@@ -66,6 +68,20 @@ def _plain(value: Any) -> Any:
     if isinstance(value, dict):
         return {key: _plain(item) for key, item in value.items()}
     return [_plain(item) for item in value] if isinstance(value, list) else value
+
+
+def _written_selector(selector: str) -> Any:
+    """Convert a selector back to the text or mapping of the file format."""
+    compound = as_compound(selector)
+    if compound is None and not ATTRIBUTE.fullmatch(selector):
+        return selector
+    written: dict[str, Any] = {}
+    for part in compound.parts if compound else (selector,):
+        attribute = ATTRIBUTE.fullmatch(part)
+        written[attribute[1] if attribute else "name"] = attribute[2] if attribute else part
+    if compound and compound.excepted:
+        written["except"] = [*map(_written_selector, compound.excepted)]
+    return written
 
 
 def _plain_document(loaded: LoadedTopology, number: int, checked: ValidatedDocument) -> dict[str, Any]:

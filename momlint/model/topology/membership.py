@@ -62,7 +62,7 @@ class ClusterMembership:
 
     def __init__(self, brokers: Sequence[Broker], clusters: Sequence[Cluster]) -> None:
         self._brokers = brokers
-        self._clusters = clusters
+        self.clusters = clusters
         self._several = [cluster for cluster in clusters if len(cluster.members) > 1]
 
     @cached_property
@@ -82,7 +82,7 @@ class ClusterMembership:
         floating: dict[int, Floating] = {}
         if not parts:
             return floating
-        for cluster in self._clusters:
+        for cluster in self.clusters:
             servers = [member for member in cluster.members if member.broker]
             if not servers:
                 continue
@@ -160,7 +160,7 @@ class ClusterMembership:
     @cached_property
     def set_of(self) -> dict[str, MemberSet]:
         """Return the set of each member, by the member's name."""
-        sets = (members for cluster in self._clusters for members in self._sets_of(cluster))
+        sets = (members for cluster in self.clusters for members in self._sets_of(cluster))
         return {name: members for members in sets for name in members.members}
 
     def named(self, name: str) -> tuple[str, ...]:
@@ -215,7 +215,7 @@ class ClusterMembership:
 
     @cached_property
     def _cluster_members(self) -> dict[str, tuple[str, ...]]:
-        return {cluster.name: tuple(member.name for member in cluster.members) for cluster in self._clusters}
+        return {cluster.name: tuple(member.name for member in cluster.members) for cluster in self.clusters}
 
     @cached_property
     def _floating_by_members(self) -> dict[tuple[str, ...], list[int]]:

@@ -276,7 +276,7 @@ class Topic:
         """Count the pairs of a publisher and a client or another broker that ``never`` names."""
         if not self.forbids:
             return 0
-        hosted = {node for node, _ in self.never_hosted if node in self.never}
+        hosted = {node for node, nodes in self.never_hosted if nodes and node in self.never}
         publishers = [*self.named_publishers, *(end.broker for end in self.clients_in("publishers"))]
         readers = {end.name for end in self.clients_in("never")}
         own_routes = sum(broker in self.never and broker not in hosted for broker in publishers)

@@ -31,7 +31,7 @@ def require_own_entry(loaded: LoadedTopology, place: Place) -> None:
     if place.path[:1] == ("brokers",) and place.path[1:] and place.path[1] in loaded.origins.members:
         file, span, _ = loaded.locate(place.key)
         raise Unpatchable(
-            f"`{place.path[1]}` is a cluster; edit its members in the source, at {file}:{span.start.line}"
+            f"`{place.path[1]}` is a cluster; edit its brokers in the source, at {file}:{span.start.line}"
         )
     match = loaded.origins.match_of(place)
     if match is not None:

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
-from momlint.base.phrasing import counted, phrase
+from momlint.base.phrasing import counted, phrase, reworded
 from momlint.findings import Problem, Related
-from momlint.model.facts.stores import Cluster, Location, Store, StoreSetting
+from momlint.model.facts.stores import Cluster, Location, Store, StoreSetting, server_count
 from momlint.model.network.clusters import location_of
 from momlint.model.network.network import Network
 from momlint.readers.checks.certainty import doubt_about, graded
@@ -93,9 +93,9 @@ def _impossible(cluster: Cluster, remotes: Remotes, needed: Mapping[Store, Relat
                 store=store.name,
                 copies=store.requested_copies,
                 cluster=cluster.name,
-                members=counted(members, "member"),
+                members=server_count(members, cluster.server_noun),
             )
-            advice = f"add members to the cluster, or {_copies_setting(store).help(members)}"
+            advice = f"add {cluster.server_noun}s to the cluster, or {_copies_setting(store).help(members)}"
         else:
             copies = counted(store.copies or 0, "copy", "copies")
             message = phrase(
@@ -108,7 +108,7 @@ def _impossible(cluster: Cluster, remotes: Remotes, needed: Mapping[Store, Relat
             message = phrase("mirror-ends", why=message)
         related = [*_related(others, "has the same fault")]
         if _needs_more(store) and store.needs_setting and store.needs_setting.location != (file, span):
-            related.insert(0, Related(*store.needs_setting.location, f"a write needs {store.needs} copies"))
+            related.insert(0, Related(*store.needs_setting.location, f"a write needs {store.needs} replicas"))
         related += (needed[faulty] for faulty in (store, *others) if faulty in needed)
         problem = Problem(
             code="MOM838",
@@ -131,7 +131,13 @@ def _impossible(cluster: Cluster, remotes: Remotes, needed: Mapping[Store, Relat
         elif store == cluster.group_store:
             problem = graded(problem, "no client joins a group")
         elif store == cluster.default_topic:
-            problem = graded(problem, "every topic is created with its own number of copies")
+            problem = graded(
+                problem,
+                reworded(
+                    "every topic is created with its own number of replicas",
+                    "every topic is created with its own number of copies",
+                ),
+            )
         yield problem
 
 
@@ -157,7 +163,7 @@ def _advice_for_needs(cluster: Cluster, store: Store) -> str:
     if members >= store.needs:
         return _copies_setting(store).help(min(store.needs + 1, members))
     lowering = store.needs_setting.help(store.copies or 1)
-    return f"add members and copies, or {lowering}; a failure can then lose acknowledged messages"
+    return f"add brokers and replicas, or {lowering}; a failure can then lose acknowledged messages"
 
 
 def _single_points(cluster: Cluster) -> Iterator[Problem]:
@@ -173,7 +179,7 @@ def _single_points(cluster: Cluster) -> Iterator[Problem]:
         )
     else:
         message = phrase("store-stops-with-a-member", noun=store.noun, store=store.name, cluster=cluster.name)
-    related = tuple(_related(others, "also stops with one member"))
+    related = tuple(_related(others, "also stops with one broker"))
     yield Problem(
         code="MOM505",
         span=span,
@@ -193,12 +199,12 @@ def _advice_for_failure(cluster: Cluster, store: Store) -> str:
     copies = 3 if store.is_majority else max(store.requested_needs or store.needs, 2) + 1
     advice = _copies_setting(store).help(copies)
     if cluster.is_size_known and copies > len(cluster.holders_of(store)):
-        return f"give the cluster {copies} members that can hold it, then {advice}"
+        return f"give the cluster {copies} {cluster.server_noun}s that can hold it, then {advice}"
     return advice
 
 
 def _copies_setting(store: Store) -> StoreSetting:
-    return store.copies_setting or StoreSetting(store.location, "give it {count} copies")
+    return store.copies_setting or StoreSetting(store.location, "give it {count} replicas")
 
 
 def _related(stores: Sequence[Store], remark: str) -> Iterator[Related]:

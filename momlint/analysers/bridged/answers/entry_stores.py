@@ -2,24 +2,40 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.analysers.bridged.model.form import relay_of
+from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
-from momlint.analysers.bridged.model.requirements import Subscriber, requirements_of
-from momlint.analysers.bridged.search.following import Follower
+from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
+from momlint.analysers.bridged.search.arrivals import origins_at
+from momlint.analysers.bridged.search.following import Follower, with_demand
 from momlint.analysers.bridged.storage.passed_topics import passed_topics
+from momlint.model.topology.resolved import QueueSubscriber
 from momlint.model.topology.takeover import targets_of
 
 if TYPE_CHECKING:
+    from momlint.model.facts.inlets import Inlet
     from momlint.model.topology.resolved import Topology
 
 
-def stores_of_entries(topology: Topology, keys: Collection[str]) -> dict[str, list[ClusterStore]]:
-    """Return the stores of some entries: at their ends, on the way, and at failover targets. Raises `TooLarge`."""
+def stores_of_entries(
+    topology: Topology, keys: Collection[str], inlets: Mapping[tuple[str, str], Inlet]
+) -> dict[str, list[ClusterStore]]:
+    """Return the stores of some entries: at their ends, on the way, and at failover targets. Raises `TooLarge`.
+
+    `inlets` has the deployed queues by their broker and name. An entry that names no queue gets all that are bound to
+    its topics at its subscribers.
+    """
     relay = relay_of(topology)
     required = RequiredStores(relay)
+    deployed: dict[int, list[QueueSubscriber]] = defaultdict(list)
+    for (broker, name), inlet in inlets.items():
+        number = relay.numbers.get(broker)
+        if number is not None and number not in required.with_topics and not inlet.unknown:
+            node = relay.numbers.get(inlet.broker, number)
+            deployed[number].append(QueueSubscriber(topology.place, number, name, node, inlet))
     stores_of = {}
     for requirement in requirements_of(relay):
         if requirement.topic.name not in keys:
@@ -35,5 +51,27 @@ def stores_of_entries(topology: Topology, keys: Collection[str]) -> dict[str, li
         if required.with_topics:
             passed = passed_topics(widened, Follower(relay, [widened]), required, {end.broker for end in ends})
             stores += (held for _, held in passed)
+        if not queues:
+            candidates = [queue for broker in dict.fromkeys(end.broker for end in ends) for queue in deployed[broker]]
+            bound = _bound_queues(relay, requirement, candidates)
+            stores += required.written(requirement._replace(publishers=(), subscribers=bound))
         stores_of[requirement.topic.name] = [*dict.fromkeys(stores)]
     return stores_of
+
+
+def _bound_queues(relay: Relay, requirement: Requirement, queues: Sequence[QueueSubscriber]) -> tuple[Subscriber, ...]:
+    """Return those of some queues that a message of a requirement enters. Raises `TooLarge`."""
+    if not queues:
+        return ()
+    subscribers = tuple(Subscriber(queue.node, queue.place, queue) for queue in queues)
+    # A failover target gets the messages of its own publishers, even if no link leads there.
+    publishers = dict.fromkeys(requirement.publishers)
+    for broker in requirement.publishers:
+        publishers.update(dict.fromkeys(targets_of(relay.topology.takeover, broker, "publishers")))
+    probe = requirement._replace(publishers=tuple(publishers), subscribers=subscribers, never=(), readers=())
+    entered = set()
+    for followed in Follower(with_demand(relay, [probe]), [probe]).follow(probe):
+        for position, spots in followed.accepted.items():
+            if origins_at(followed.arrivals.spots, spots):
+                entered.add(position)
+    return tuple(subscribers[position] for position in sorted(entered))

@@ -79,7 +79,7 @@ class ForbiddenCopies:
         return bit_set(self._requirement.topic.exempt_publishers(forbidden))
 
     def _judge_brokers(self, followed: Followed) -> None:
-        """Record the copies of a class that reach a forbidden broker from another one."""
+        """Record the copies of a class that reach a forbidden broker from another one, or start in a divided one."""
         verdict = self._verdict
         arrivals = followed.arrivals
         named = partial(verdict.relay.named_in, self._never)
@@ -106,7 +106,7 @@ class ForbiddenCopies:
                 )
                 # End the example where it first enters the forbidden broker.
                 brokers_on_path = [named(verdict.relay.arcs[step.arc].head) for step in path]
-                length = brokers_on_path.index(broker) + 1
+                length = brokers_on_path.index(broker) + 1 if path else 0
                 verdict.forbidden.append(Trip.of_class(self._requirement, followed, source, broker, path[:length]))
         if arrivals.search.growth and not leaking:
             # The search stopped at a topic that keeps growing, so a later name may leak.

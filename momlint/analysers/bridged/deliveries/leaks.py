@@ -23,7 +23,7 @@ from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
 from momlint.analysers.bridged.search.classes import Passed
 from momlint.analysers.bridged.search.scope import FilterIndex
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import listed, phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
 from momlint.model.facts.forwarding import kind_of, takes_key
 from momlint.model.topology.resolved import UNLISTED
@@ -59,6 +59,8 @@ class LeakFindings:
     def draft(self, trip: Trip) -> Draft:
         """Return the finding for a copy. The last link of its path identifies it, whichever link is blamed."""
         relay = trip.relay or self._verdict.relay
+        if trip.source == trip.broker and trip.broker in trip.requirement.topic.never.divided:
+            return _in_divided_cluster(relay, trip)
         if id(relay) not in self._needs:
             self._needs[id(relay)] = _NeededLinks(relay)
         needed = self._needs[id(relay)].for_topics_of(trip)
@@ -90,6 +92,23 @@ class LeakFindings:
             data={"topic": text, "broker": broker, "source": source, "filter": label},
             anchor=None if position == len(steps) - 1 else steps[-1].place,
         )
+
+
+def _in_divided_cluster(relay: Relay, trip: Trip) -> Draft:
+    """Return MOM819 for a topic that is published at a cluster with some forbidden members."""
+    topic, label = trip.requirement.topic, trip.requirement.label
+    cluster, text = relay.names[trip.broker], relay.language.text(trip.topic)
+    members = listed(topic.never.divided[trip.broker])
+    return Draft(
+        "MOM819",
+        topic.never_place(trip.broker),
+        phrase("forbidden-member", topic=text, cluster=cluster, members=members, filter=label),
+        help=f"move {members} to an allowed site or another cluster, or publish the topic at another cluster",
+        witness=Witness(source=cluster, destination=cluster, walk=(cluster,), topic=text),
+        affected=Affected((label,), 1),
+        label=f"selects {members}",
+        data={"topic": text, "broker": cluster, "source": cluster, "filter": label},
+    )
 
 
 def _has_filters(relay: Relay, step: Passed) -> bool:

@@ -66,6 +66,9 @@ def requirement_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
             key = trip.requirement.label, reader.name, reader.hop.readable is None
             by_reader.setdefault(key, (trip, reader))
             continue
+        if not trip.path:  # The publisher's own cluster has forbidden members.
+            by_link.setdefault((trip.requirement.label, trip.requirement.topic.never_place(trip.broker)), trip)
+            continue
         last = trip.path[-1]
         arc = (trip.relay or verdict.relay).arcs[last.arc]
         by_link.setdefault((trip.requirement.label, arc.entries[last.entry].place), trip)

@@ -17,10 +17,10 @@ from momlint.analysers.stores.design_remedies import EntryRemedies, quorum_remed
 from momlint.analysers.stores.member_changes import ExposedCluster
 from momlint.analysers.stores.outages import Outage, placement_of
 from momlint.analysers.stores.remedies import Remedy
-from momlint.base.phrasing import counted, joined, listed, phrase
+from momlint.base.phrasing import counted, joined, listed, phrase, reworded
 from momlint.findings import Draft
 from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY
-from momlint.model.facts.stores import Cluster, Location, Store
+from momlint.model.facts.stores import Cluster, Location, Store, replica_count, server_count
 from momlint.model.topology.resolved import Topic
 
 
@@ -49,7 +49,8 @@ class DesignFindings(StoreFindings):
         faults: dict[Hashable, StoreFault] = {}
         for stops in self._stops.values():
             example = next((stop for stop, _ in stops if not stop.needs_failure), stops[0][0])
-            remedy = Remedy(*self._remedy(example.held), strength=(False, 0))
+            is_durable = any(topic.durable for _, topics in stops for topic in topics)
+            remedy = Remedy(*self._remedy(example.held, is_durable=is_durable), strength=(False, 0))
             first = example.held.store
             # One entry of `brokers` may declare many clusters of the same size.
             edit = remedy if first.is_topic else (remedy.location, first.copies, len(example.failure.members))
@@ -61,7 +62,7 @@ class DesignFindings(StoreFindings):
                 fault.topics.update((topic.name, topic) for topic in topics)
         return [self._with_placement(self._draft(fault), fault.stop) for fault in faults.values()]
 
-    def _remedy(self, held: ClusterStore) -> tuple[Location, str]:
+    def _remedy(self, held: ClusterStore, *, is_durable: bool) -> tuple[Location, str]:
         store = held.store
         outages = self._outages[_owner(held)]
         clusters = self._topology.clusters
@@ -69,7 +70,7 @@ class DesignFindings(StoreFindings):
         entry = held.entry
         if entry is None:
             return store.location, quorum_remedy(exposed)
-        remedy = self._remedies.of(entry, exposed)
+        remedy = self._remedies.of(entry, exposed, is_durable=is_durable)
         if entry.name == WITHOUT_ENTRY:
             return entry.location, f"declare the topic under `topics`, and {remedy.help}"
         locations = {"replicas": entry.replicas_location, "min_insync_replicas": entry.min_insync_location}
@@ -87,7 +88,9 @@ class DesignFindings(StoreFindings):
         data = {**draft.data, "placement": placement, "needs": stop.held.store.needs or 0}
         if zones:
             data["zones"] = tuple(zones)
-        label = f"its copies may lie on {listed(placement)}" if len(placement) > 1 and stop.held.store.is_topic else ""
+        label = (
+            f"its replicas may lie on {listed(placement)}" if len(placement) > 1 and stop.held.store.is_topic else ""
+        )
         return replace(draft, data=data, label="; ".join(filter(None, (label, draft.label))))
 
     def _placement(self, stop: StoppedStore) -> tuple[str, ...]:
@@ -104,11 +107,10 @@ class DesignFindings(StoreFindings):
         if not placement:
             return phrase("store-never-writable", store=name, effect="", why=_refusal(cluster, store))
         left = [member for member in placement if member not in stop.failure.members]
-        noun = "copy" if store.is_topic else CLUSTERING[cluster.product].voter_noun
-        total = counted(len(placement), noun, "copies" if store.is_topic else None)
-        remaining = f"{len(left)} of its {total} ({listed(left)})" if left else f"none of its {total}"
-        if len(placement) == 1:
-            remaining = f"no {noun}"
+        remaining = _remaining(left, len(placement), CLUSTERING[cluster.product].voter_noun)
+        if store.is_topic:
+            released = _remaining(left, len(placement), "copy", "copies")
+            remaining = reworded(_remaining(left, len(placement), "replica"), released)
         failed = self._failed(stop)
         fields = {"failed": joined(failed), "verb": "fails" if len(failed) == 1 else "fail", "store": name}
         if store.is_topic:
@@ -128,6 +130,14 @@ class DesignFindings(StoreFindings):
         return names + [f"`{name}`" for name in (*failure.members, *stop.others) if name not in in_groups]
 
 
+def _remaining(left: Sequence[str], total: int, noun: str, plural: str | None = None) -> str:
+    """Word how many of some replicas or voters are `left`."""
+    if total == 1:
+        return f"no {noun}"
+    all_of_them = counted(total, noun, plural)
+    return f"{len(left)} of its {all_of_them} ({listed(left)})" if left else f"none of its {all_of_them}"
+
+
 def _owner(held: ClusterStore) -> Hashable:
     """Identify the entry of a store, or a quorum by its voters."""
     return held.entry or held.store.holders
@@ -145,8 +155,9 @@ def _exposed(cluster: Cluster, outages: Iterable[Outage]) -> ExposedCluster:
 
 
 def _refusal(cluster: Cluster, store: Store) -> str:
-    copies = counted(store.copies or store.requested_copies or 0, "copy", "copies")
+    copies = replica_count(store.copies or store.requested_copies or 0)
     if not store.copies:
         return phrase("too-many-copies-for-product", copies=copies, most=store.max_copies)
-    place = "rack" if store.zones and not store.racks else "member"
-    return phrase("store-refused", copies=copies, members=counted(placement_of(cluster, store).room, place))
+    room = placement_of(cluster, store).room
+    places = counted(room, "rack") if store.zones and not store.racks else server_count(room, cluster.server_noun)
+    return phrase("store-refused", copies=copies, members=places)

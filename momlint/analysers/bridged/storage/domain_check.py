@@ -82,7 +82,7 @@ class DomainCheck:
         """Leave the requirements unchecked that have an end outside Kubernetes."""
         advice = OUTSIDE_KUBERNETES
         if judge.outage.key == "zones" and not self._relay.topology.partial_topics:
-            advice = "give each broker a `zone`, and each member of a cluster its `cluster` too"
+            advice = "give each broker a `zone`, and also its `cluster` if it has one"
         for number, requirements in self._at.items():
             broker = self._relay.topology.brokers[self._relay.owners[number]]
             if number not in self._cluster_at and not (broker.external and self._cluster_at):

@@ -12,7 +12,7 @@ from itertools import islice
 
 from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.model.required_stores import ClusterStore
-from momlint.analysers.bridged.storage.store_findings import MAX_RELATED, described_store
+from momlint.analysers.bridged.storage.store_findings import MAX_RELATED, also_applies, described_store
 from momlint.analysers.ledger import Ledger
 from momlint.analysers.stores.domain_query import DomainOutage
 from momlint.analysers.stores.domain_remedies import DomainRemedy, domain_remedy, endless_drains, replicas_of
@@ -20,7 +20,7 @@ from momlint.analysers.stores.domains import DomainFailure, DomainResult
 from momlint.analysers.stores.remedies import HolderCounts, remedy_for
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.model.facts.stores import Location, Store
+from momlint.model.facts.stores import Location, Store, replica_count
 from momlint.model.topology.resolved import Topic
 
 #: After this many findings, the remaining stores of a cluster that lack copies share one.
@@ -127,7 +127,7 @@ class DomainFindings:
                 message = phrase("budget-allows-no-eviction", budget=budget.name, member=budget.members[0])
                 advice = budget.setting.help(1)
                 if len(cluster.members) == 1:
-                    advice = f"add members, so that the broker can spare one; then {advice}"
+                    advice = f"add brokers, so that the cluster can spare one; then {advice}"
             else:
                 member = next(name for name in budget.members if name in other.members)
                 message = phrase("two-budgets", budget=budget.name, other=other.name, member=member)
@@ -164,7 +164,7 @@ class DomainFindings:
         assert cluster.placement is not None
         if _is_cluster(held.store):
             advice = (
-                f"run a cluster of {2 * outage.failures + 1} members that replicate its stores, "
+                f"run a cluster of {2 * outage.failures + 1} brokers that replicate its messages, "
                 "or name the broker that serves its clients under `failures.takeover`"
             )
             return DomainRemedy(replicas_of(cluster.placement, failure.members).location, "", advice), True
@@ -185,12 +185,9 @@ class DomainFindings:
                 "store-may-stop",
                 store=described_store(store, cluster),
                 effect=phrase("store-stops-link", link=fault.link) if fault.link else "",
-                why=phrase(
-                    "store-lacks-copies", copies=counted(store.copies or 0, "copy", "copies"), needs=store.needs
-                ),
+                why=phrase("store-lacks-copies", copies=replica_count(store.copies or 0), needs=store.needs),
             )
-        others = len(fault.stores) - 1
-        also = f"also applies to {counted(others, 'other store')}" if others > 0 else ""
+        also = also_applies(len(fault.stores) - 1, store)
         return Draft(
             code="MOM504",
             place=self.place_of(fault.outage).at_setting(remedy.location),

@@ -178,7 +178,7 @@ class DomainRoutes:
                 if held in usual or result.holds:
                     continue
                 if result.failure is not None and not result.failure.members:
-                    why, advice = phrase("standby-store-refused"), "give the store as many copies as a write needs"
+                    why, advice = phrase("standby-store-refused"), "give it as many replicas as a write needs"
                     name, location = self._clusters[held.cluster].name, held.store.location
                     self._findings.doubt(self._judge.outage, name, [key], why=why, advice=advice, location=location)
                 elif len(self._clusters[held.cluster].members) > 1 and self._judge.may_hit_all({*hit, held.cluster}):
@@ -230,7 +230,9 @@ class DomainRoutes:
     def _blame(self, held: ClusterStore, result: DomainResult, keys: Collection[str], link: str = "") -> None:
         topics = [entry.topic for entry in self._closed(keys).values()]
         if result.failure is not None and not result.failure.members:
-            self._ledger.leave_unchecked("it needs a store that is never writable after a failure", keys)
+            self._ledger.leave_unchecked(
+                "it needs a topic, queue or stream that is never writable after a failure", keys
+            )
         self._findings.add(self._judge.outage, [(held, topics)], result, link)
 
     def _closed(self, keys: Collection[str]) -> dict[str, Requirement]:

@@ -14,9 +14,9 @@ from momlint.analysers.bridged.model.required_stores import ClusterStore, Requir
 from momlint.analysers.ledger import Ledger
 from momlint.analysers.stores.outages import MemberFailure, Outage
 from momlint.analysers.stores.remedies import HolderCounts, Remedy, remedy_for
-from momlint.base.phrasing import counted, joined, listed, phrase
+from momlint.base.phrasing import counted, joined, listed, phrase, reworded
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.model.facts.stores import Cluster, Location, Store
+from momlint.model.facts.stores import Cluster, Location, Store, replica_count, server_count
 from momlint.model.topology.resolved import Colour, Topic
 
 #: The number of requirements that a finding locates.
@@ -68,7 +68,7 @@ class StoreFindings:
     def add(self, stop: StoppedStore, topics: Collection[Topic]) -> None:
         """Record that some requirements fail because of a store."""
         store = stop.held.store
-        remedy = remedy_for(store, stop.exposure)
+        remedy = remedy_for(store, stop.exposure, is_durable=any(topic.durable for topic in topics))
         fault = self._faults.get(remedy.location)
         if fault is None:
             fault = self._faults[remedy.location] = StoreFault(stop, remedy)
@@ -98,7 +98,7 @@ class StoreFindings:
                 "MOM816",
                 _at(topic, location),
                 phrase("store-unknown", store=name, why=why),
-                "declare the cluster and the store, with its replication, in the files that momlint checks",
+                f"declare the cluster and the {store.noun}, with its replicas, in the files that momlint checks",
                 related=(RelatedDraft(topic.place.key, "required here"),),
             )
 
@@ -107,7 +107,7 @@ class StoreFindings:
         return [*map(self._draft, self._faults.values()), *self._gaps.values()]
 
     def _message(self, stop: StoppedStore) -> str:
-        return _stop_message(stop, described_store(stop.held.store, self._topology.clusters[stop.held.cluster]))
+        return _stop_message(stop, self._topology.clusters[stop.held.cluster])
 
     def _draft(self, fault: StoreFault) -> Draft:
         stop, topics = fault.stop, [*fault.topics.values()]
@@ -123,7 +123,7 @@ class StoreFindings:
             witness=Witness(cut=failed) if failed else None,
             affected=Affected(tuple(fault.topics), sum(topic.routes for topic in topics)),
             related=related,
-            label=f"also applies to {counted(others, 'other store')}" if others > 0 else "",
+            label=also_applies(others, store),
             data={"cluster": cluster.name, "store": store.name, "failed": failed},
         )
         if stop.colour is None:
@@ -149,34 +149,48 @@ def described_store(store: Store, cluster: Cluster) -> str:
     return phrase("named-store", noun=store.noun, name=store.name, cluster=cluster.name)
 
 
+def also_applies(others: int, store: Store) -> str:
+    """Return the label of a finding that stands for some `others` besides a store."""
+    noun = store.noun if store.name else "cluster"
+    return f"also applies to {counted(others, f'other {noun}')}" if others > 0 else ""
+
+
 def _named(noun: str, names: Sequence[str]) -> str:
     return f"{noun if len(names) == 1 else noun + 's'} {listed(names, len(names))}"
 
 
-def _stop_message(stop: StoppedStore, name: str) -> str:
-    """Return the message for a stopped store: the failure that stops it, the link that stalls, and the reason."""
-    store, holders = stop.held.store, stop.exposure.holders
-    assert store.copies is not None
-    if not 0 < store.copies <= holders:
-        copies = counted(store.requested_copies or store.copies, "copy", "copies")
-        place = "zone" if store.zones and not store.racks else "member"
-        why = phrase("store-refused", copies=copies, members=counted(holders, place))
-    else:
-        why = phrase("store-lacks-copies", copies=counted(store.copies, "copy", "copies"), needs=store.needs)
-    effect = phrase("store-stops-link", link=stop.link) if stop.link else ""
-    if not stop.needs_failure:
-        return phrase("store-never-writable", store=name, effect=effect, why=why)
+def _failed(stop: StoppedStore, noun: str) -> str:
+    """Name the failed members with a `noun`, and then what has failed outside their cluster."""
     members, groups, _ = stop.failure
     parts = []
     if members:
         with_groups = f" (with {_named('group', groups)})" if groups else ""
-        parts.append(_named("member", members) + with_groups)
-    parts += (f"`{name}`" for name in stop.others)
-    if not parts:
+        parts.append(_named(noun, members) + with_groups)
+    return joined([*parts, *(f"`{name}`" for name in stop.others)])
+
+
+def _stop_message(stop: StoppedStore, cluster: Cluster) -> str:
+    """Return the message for a stopped store: the failure that stops it, the link that stalls, and the reason."""
+    store, holders = stop.held.store, stop.exposure.holders
+    name = described_store(store, cluster)
+    assert store.copies is not None
+    if not 0 < store.copies <= holders:
+        copies = replica_count(store.requested_copies or store.copies)
+        has_zones = store.zones and not store.racks
+        places = counted(holders, "zone") if has_zones else server_count(holders, cluster.server_noun)
+        why = phrase("store-refused", copies=copies, members=places)
+    else:
+        why = phrase("store-lacks-copies", copies=replica_count(store.copies), needs=store.needs)
+    effect = phrase("store-stops-link", link=stop.link) if stop.link else ""
+    if not stop.needs_failure:
+        return phrase("store-never-writable", store=name, effect=effect, why=why)
+    members = stop.failure.members
+    if not (members or stop.others):
         return phrase("store-not-writable", store=name, effect=effect, why=why)
+    failed = reworded(_failed(stop, cluster.server_noun), _failed(stop, "member"))
     verb = "fails" if len(members) + len(stop.others) == 1 else "fail"
     if store.holds_nothing and stop.link:
-        return phrase("link-needs-members", failed=joined(parts), verb=verb, link=stop.link, store=name)
+        return phrase("link-needs-members", failed=failed, verb=verb, link=stop.link, store=name)
     if store.holds_nothing:
-        return phrase("client-needs-members", failed=joined(parts), verb=verb, client=store.name)
-    return phrase("store-stops", failed=joined(parts), verb=verb, store=name, effect=effect, why=why)
+        return phrase("client-needs-members", failed=failed, verb=verb, client=store.name)
+    return phrase("store-stops", failed=failed, verb=verb, store=name, effect=effect, why=why)

@@ -29,6 +29,7 @@ from momlint.analysers.stores.outages import (
 from momlint.analysers.stores.remedies import HolderCounts
 from momlint.analysers.stores.shapes import StoreQuery, shape_of
 from momlint.base.phrasing import phrase
+from momlint.findings.verdict import Property, Trusted
 from momlint.model.topology.resolution.racks import racks_like
 from momlint.model.topology.resolved import Colour, Tolerate, Topology
 from momlint.model.topology.tolerated import FailureLimit
@@ -191,10 +192,14 @@ class StoreAvailability(CrossCheck):
             failed_if_grown=grown,
             lacks_racks=store.racks is not None and self._depends_on_racks(held),
             has_two_groups=any(holders - part in parts for part in parts),
+            noun=self._clusters[held.cluster].server_noun,
         )
 
     def _confirm(self, held: ClusterStore, shape: StoreQuery, *, stops: bool) -> None:
         if (shape, stops) not in self._confirmed:
             subject = phrase("in-stores-of", cluster=self._clusters[held.cluster].name)
-            self._ask(subject, lambda: (self._open(shape.script()).find() is not None) == stops)
+            reduced = shape.reduced()
+            if reduced != shape:
+                self.relies_on(Trusted.REDUCED_NETWORK, [Property.FAULT_TOLERANCE])
+            self._ask(subject, lambda: (self._open(reduced.script()).find() is not None) == stops)
             self._confirmed.add((shape, stops))

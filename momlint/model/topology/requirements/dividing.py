@@ -28,6 +28,7 @@ from momlint.model.topology.sections.selector_text import LinksBetween, Selector
 from momlint.model.topology.spellings import SCENARIO_PATHS
 from momlint.model.topology.takeover import ROLES, target_names
 from momlint.model.topology.validation.validate import Path, ValidatedDocument, changed
+from momlint.model.topology.written_members import WrittenMember
 from momlint.source.node_names import NO_NAMES, NodeNames
 
 if TYPE_CHECKING:
@@ -73,8 +74,12 @@ class Division(NamedTuple):
     conflicts: list[Draft]
 
 
-def divide(documents: Sequence[ValidatedDocument], candidates: Sequence[CandidateTopology]) -> Division:
-    """Assign each entry of the documents to a topology."""
+def divide(
+    documents: Sequence[ValidatedDocument],
+    candidates: Sequence[CandidateTopology],
+    designed: Mapping[str, Sequence[WrittenMember]],
+) -> Division:
+    """Assign each entry of the documents to a topology. `designed` has the written members of each cluster."""
     owners: dict[str, list[int]] = defaultdict(list)
     # A router is also in the bridged topology of the brokers that it exchanges messages with.
     for number, candidate in sorted(enumerate(candidates), key=lambda item: not item[1].routed):
@@ -87,6 +92,9 @@ def divide(documents: Sequence[ValidatedDocument], candidates: Sequence[Candidat
     first = min(named)
     edges = [(home[0], number) for home in homes.values() for number in home]
     failing = _link_owners(documents, homes) | _member_owners(candidates) | owners
+    for cluster, members in designed.items():
+        for member in members if cluster in failing else ():
+            failing.setdefault(member.name, failing[cluster])
     placed = (name for checked in documents for name, entry in _items(checked, ("brokers",)) if entry and entry.site)
     with_sites = sorted({number for name in placed for number in owners.get(name, ())})
     with_clusters = [

@@ -81,7 +81,7 @@ def _missing_roles(cluster: str, members: Sequence[WrittenMember]) -> Iterator[t
     for role in MEMBER_ROLES:
         if not any(role in member.roles for member in members):
             message = phrase("cluster-lacks-role", cluster=cluster, role=role)
-            help_ = f"add members with `roles: [{role}]`, or remove `roles`, so that each member has both"
+            help_ = f"add brokers with `roles: [{role}]`, or remove `roles`, so that each broker has both"
             yield members[0].place.below("roles"), _Mistake(message, help_)
 
 
@@ -97,7 +97,7 @@ def _of_topics(context: ResolutionContext, *, has_files: bool) -> Iterator[tuple
                 help_ = f"add `design: true` to compare it with the files, or remove `{key}`"
                 yield _inapplicable(place, key, phrase("files-decide-copies"), help_)
             elif not (has_files or context.origins.members):
-                help_ = f"list each member under `brokers`, as in `east-1: {{cluster: east}}`, or remove `{key}`"
+                help_ = f"give its brokers the key `cluster`, as in `east-1: {{cluster: east}}`, or remove `{key}`"
                 yield _inapplicable(place, key, phrase("no-declared-cluster"), help_)
             else:
                 if entry.min_insync_replicas:
@@ -135,5 +135,5 @@ def _of_links(context: ResolutionContext) -> Iterator[tuple[Place, _Mistake]]:
                 help_ = "remove the link, and give its servers one `cluster`; or write `kind: gateway` or `kind: leaf`"
                 yield place, _Mistake(phrase("route-at-cluster"), help_)
             elif link.kind == "gateway" and not plain.isdisjoint(link.between):
-                help_ = "declare the other end as a cluster too, even if it has one member, or write `kind: leaf`"
+                help_ = "declare the other end as a cluster too, even if it has one server, or write `kind: leaf`"
                 yield place, _Mistake(phrase("gateway-to-plain-broker"), help_)

@@ -46,6 +46,7 @@ def declared_clusters(context: ResolutionContext, locate: Locate) -> list[Cluste
     return [
         cluster._replace(
             product=product,
+            server_noun="broker" if "roles" in CLUSTERING[product].keys else CLUSTERING[product].voter_noun,
             is_unprotected=cluster.name in unprotected,
             own_stores=(quorums[cluster.name],),
             has_shared_address=True,

@@ -46,7 +46,7 @@ def labelled_groups(
     if "brokers" not in context.incomplete:
         for place in context.distinct(unlabelled):
             message = phrase("member-lacks-counted-label", cluster=unlabelled[place], key=key)
-            context.drafts.append(Draft("MOM102", place.key, message, f"add `{key}` to each member"))
+            context.drafts.append(Draft("MOM102", place.key, message, f"add `{key}` to each of its brokers"))
             context.incomplete.add("brokers")
     # A deployed cluster fails with a site in which the file puts all its members.
     deployed = [cluster for cluster in clusters if cluster.name in context.origins.members and cluster.name in label_of]

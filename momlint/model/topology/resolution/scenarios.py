@@ -5,9 +5,9 @@ The code calls a failure scenario a *colour*, after the YAML key ``failures.colo
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import cached_property
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.phrasing import listed, phrase, reworded
 from momlint.base.spelling import looks_like, nearest
@@ -21,6 +21,9 @@ from momlint.model.topology.sections.selector_text import LinksBetween, items_of
 from momlint.model.topology.spellings import SCENARIO_KEYS
 from momlint.model.topology.validation.validate import Path
 
+if TYPE_CHECKING:
+    from momlint.model.topology.resolution.designed_members import DesignedMembers
+
 
 class _Failing(NamedTuple):
     """The link indices, broker indices and cluster members that some names in a colour or group refer to."""
@@ -28,6 +31,8 @@ class _Failing(NamedTuple):
     links: tuple[int, ...] = ()
     brokers: tuple[int, ...] = ()
     members: tuple[str, ...] = ()
+    #: With ``design: true``, the designed members that it names.
+    designed: tuple[str, ...] = ()
 
 
 class Scenarios:
@@ -65,7 +70,7 @@ class Scenarios:
                         f"group `{name}`", place._replace(part="key"), first._replace(part="key")
                     )
                     continue
-                links, brokers, members = self._resolve_names(items or (), number, path, known)
+                links, brokers, members, _ = self._resolve_names(items or (), number, path, known)
                 if self._is_partial(items or (), number, path, known):
                     self._partial_groups.add(name)
                 self._check_group_name(name, place)
@@ -93,7 +98,7 @@ class Scenarios:
                         first._replace(part="key"),
                     )
                     continue
-                links, brokers, members = self._resolve_names(items or (), number, path, known)
+                links, brokers, members, _ = self._resolve_names(items or (), number, path, known)
                 partial = self._is_partial(items or (), number, path, known)
                 self.colour_index[name] = len(colours)
                 colours.append(
@@ -165,6 +170,7 @@ class Scenarios:
         links: set[int] = set()
         brokers: set[int] = set()
         members: set[str] = set()
+        designed: dict[str, None] = {}
         for position, item in enumerate(items):
             if item not in known:
                 known[item] = self._resolve_name(
@@ -178,11 +184,38 @@ class Scenarios:
             links.update(failing.links)
             brokers.update(failing.brokers)
             members.update(failing.members)
+            designed.update(dict.fromkeys(failing.designed))
+        if designed:
+            deployed = self._deployed_for(designed, Place(number, path, "key"))
+            brokers.update(deployed.brokers)
+            members.update(deployed.members)
         for unsure in self.membership.uncertain(brokers, members):
             message = phrase("members-not-known", cluster=unsure.name)
-            help_ = f"write `{unsure.name}` to fail the whole cluster, or add its other members to the input"
+            help_ = f"write `{unsure.name}` to fail the whole cluster, or add its other brokers to the input"
             self._context.drafts.append(Draft("MOM816", Place(number, path, "key"), message, help_))
         return _Failing(tuple(sorted(links)), *self.membership.failing(brokers, members))
+
+    @cached_property
+    def _designed(self) -> DesignedMembers:
+        from momlint.model.topology.resolution.designed_members import DesignedMembers
+
+        return DesignedMembers(self._context.origins.members, self.membership.clusters)
+
+    def _deployed_for(self, designed: Collection[str], place: Place) -> _Failing:
+        """Return what fails for some designed members. The comparison reports a cluster of another size."""
+        whole = self._designed.whole_clusters(designed)
+        brokers = [broker for cluster in whole for node in cluster.nodes for broker in self._brokers.failing_with(node)]
+        members = [member.name for cluster in whole for member in cluster.members]
+        for name in designed:
+            counterpart, cluster = self._designed.counterpart(name), self._designed.cluster_of[name]
+            if counterpart is not None:
+                members.append(counterpart)
+            elif not cluster.is_size_known and cluster not in whole:
+                message = phrase("members-not-known", cluster=cluster.name)
+                help_ = f"write `{cluster.name}` to fail the whole cluster, or add its other brokers to the input"
+                self._context.drafts.append(Draft("MOM816", place, message, help_))
+                break
+        return _Failing(brokers=tuple(brokers), members=tuple(members))
 
     def _resolve_name(self, item: str, place: Place) -> _Failing | None:
         """Resolve a name by trying link ids, link endpoints, brokers, groups, connections and members, in order."""
@@ -216,6 +249,8 @@ class Scenarios:
                 return _Failing(group.links, group.brokers, group.members)
             if connection := self._resolve_connection(item, place):
                 return connection
+            if self._context.is_design and item in self._designed.cluster_of:
+                return _Failing(designed=(item,))
             members = self.membership.named(item)
             return _Failing(members=members) if members else None
         if self._links.is_ambiguous(links) and not names.reported.intersection(links):

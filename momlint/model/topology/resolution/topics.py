@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
@@ -18,6 +18,7 @@ from momlint.model.topology.resolution.clients import ClientResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.latency import resolve_budgets
 from momlint.model.topology.resolved import QueueSubscriber, Topic, Topology
+from momlint.model.topology.sections.selector_text import PartOfCluster
 from momlint.model.topology.syntaxes import WILDCARDS, has_wildcards, misplaced_wildcard
 from momlint.model.topology.takeover import targets_of
 
@@ -52,10 +53,11 @@ class _Forbidding(NamedTuple):
     positions: Mapping[int, int]
     hosted: tuple[tuple[int, tuple[int, ...]], ...]
     is_whole: bool
+    divided: Mapping[int, tuple[str, ...]]
 
 
 _EMPTY_LIST = _Listed((), (), is_whole=True)
-_NOTHING_FORBIDDEN = _Forbidding({}, (), is_whole=True)
+_NOTHING_FORBIDDEN = _Forbidding({}, (), is_whole=True, divided={})
 
 
 class TopicResolver:
@@ -78,7 +80,7 @@ class TopicResolver:
         self._doubts: dict[Place, str] = {}
         #: The lists without a mistake, by their items and the source indices of these. Equal lists share a result.
         self._lists: dict[_ListKey, _Listed] = {}
-        self._forbidden_lists: dict[_ListKey | int, _Forbidding] = {}
+        self._forbidden_lists: dict[Hashable, _Forbidding] = {}
         self.names: dict[str, None] = {}
         self.unknown: dict[str, list[Place]] = {}
 
@@ -116,11 +118,13 @@ class TopicResolver:
         always = self._forbidding(entry.never, place, "never")
         others = self._forbidding(entry.never_others, place, "never_others")
         queues, has_all_queues = self._queues(entry, place, clients)
-        never = ForbiddenBrokers(always.positions) if always.positions else NO_BROKERS
+        never = ForbiddenBrokers(always.positions, divided=always.divided) if always.positions else NO_BROKERS
         if others.positions:
             own = [*subscribers.brokers, *(node for queue in queues for node in (queue.broker, queue.node))]
             own_nodes = frozenset(node for broker in own for node in self._brokers.nodes_of(broker))
-            never = ForbiddenBrokers(always.positions, others.positions, own_nodes)
+            never = ForbiddenBrokers(
+                always.positions, others.positions, own_nodes, {**others.divided, **always.divided}
+            )
         has_all_brokers = publishers.is_whole and subscribers.is_whole and always.is_whole and others.is_whole
         if not (has_all_brokers and has_all_queues and has_all_clients):
             partial = True
@@ -191,7 +195,8 @@ class TopicResolver:
         # The matches of a `for_each` share one list, which may be too long to compare for each of them.
         if id(items) in self._forbidden_lists:
             return self._forbidden_lists[id(items)]
-        list_key = self._list_key(items, place, key)
+        parts = [item for item in items if isinstance(item, PartOfCluster)]
+        list_key = self._list_key(items, place, key), tuple((part, part.members) for part in parts)
         if list_key in self._forbidden_lists:
             self._forbidden_lists[id(items)] = self._forbidden_lists[list_key]
             return self._forbidden_lists[list_key]
@@ -204,7 +209,11 @@ class TopicResolver:
             for node in nodes:
                 if node not in positions and declared[node].part_of is None:
                     positions[node], hosted[node] = positions[broker], nodes
-        forbidding = _Forbidding(positions, tuple(hosted.items()), never.is_whole)
+        divided = {}
+        for part in parts:
+            for broker in self._brokers.look_up_pattern(part, place.document, (*place.path, key)):
+                divided[broker], hosted[broker] = part.members, ()
+        forbidding = _Forbidding(positions, tuple(hosted.items()), never.is_whole, divided)
         if never.is_whole:
             self._forbidden_lists[list_key] = forbidding
         return forbidding

@@ -68,6 +68,22 @@ class LinksBetween(str):
         return LinksBetween, (self.ends,)
 
 
+class PartOfCluster(str):
+    """The name of a cluster in ``never``, if the `selector` there matches only some `members` that hold messages."""
+
+    __slots__ = ("members", "selector")
+    members: tuple[str, ...]
+    selector: str
+
+    def __new__(cls, cluster: str, members: Iterable[str], selector: str) -> PartOfCluster:
+        self = super().__new__(cls, cluster)
+        self.members, self.selector = tuple(members), selector
+        return self
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return PartOfCluster, (self[:], self.members, self.selector)
+
+
 def as_compound(selector: str) -> CompoundSelector | None:
     """Return a selector if it has several conditions. A key can be only a text, as in ``"{site: eu, tag: hub}"``."""
     if isinstance(selector, CompoundSelector):

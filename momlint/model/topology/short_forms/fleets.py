@@ -10,6 +10,7 @@ the deployed names of brokers.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
@@ -26,6 +27,7 @@ from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.exceptions import idle_exception
 from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, substituted, variables_in
 from momlint.model.topology.short_forms.failover_selectors import with_selected_among
+from momlint.model.topology.short_forms.forbidden_members import ForbiddenMembers, uses_labels
 from momlint.model.topology.short_forms.list_selectors import shared_bindings
 from momlint.model.topology.short_forms.row_selectors import filled_sides, usable_rows
 from momlint.model.topology.short_forms.variables import Side, check_variables
@@ -283,14 +285,31 @@ class FleetExpander:
             is_whole = True
             for index, item in self._expansion.indexed(path, items):
                 for values in self._values_for(item, bindings):
-                    new_items = self._items(item, values, self._expansion.place(*path, index))
-                    is_whole = is_whole and bool(new_items)
+                    new_items = self._forbidden_by_label(item, values, path)
+                    if new_items is None:
+                        new_items = self._items(item, values, self._expansion.place(*path, index))
+                        is_whole = is_whole and bool(new_items)
                     expanded += new_items
                     positions += [index] * len(new_items)
             names = [item if isinstance(item, str) else getattr(item, "broker", None) or "" for item in expanded]
             size = sum(len(self._expansion.brokers.select(name, {})) if "*" in name else 1 for name in names)
             self._lists[cache_key] = _Items(expanded, positions, is_whole, size)
         return self._lists[cache_key]
+
+    def _forbidden_by_label(self, item: Any, bindings: Bindings, path: Path) -> list[Any] | None:
+        """Return what a site or tag of ``never`` selects beside clusters. Any other item, or a mistake, gives None."""
+        expansion = self._expansion
+        is_forbidding = path[-1] in ("never", "never_others") and isinstance(item, str)
+        if not (is_forbidding and expansion.origins.members and uses_labels(item)):
+            return None
+        selected = self._forbidden_members.select(item, bindings)
+        if not (selected or expansion.brokers.select(item, bindings)):
+            return None
+        return selected if expansion.fits(len(selected), expansion.place(*path)) else None
+
+    @cached_property
+    def _forbidden_members(self) -> ForbiddenMembers:
+        return ForbiddenMembers(self._expansion.brokers, self._expansion.origins.members)
 
     def _values_for(self, item: Any, bindings: Bindings) -> list[Bindings]:
         """Return the values with which an item counts: once for each broker that its cell lists, or none if empty."""

@@ -106,7 +106,7 @@ def _name_clashes(cluster: str, members: Sequence[WrittenMember], declared: dict
             "MOM102",
             members[0].place.below("cluster"),
             phrase("cluster-has-broker-name", cluster=cluster),
-            f"rename or remove the broker `{cluster}`: the members alone declare the cluster",
+            f"rename or remove the broker `{cluster}`: the key `cluster` alone declares the cluster",
             related=[RelatedDraft(declared[cluster][0].key, "the broker is declared here")],
         )
     for member in members:
@@ -141,7 +141,7 @@ def _differences(cluster: str, members: Sequence[WrittenMember]) -> Iterator[Dra
                 "MOM102",
                 unlabelled[0].place.key,
                 phrase("member-lacks-label", member=unlabelled[0].name, key=key, cluster=cluster),
-                f"add `{key}` to each member of `{cluster}`",
+                f"add `{key}` to each broker of `{cluster}`",
                 related=[RelatedDraft(labelled[0].place.below(key), f"`{labelled[0].name}` has it")],
             )
     for key in type(members[0].entry).model_fields:
@@ -157,6 +157,6 @@ def _differences(cluster: str, members: Sequence[WrittenMember]) -> Iterator[Dra
             "MOM102",
             odd.place.below(key),
             phrase("members-differ", member=odd.name, other=usual.name, key=key, cluster=cluster),
-            f"give all members of `{cluster}` the same `{key}`",
+            f"give all brokers of `{cluster}` the same `{key}`",
             related=[RelatedDraft(usual.place.below(key), f"`{usual.name}` is declared here")],
         )

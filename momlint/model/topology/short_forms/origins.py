@@ -90,7 +90,7 @@ class Origins:
                 clusters.append(cluster)
         if not clusters:
             return None
-        return f"write {listed(clusters)}: a cluster is one broker, and only scenarios and groups name its members"
+        return f"write {listed(clusters)}: a cluster is one broker, and only scenarios and groups name its parts"
 
     def match_at(self, place: Place) -> Match | None:
         """Return the match if a selector or a ``for_each`` has made the entry at exactly this place."""

@@ -70,8 +70,8 @@ def expand_selectors(
     # In a colour or group, a site or tag selects members, and only a name selects a whole cluster.
     failing = scopes[-1]
     indexes = scopes
-    if members and not deployed:
-        failing = BrokerIndex(declared | dict.fromkeys(origins.members) | members, values)
+    if members and (not deployed or any(model.design for model in models)):
+        failing = BrokerIndex({**failing.brokers, **dict.fromkeys(origins.members), **members}, values)
         indexes = [failing, *scopes]
     may_lack_brokers = "brokers" in lost or any("brokers" in checked.lost for checked in documents)
     exact_keys = {key for model in models if model.failures for key in model.failures.takeover or ()}

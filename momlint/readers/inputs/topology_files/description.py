@@ -165,7 +165,7 @@ class Description:
             )
             for part in parts
         ]
-        division = divide(documents, candidates)
+        division = divide(documents, candidates, self.loader.loaded.origins.members)
         self._conflicts += division.conflicts
         shares = []
         for numbers, own_documents in division.groups:

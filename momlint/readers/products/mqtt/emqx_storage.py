@@ -54,17 +54,17 @@ def storage_of(startup: Startup, root: Map, context: ReaderContext, *, flat: boo
         return Storage(MessageStorage("memory" if is_disabled and not has_earlier else None, setting), buffer)
     # The data folder is described only for a container of the official image whose settings are all known.
     if container is None or container.platform == "host" or not startup.is_official or not is_complete:
-        return Storage(MessageStorage("disk", setting), buffer)
+        return Storage(MessageStorage("disk", setting), buffer, replicates_sessions=True)
     folder = _setting(startup, root, container, "node", "data_dir")
     folder_setting = StoreSetting(
         location_of(broker, folder.at) if folder else setting.location, "keep `node.data_dir` on a volume"
     )
     if root.get("durable_storage") or any(name.startswith("EMQX_DURABLE_STORAGE") for name in container.environment):
-        return Storage(MessageStorage(None, setting), buffer)
+        return Storage(MessageStorage(None, setting), buffer, replicates_sessions=True)
     data = data_folder(container, folder.text if folder else "data", folder_setting, _IMAGE)
     if broker.seeds:
         # The number of copies depends on the nodes that ran when the cluster first started.
-        return Storage(MessageStorage(None, StoreSetting(setting.location)), buffer, data)
+        return Storage(MessageStorage(None, StoreSetting(setting.location)), buffer, data, replicates_sessions=True)
     if data.is_lasting and not _has_fixed_name(container):
         # The image names the node after its IP address, which a new container may not get again.
         advice = StoreSetting(

@@ -29,3 +29,5 @@ class Storage(NamedTuple):
     changing_ids: Mapping[tuple[str, bool], StoreSetting] = {}
     #: Set if a cluster refuses its clients as soon as one node is down.
     needs_all_nodes: StoreSetting | None = None
+    #: Whether a cluster keeps each session on several nodes.
+    replicates_sessions: bool = False

@@ -25,7 +25,7 @@ from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar
 
 _REASSIGN: Final = "an existing topic also needs a partition reassignment"
-_FLUSH: Final = "give the topic more copies, because Kafka leaves flushing to the operating system"
+_FLUSH: Final = "give the topic more replicas, because Kafka leaves flushing to the operating system"
 #: The first release that caps ``min.insync.replicas`` at the replication factor.
 _CAPPED_FROM: Final = (3, 7)
 #: Earlier releases create the offsets topic with fewer copies if brokers are missing.

@@ -54,6 +54,7 @@ def describe(brokers: Sequence[Broker], network: Network) -> Iterator[Cluster]:
             subscriber_store=_subscriptions(location),
             undeclared_store=_undeclared_stream(servers, location),
             is_size_known=is_complete(servers),
+            server_noun="server",
             has_shared_address=_has_shared_address(servers),
             assumes=("existing-consumers",) if may_lose_meta_group else (),
             advertises_to="" if is_silent else "nats",

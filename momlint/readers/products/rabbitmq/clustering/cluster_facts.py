@@ -55,6 +55,7 @@ class _ClusterFacts:
             membership.members,
             tuple(stores),
             quorum=membership.quorum(),
+            server_noun="node",
             subscriber_store=self._replicator.subscriber_store(location),
             is_size_known=membership.is_size_known,
             has_shared_address=any(facts.has_shared_address and facts.replicas for facts in membership.facts),

@@ -176,7 +176,7 @@ class Replicator:
             advice = "set the upstream's `queue-type` to `quorum`, which needs RabbitMQ 3.13.1 at the downstream"
             setting = StoreSetting(location, advice, _NEW_UPSTREAM_QUEUE)
         else:
-            advice = "make it a durable quorum queue with {count} copies: set the argument `x-queue-type` to `quorum`"
+            advice = "make it a durable quorum queue with {count} replicas: set the argument `x-queue-type` to `quorum`"
             setting = StoreSetting(location, advice, _NEW_TYPE)
         store = store._replace(
             copies_setting=setting, is_majority=True, medium="disk" if replication.is_durability_known else None
