@@ -268,16 +268,20 @@ runs:
         FOUND_BASE: ${{ steps.base.outputs.revision }}
         PATHS: ${{ inputs.paths }}
         ARGS: ${{ inputs.diff-args }}
+        CHECK_ARGS: ${{ inputs.args }}
+        ALLOW_EMPTY: ${{ inputs.allow-empty }}
         WORKING_DIRECTORY: ${{ inputs.working-directory }}
       run: |
         set -euo pipefail
         split='import shlex, sys
-        words = [*shlex.split(sys.argv[1]), "--", *filter(None, sys.argv[2].splitlines())]
+        shared = [word for word in shlex.split(sys.argv[3]) if word in ("--render", "--no-render", "--allow-empty")]
+        words = [*shared, *shlex.split(sys.argv[1]), "--", *filter(None, sys.argv[2].splitlines())]
         sys.stdout.buffer.write(b"".join(word.encode() + b"\0" for word in words))'
         if [ "$BASE" = auto ]; then BASE=$FOUND_BASE; fi
         if [ -z "$BASE" ]; then exit 0; fi
         words=(diff "--base=$BASE" --format markdown)
-        "$BIN/python" -I -c "$split" "$ARGS" "$PATHS" >"${RUNNER_TEMP:?}/momlint-args"
+        if [ "$ALLOW_EMPTY" = true ]; then words+=(--allow-empty); fi
+        "$BIN/python" -I -c "$split" "$ARGS" "$PATHS" "$CHECK_ARGS" >"${RUNNER_TEMP:?}/momlint-args"
         while IFS= read -r -d '' word; do words+=("$word"); done <"$RUNNER_TEMP/momlint-args"
         cd "${GITHUB_WORKSPACE:?}"
         cd "$WORKING_DIRECTORY"

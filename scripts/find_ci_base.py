@@ -90,6 +90,8 @@ def base_of(event: dict[str, Any]) -> str | None:
 def chosen_revision() -> str:
     """Return what `auto` stands for, and say so in the log."""
     if commit_of("HEAD") is None:
+        if not any((folder / ".git").exists() for folder in (Path.cwd(), *Path.cwd().parents)):
+            raise GitError("the checkout has no `.git`: run actions/checkout first, with Git installed")
         raise GitError("Git cannot read the checkout; in a container, add it to `safe.directory`")
     if commit_of("auto") is not None:
         print("::notice title=momlint::the base is the revision that is called `auto`")

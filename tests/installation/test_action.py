@@ -327,6 +327,38 @@ def test_message_flow_changes_go_to_the_summary(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(("allow_empty", "code"), [("true", 0), ("false", 2)])
+def test_the_comparison_of_an_empty_repository(allow_empty: str, code: int, tmp_path: Path) -> None:
+    job = Job(tmp_path, {"diff-base": "HEAD", "allow-empty": allow_empty})
+    (job.workspace / "README.md").write_text("No brokers yet.\n")
+    commit(job.workspace)
+    job.outputs["install"] = {"bin": os.path.dirname(sys.executable)}
+    assert job.run(next(step for step in STEPS if step.get("id") == "diff")) == code, job.log
+
+
+@pytest.mark.slow
+def test_no_render_reaches_the_comparison(tmp_path: Path) -> None:
+    job = Job(tmp_path, {"diff-base": "HEAD", "args": "--strict --no-render"})
+    programs = tmp_path / "programs"
+    programs.mkdir()
+    (programs / "python").symlink_to(sys.executable)
+    (programs / "momlint").write_text('#!/bin/sh\necho "$@"\n')
+    (programs / "momlint").chmod(0o755)
+    job.outputs["install"] = {"bin": str(programs)}
+    assert job.run(next(step for step in STEPS if step.get("id") == "diff")) == 0, job.log
+    assert job.summary == "diff --base=HEAD --format markdown --no-render -- .\n"
+
+
+def test_the_recipes_install_their_stages_and_compare_only_deployed_pushes() -> None:
+    blocks = re.findall(r"(?s)```yaml\n(.*?)```", (CHECKOUT / "docs" / "guides" / "run-in-ci.md").read_text())
+    hooks, workflow = map(yaml.safe_load, blocks[:2])
+    stages = {stage for hook in hooks["repos"][0]["hooks"] for stage in hook.get("stages", ["pre-commit"])}
+    assert stages == set(hooks["default_install_hook_types"])
+    # YAML 1.1 reads the key `on` as true.
+    assert workflow[True]["push"] == {"branches": ["main"]}
+
+
+@pytest.mark.slow
 def test_a_base_fails_the_job_if_a_topic_is_recreated(tmp_path: Path) -> None:
     job = Job(tmp_path, {"base": "HEAD"})
     (job.workspace / "main.tf").write_text(PROVIDER + topic(12))

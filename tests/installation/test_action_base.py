@@ -62,6 +62,14 @@ def test_an_unreachable_remote_fails_the_step(events, remote, tmp_path):
     assert (ran.returncode, output) == (2, "")
 
 
+@pytest.mark.slow
+def test_a_checkout_without_git_is_named(events, tmp_path):
+    ran, output = find_base(events["push"], tmp_path)
+    assert (ran.returncode, output) == (2, "")
+    assert "run actions/checkout first" in ran.stdout
+    assert "safe.directory" not in ran.stdout
+
+
 @pytest.fixture(scope="module")
 def act(tmp_path_factory):
     """Return the command that runs `act` with only loopback, with downloaded wheels and local actions."""

@@ -47,7 +47,7 @@ def test_the_tutorial_works_in_a_new_environment(kind: str, request: pytest.Fixt
 @pytest.mark.parametrize("page", ["README.md", "docs/guides/run-in-ci.md"])
 def test_the_documented_hook_catches_a_loop_when_one_file_changes(page: str, hooks: tuple[Path, str]) -> None:
     source, revision = hooks
-    (config,) = [step.body for step in steps(CHECKOUT / page) if step.body.startswith("repos:")]
+    (config,) = [step.body for step in steps(CHECKOUT / page) if "repos:" in step.body]
     config = config.replace("COMMIT", revision).replace("GIT_URL", source.as_uri())
     # Projects in the same folder share pre-commit's cache, so momlint is installed only once.
     project = git_hooks.repository(source.parent / Path(page).stem)

@@ -250,7 +250,8 @@ def check(
     Reports each problem at its source line, then states what was proved.
 
     Exit codes: 0 no findings at or above --fail-on; 1 findings; 2 invalid usage, unreadable input or an internal error;
-    3 undecided, or with --strict not proved or incomplete.
+    3 undecided. With --strict, it is also 3 if some input is incomplete, or if a required route does not hold for a
+    reason that you have not hidden. A duplicate alone does not give 3; use --fail-on warning for that.
     """
     from momlint.cli.checking.check import check as run_check
 

@@ -147,6 +147,9 @@ def diff(
     output: Output = None,
     topology: TopologyName = None,
     message: _Message = None,
+    allow_empty: Annotated[
+        bool, typer.Option("--allow-empty", help="Pass if neither version has a broker or a topology.")
+    ] = False,
 ) -> None:
     """Show how a change affects message flow.
 
@@ -172,6 +175,7 @@ def diff(
                 reading=reading,
                 colour=colour,
                 message=message,
+                allow_empty=allow_empty,
             )
         )
     )

@@ -69,6 +69,7 @@ class DiffArguments(NamedTuple):
     reading: ReadingOptions
     colour: str | None = None
     message: str | None = None
+    allow_empty: bool = False
 
 
 class _Input(NamedTuple):
@@ -146,7 +147,7 @@ def _open_paths(arguments: DiffArguments) -> tuple[_Input, _Input]:
     new = _open([new_path], topologies.shown(new_path), arguments.reading, arguments)
     old = _open([old_path], topologies.shown(old_path), arguments.reading, arguments, new)
     for version, other in ((old, new), (new, old)):
-        if not version.topologies and (version.units or not other.topologies):
+        if not version.topologies and (version.units or not (other.topologies or _allows_empty(arguments))):
             raise topologies.nothing_found(version.root)
     if _may_have_effects(old, arguments):
         from momlint.cli.queries.diff_effects import effects_between
@@ -154,6 +155,10 @@ def _open_paths(arguments: DiffArguments) -> tuple[_Input, _Input]:
         files = topologies.files_of(old.units)
         new = _with_effects(new, partial(effects_between, old_path, new_path, files, arguments.reading))
     return old, new
+
+
+def _allows_empty(arguments: DiffArguments) -> bool:
+    return arguments.allow_empty or config.find(arguments.paths[-1] if arguments.paths else os.curdir).allow_empty
 
 
 def _may_have_effects(old: _Input, arguments: DiffArguments) -> bool:
@@ -208,7 +213,7 @@ def _open_revision(arguments: DiffArguments, ref: str) -> tuple[_Input, _Input]:
 
             files = [os.path.join(root, file) for file in topologies.files_of(old.units)]
             new = _with_effects(new, partial(effects_since, revision, paths, files, reading))
-    if not old.topologies and not new.topologies:
+    if not old.topologies and not new.topologies and not _allows_empty(arguments):
         raise topologies.nothing_found(paths[0])
     folders = {parent for file in topologies.files_of(new.units) for parent in Path(file).resolve().parents}
     missing = [
