@@ -12,7 +12,7 @@ from momlint.base.clock import limited
 from momlint.base.errors import MomlintError
 from momlint.base.globs import matches
 from momlint.base.phrasing import phrase
-from momlint.base.read_cache import Parsed, once_per_run
+from momlint.base.read_cache import Parsed, once_per_run, real_path
 
 if TYPE_CHECKING:
     from momlint.source.values import Table
@@ -107,6 +107,16 @@ class Workspace(NamedTuple):
         """Return a workspace in which `folder` counts as searched."""
         is_searched = self.searched_folder(os.path.join(folder, os.curdir)) is not None
         return self if is_searched else self._replace(folders=(*self.folders, folder))
+
+    def without_draft(self, file: str) -> Workspace:
+        """Return the workspace without the text of a topology file that is not on disk.
+
+        No reader finds such a draft, so its text must not make the repository count as changed and be read again.
+        """
+        if not self.contents or os.path.lexists(file):
+            return self
+        draft = real_path(file)
+        return self._replace(contents={name: data for name, data in self.contents.items() if name != draft})
 
     def in_time(self, read: Callable[[], T], files: int = 0) -> T:
         """Call `read` under a time limit that grows with the number of `files`. Raise `ReadTimeout` at the limit."""

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -14,6 +15,8 @@ import yaml
 
 from momlint.cli import main
 from momlint.comparison.comparing import BaseComparison
+from momlint.readers.inputs import deployment, lookup
+from momlint.readers.inputs.discovery.discover import discover
 from tests.comparison.estates import MIRRORS, PUMPS, SECOND_PATH, add_second_path, append, change, start_from
 from tests.deployments.changes.effects.histories import commit, edit
 from tests.support.paths import CHECKOUT
@@ -89,6 +92,28 @@ def test_termination_removes_the_copy_of_the_base(tmp_path, monkeypatch):
     monkeypatch.setattr(BaseComparison, "merge", terminate)
     assert main(["check", "--base", "HEAD"]) == 128 + signal.SIGTERM
     assert [*tmp_path.glob("momlint-*")] == []
+
+
+def test_an_imported_design_keeps_its_deployment():
+    edit({f"prod/{file}": text for file, text in BROKERS.items()})
+    assert main(["import", "--design", "--output", "design.yaml"]) == 0
+    edit({f"staging/{file}": text for file, text in BROKERS.items()})
+    assert "MOM102" not in [finding.code for finding in check().findings]
+
+
+def test_init_reads_each_project_as_often_as_a_check(monkeypatch):
+    edit(BROKERS)
+    reads = []
+    monkeypatch.setattr(deployment, "read_projects", lambda *arguments: reads.append(arguments) or [])
+    monkeypatch.setattr(lookup, "discover", partial(counted_search, searches := []))
+    assert main(["init", "--no-schema"]) == 0
+    assert "publishers" in Path("topology.yaml").read_text()
+    assert (len(searches), reads) == (1, [])
+
+
+def counted_search(searches, paths, *arguments, **options):
+    searches.append(paths)
+    return discover(paths, *arguments, **options)
 
 
 @pytest.mark.parametrize("folder", ["", "deploy/"])

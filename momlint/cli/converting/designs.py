@@ -12,7 +12,7 @@ from momlint.cli import exits, topologies
 from momlint.cli.console import complain, refuse_input, write
 from momlint.cli.converting.importing import document_name
 from momlint.cli.converting.link_kinds import kind_lines
-from momlint.cli.converting.references import deployment_key
+from momlint.cli.converting.references import pinned_deployment_key
 from momlint.model.network.export import design_lines
 from momlint.model.units import Deployment
 from momlint.readers.inputs.discovery.discover import STDIN
@@ -61,7 +61,7 @@ def import_designs(
         documents = []
         for part in selected:
             assert part.opened.deployment is not None
-            key = deployment_key(part.opened.deployment, deployments, path, home, workspace)
+            key = pinned_deployment_key(part.opened.deployment, deployments, path, home, workspace)
             title = document_name(part, name, is_alone=len(selected) == 1)
             joined = part.opened.joined[part.loaded.index]
             kinds = kind_lines(joined, masked_yaml_name)

@@ -18,6 +18,7 @@ from momlint.lint import report_on
 from momlint.lint.working_links import without_broken_links
 from momlint.model.opened import Opened
 from momlint.model.topology import LoadedTopology
+from momlint.readers.inputs.lookup import named_by
 from momlint.run.checking import Run
 from momlint.source.quoting import yaml_name
 from momlint.tools.flow.topology import OpenedTopology, topologies_of
@@ -171,5 +172,8 @@ class DraftChecker:
         return (self._header + candidate.text).encode()
 
     def _open(self, candidate: Requirements) -> Opened:
+        """Open the draft as a check of its folder would. That reuses the search and the rendering of this run."""
+        workspace = self._run.options.workspace({self._file: self._data(candidate)})
         with caching():
-            return open_unit(self._file, self._run.options.workspace({self._file: self._data(candidate)}))
+            deployments = named_by(self._file, workspace)
+            return open_unit(deployments[0] if deployments else self._file, workspace)

@@ -70,7 +70,7 @@ def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_option
         from momlint.readers.inputs.topology_files.description import Description
 
         description = Description(deployment.described_by, workspace, facts_only=deployment.is_supplement)
-        workspace = description.workspace
+        workspace = description.workspace.without_draft(deployment.described_by.file)
     read_again = partial(_read, deployment, workspace, skip_optional=skip_optional)
     read = read_again({}, widen=False)
     #: The parts that the facts were read from, if the facts change none of them. They are then joined only once.

@@ -70,7 +70,7 @@ def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
     assert model.deployment is not None
     value = model.deployment
     written, name = (value, None) if isinstance(value, str) else (value.path, value.name)
-    workspace = workspace_of(file, workspace)
+    workspace = workspace_of(file, workspace).without_draft(file)
     deployments = _joined_by_hosts(_search(written, loaded, workspace), loaded, workspace)
     if not deployments:
         raise _NotFound(phrase("no-deployment-at-path", path=written), "`momlint inspect` shows what a folder holds")
@@ -204,10 +204,6 @@ def _search(written: str, loaded: LoadedTopology, workspace: Workspace) -> list[
     path = os.path.normpath(path)
     if path == "-":  # A file with this name is not standard input.
         path = os.path.join(os.curdir, path)
-    if workspace.contents and not os.path.lexists(loaded.source.file):
-        # No search finds a draft, so its text must not make the folder count as changed.
-        others = {file: data for file, data in workspace.contents.items() if file != real_path(loaded.source.file)}
-        workspace = workspace._replace(contents=others)
     try:
         return deployments_at(path, workspace, hosts_for_clients(loaded.checked))
     except OSError as error:
