@@ -23,6 +23,10 @@ verdict:
       refutes: [links]
       doubts: [delivery]
       link: broken
+    producer-size-limit:
+      refutes: [links]
+      doubts: [delivery]
+      link: doubted
     target-size-limit:
       refutes: [links]
       doubts: [delivery]

@@ -49,4 +49,5 @@ KEY = r"""\\?["']?[ \t]*[:=]"""
 FILLED = rf"""{KEY}(?![ \t]*(?:\[ *\]|\{{ *\}}|null|false|""|''))"""
 #: The separator of two arguments on a command line or in a list.
 NEXT = r"""[\s"',-]{1,60}"""
-KIND = r"""\bkind"? *: *["']?"""
+#: The key `kind` of an object. A label such as `strimzi.io/kind` only refers to one.
+KIND = r"""\bkind(?<![/.-]kind)"? *: *["']?"""

@@ -98,6 +98,15 @@ def test_the_target_limits_the_size(source: object, target: object, is_reported:
 
 
 @pytest.mark.parametrize(
+    ("source", "target", "expected"),
+    [(LARGE, None, ["MOM811 warning"]), (LARGE, LARGE, ["MOM811 error"]), (None, LARGE, []), (1_048_588, None, [])],
+)
+def test_the_default_producer_limits_the_size(source: object, target: object, expected: list[str]) -> None:
+    write(Estate(limits={"east": source, "west": target}).files())
+    assert codes(check()) == expected
+
+
+@pytest.mark.parametrize(
     ("cluster", "topic", "is_reported"),
     [("east", "orders", False), ("west", "east.orders", False), ("east", "stock", True)],
 )

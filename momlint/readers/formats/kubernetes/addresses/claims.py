@@ -93,6 +93,9 @@ def _claims(body: Table, kind: str, file: str, products: Products) -> Iterator[A
             yield from _service_names(name, claim._replace(aliases=(), awaits_aliases=True))
         else:
             yield from _service_names(name, claim)
+    if kind == "Listener" and (service := text_at(body, "spec", "host").lower()):
+        # Skupper creates a Service of that name, which leads to another site.
+        yield from _service_names(service, claim)
     for path, host in _addresses(body):
         if status == "modelled" or _EXPOSING.search(" ".join(path[:-1])):
             yield claim._replace(host=host)

@@ -28,7 +28,7 @@ from momlint.readers.products.kafka.mirrors.flows import (
     MirrorFlows,
 )
 from momlint.readers.products.kafka.mirrors.sessions import ClientSettings, session_of, worker_uses
-from momlint.readers.products.kafka.mirrors.sizes import stated_limit
+from momlint.readers.products.kafka.mirrors.sizes import default_limit, stated_limit
 from momlint.readers.products.kafka.mirrors.typed_values import check_flow_values, check_servers
 from momlint.readers.products.properties_syntax import JavaProperty, Value, read_properties
 from momlint.readers.products.refused_links import report_missing
@@ -259,15 +259,17 @@ class _Reader(FlowReader):
         is_tls = all(protocol is not None and "SSL" in protocol.value.text.upper() for protocol in protocols)
         if read := self.read_flow(flow, source, target, place, is_tls=is_tls):
             emits = any(self.is_true(name, _HEARTBEATS) for name in (flow, f"{target}->{source}"))
-            route = read.route._replace(size_limit=self.producer_limit(flow, target))
+            route = read.route._replace(size_limit=self.producer_limit(flow, target, read.route.at))
             self.add_flow(read._replace(route=route, emits=emits), self.clients(source, target))
 
-    def producer_limit(self, flow: str, target: str) -> SizeLimit | None:
-        """Return the size limit that the file states for a flow's producer."""
+    def producer_limit(self, flow: str, target: str, at: At) -> SizeLimit | None:
+        """Return the size limit of the producer of the flow at `at`, or None if it is unknown."""
         for key in (f"{flow}.producer.override.max.request.size", f"{target}.producer.max.request.size"):
             if value := self.written(key):
                 return stated_limit(value.text.strip(), value.at, key)
-        return None
+        if self.partial or any(key.endswith("max.request.size") for key in self.settings):
+            return None
+        return default_limit(at, f"{flow}.producer.override.max.request.size")
 
     def clients(self, source: str, target: str) -> FlowClients:
         """Return the clients of a flow. MirrorMaker copies the settings of a cluster to each of its clients."""

@@ -30,8 +30,13 @@ def producer_limit(broker: BrokerBuilder, config: Table, at: At) -> SizeLimit | 
         return _limit(broker, config.scalar(_OVERRIDE), _OVERRIDE)
     worker = config.scalar(WORKER_LIMIT)
     if worker is not None and not worker.value:
-        return SizeLimit(_PRODUCER_DEFAULT, at, _OVERRIDE)
+        return default_limit(at, _OVERRIDE)
     return _limit(broker, worker, "producer.max.request.size")
+
+
+def default_limit(at: At, setting: str) -> SizeLimit:
+    """Return the limit of a producer that does not state `setting`. `at` locates its flow."""
+    return SizeLimit(_PRODUCER_DEFAULT, at, setting)
 
 
 def _limit(broker: BrokerBuilder, stated: Scalar | None, setting: str) -> SizeLimit | None:

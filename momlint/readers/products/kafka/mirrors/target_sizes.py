@@ -1,4 +1,4 @@
-"""Finds a flow whose target refuses records that its source and its producer allow (MOM811).
+"""Finds a flow whose target or producer refuses records that its source allows (MOM811).
 
 MirrorMaker copies a topic's own ``max.message.bytes`` to the remote topic. It copies no limit from a broker's file.
 """
@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem, Related
 from momlint.model.network.model import NodeId, Route
+from momlint.readers.checks.certainty import graded
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.kafka.mirrors.globs import glob_of
 from momlint.readers.products.kafka.mirrors.sizes import BROKER_DEFAULT
@@ -75,7 +76,10 @@ def _check_flow(mirror: BrokerBuilder, route: Route, source: _ClusterLimit, targ
     if route.size_limit is None:
         return
     expected = min(source.size, route.size_limit.size)
-    if target.size >= expected or not _uses_cluster_limit(route, source, target):
+    if not _uses_cluster_limit(route, source, target):
+        return
+    if target.size >= expected:
+        _check_default_producer(mirror, route, source, target)
         return
     problem = Problem(
         "MOM811",
@@ -87,6 +91,32 @@ def _check_flow(mirror: BrokerBuilder, route: Route, source: _ClusterLimit, targ
         label="a larger record stops this flow",
     )
     mirror.problems.append(problem)
+
+
+def _check_default_producer(mirror: BrokerBuilder, route: Route, source: _ClusterLimit, target: _ClusterLimit) -> None:
+    """Report a source whose limit was raised, while the mirror's producer keeps its default."""
+    producer = route.size_limit
+    assert producer is not None
+    if producer.at != route.at or source.size <= BROKER_DEFAULT:
+        return
+    limited = {node.key for node in mirror.nodes if node.size_limit}
+    if {route.local.key, route.remote.key} <= limited:
+        return  # `momlint.readers.checks.hops.sizes` compares the producer with both ends.
+    advice = f"set `{producer.setting}` to at least {source.size}"
+    if target.size < source.size:
+        advice += f", and `{target.setting.name}` of `{target.cluster}` too"
+    problem = Problem(
+        "MOM811",
+        route.at.span,
+        phrase("producer-size-limit", limit=producer.size, source=source.cluster, expected=source.size),
+        advice,
+        related=(source.related(),),
+        file=mirror.file_of(route.at),
+        label="a larger record stops this flow",
+    )
+    # If the target was not raised either, the large records may belong to topics that stay at the source.
+    doubt = "" if target.size > BROKER_DEFAULT else "the mirrored topics have only smaller records"
+    mirror.problems.append(graded(problem, doubt))
 
 
 def _uses_cluster_limit(route: Route, source: _ClusterLimit, target: _ClusterLimit) -> bool:
