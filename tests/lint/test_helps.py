@@ -211,3 +211,13 @@ def test_an_echo_of_emqx_names_the_setting_that_stops_it():
     assert first_help(report).startswith("set `mqtt.ignore_loop_deliver = true`")
     write({"compose.yaml": compose + '    environment: {EMQX_MQTT__IGNORE_LOOP_DELIVER: "true"}\n'})
     assert momlint.check("topology.yaml").verdict.status == "proved"
+
+
+def test_a_gateway_that_no_line_declares_is_called_discovered():
+    text = (
+        "momlint: 1\nrouting: {product: nats}\nbrokers:\n"
+        '  "{r}-{z}": {for_each: {r: [us, eu, ap], z: [a, b, c]}, cluster: "{r}"}\n'
+        "links: [{between: [us, [eu, ap]], kind: gateway, durable: true}]\n"
+        "topics:\n  orders: {publishers: [ap, eu], subscribers: [us, eu], replicas: 3, durable: true}\n"
+    )
+    assert "the servers discover the link `ap.to.eu`" in first_help(check(text))

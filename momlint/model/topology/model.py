@@ -499,7 +499,10 @@ def json_schema(kinds: Iterable[str] = ()) -> dict[str, Any]:
 
 
 def _allow_variables(definitions: dict[str, Any]) -> None:
-    """Allow a variable such as ``"{ms}"`` for each number, boolean and keyword that a row can fill."""
+    """Allow a variable such as ``"{ms}"`` for each number, boolean and keyword that a row can fill.
+
+    The pattern also allows a number in quotes there.
+    """
     for name in ("Broker", "Link", "Topic", "Filter", "Choice", "Guard", "LatencyBudget"):
         pending = list(definitions[f"{name}Entry"]["properties"].values())
         while pending:
@@ -510,7 +513,7 @@ def _allow_variables(definitions: dict[str, Any]) -> None:
             if value.get("type") in ("number", "integer", "boolean") or "enum" in value:
                 typed = {key: value.pop(key) for key in list(value) if key not in ("title", "description", "default")}
                 value["anyOf"] = [typed, {"$ref": "#/$defs/Variable"}]
-    definitions["Variable"] = {"type": "string", "pattern": r"^\{[A-Za-z_][^{} ]*\}$"}
+    definitions["Variable"] = {"type": "string", "pattern": r"^(\{[A-Za-z_][^{} ]*\}|[0-9][0-9.]*)$"}
 
 
 def _drop_empty_defaults(schema: Any) -> None:

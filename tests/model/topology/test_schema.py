@@ -48,6 +48,7 @@ def test_the_example_is_accepted(validator: jsonschema.Draft202012Validator) -> 
         with_(brokers=[1, "a"], links=[[1, "a"]], failures=None, colours={"red": ["1--a"]}),
         with_(brokers={"1": {"neighbours": [2], "publishes": ["a"], "subscribes": []}}),
         with_(specs=[{"ltl": "G x"}]),
+        with_(topics={"a": {"replicas": "3"}}, brokers={"1": {"cluster": "main", "roles": "controller"}}),
         with_(brokers={"1": {"address": 10.1, "tags": ["a", 1, True]}}),
     ],
 )

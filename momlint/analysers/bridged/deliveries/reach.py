@@ -20,6 +20,7 @@ from momlint.base.phrasing import counted, joined, phrase
 from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
 from momlint.findings.routes import RouteSet
+from momlint.model.facts.forwarding import takes_key
 
 #: The maximum number of related locations of one finding.
 _MAX_RELATED = 5
@@ -241,6 +242,9 @@ def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Delivery
             if others and all(_is_limited_by_guard(relay, change) for change in changes):
                 most = max(hop, *(change.hop for change in others))
                 help_ = f"set `guard: {{hops: {most}}}` under `routing`, which applies to all links; or {help_}"
+            if not takes_key(relay.topology.links[first.arc.link].kind, relay.topology.product, "max_hops"):
+                source = relay.names[cause.missing[0].source]
+                help_ = f"the product sets this limit, so add a link from `{source}` to `{head}`{further}"
             return reason, help_, f"at most {limit}"
         case "demand":
             near = counted(first.arc.demand_hops or 0, "link", "links")

@@ -139,7 +139,11 @@ class StreamFindings:
                 continue
             key = "durable", route.subject
             if self._is_new(key, route.requirement, "MOM820"):
-                link = self._relay.topology.links[leg.hops[0].link].id
+                crossed = self._relay.topology.links[leg.hops[0].link]
+                link = crossed.id
+                help_ = self._remedies.for_remote_publishers(route, leg.held)
+                if crossed.wiring.is_discovered:
+                    help_ += f"; the servers discover the link `{link}`, so no line declares it"
                 message = phrase(
                     "durable-publisher-elsewhere",
                     topic=route.requirement.label,
@@ -153,7 +157,7 @@ class StreamFindings:
                     "MOM820",
                     route.requirement.topic.durable_place,
                     message,
-                    self._remedies.for_remote_publishers(route, leg.held),
+                    help_,
                     data={"topic": route.requirement.label, "link": link},
                 )
 
