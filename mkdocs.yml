@@ -121,6 +121,7 @@ nav:
       - Commands: reference/commands.md
       - Settings: reference/settings.md
       - Run momlint in CI: guides/run-in-ci.md
+      - Read a verdict: guides/read-a-verdict.md
       - Fix findings: guides/fix-findings.md
       - Suppress a finding: guides/suppress-a-finding.md
       - Draw diagrams: guides/draw-diagrams.md

@@ -37,6 +37,7 @@ _TOPOLOGY_HEADINGS = {
     "LinkEntry": "Link",
     "FilterEntry": "Filter",
     "ChoiceEntry": "Choice",
+    "BacklogEntry": "Backlog",
     "TopicEntry": "Topic",
     "LatencyBudgetEntry": "Latency budget",
     "InterestEntry": "Publication or subscription",
@@ -154,9 +155,10 @@ def assumptions() -> str:
     """Return the reference page for the conditions that a verdict can assume."""
     lines = [
         "# Assumptions\n",
-        "A [verdict](verdicts.md#assumptions) names what its proof assumes. `--verbose` prints a sentence for each "
-        "condition, and JSON has these names. `inspect` lists the [links](hops.md#assumed-conditions) and "
-        "[services](clients.md) that need one. The page of each [broker](../brokers/index.md) and "
+        "A [verdict](verdicts.md#assumptions) has a sentence for each condition that its proof assumes, and "
+        "`--verbose` adds the reason. JSON has these names. `inspect` lists the "
+        "[links](hops.md#assumed-conditions) and [services](clients.md) that need one. "
+        "The page of each [broker](../brokers/index.md) and "
         "[format](../formats/index.md) explains its own.\n",
     ]
     for subject, conditions in known_conditions().items():

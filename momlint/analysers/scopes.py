@@ -6,14 +6,62 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 
-from momlint.base.phrasing import LISTED
-from momlint.model.topology.tolerated import describe_cases
+from momlint.base.phrasing import LISTED, joined, listed
+from momlint.findings.guarantees import CoveredLoss
+from momlint.model.topology.tolerated import FailureLimit, describe_cases
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Tolerate, Topology
 
 #: The share of the time limit for a search that only widens a claim. The verdict names one that exceeds it.
 WIDER_SEARCH_SHARE = 1 / 6
+#: The word for one process of a cluster, by the syntax of its topics.
+_SERVER_NOUNS = {"kafka": "broker", "amqp": "node"}
+
+
+def covered_losses(topology: Topology, tolerate: Tolerate | None, *, with_domains: bool) -> tuple[CoveredLoss, ...]:
+    """Return a clause for each case of a ``tolerate``. `with_domains` adds its machines, zones and drains."""
+    if tolerate is None:
+        return ()
+    losses = []
+    for case in tolerate.cases:
+        limits = [limit for limit in (case.brokers, case.links, case.groups, case.sites) if limit.most]
+        subjects = [_described_limit(topology, limit) for limit in limits]
+        if subjects:
+            predicate = "is lost" if case.size == 1 else "are lost"
+            losses.append(CoveredLoss(joined(subjects), f"{predicate} at once" if len(subjects) > 1 else predicate))
+    domain_counts = tolerate.domain_counts if with_domains else {}
+    for key, count in domain_counts.items():
+        noun, verb = ("machine", "drained") if key == "drains" else (key.removesuffix("s"), "lost")
+        if count == 1:
+            losses.append(CoveredLoss(f"any one {noun}", f"is {verb}"))
+        else:
+            losses.append(CoveredLoss(f"any {count:,} {noun}s", f"are {verb}"))
+    return tuple(dict.fromkeys(losses))
+
+
+def _described_limit(topology: Topology, limit: FailureLimit) -> str:
+    """Describe the elements that may fail. ``brokers`` counts the single servers of a cluster, so say that."""
+    if limit.noun != "broker":
+        return limit.describe(single="one ")
+    in_clusters = set()
+    for cluster in topology.clusters:
+        if len(cluster.members) > 1 and not any(member.broker for member in cluster.members):
+            in_clusters.update(cluster.nodes)
+    brokers = [broker.id for broker in topology.brokers]
+    named = limit.names or [broker.id for broker in topology.brokers if broker.host in (None, broker.id)]
+    clusters = [name for name in named if name in in_clusters]
+    if not clusters:
+        return limit._replace(names=_as_patterns(limit.names, brokers)).describe(single="one ")
+    noun = _SERVER_NOUNS.get(topology.syntax, "server")
+    servers = f"any one {noun}" if limit.most == 1 else f"any {limit.most:,} {noun}s"
+    lone = [name for name in named if name not in in_clusters]
+    if not limit.names:
+        if lone:
+            return f"{servers} (in a cluster or outside)"
+        return f"{servers} of a cluster" if limit.most == 1 or len(clusters) == 1 else f"{servers} of the clusters"
+    inside = f"{servers} in {listed(_as_patterns(clusters, brokers))}"
+    return f"{inside} or among {listed(_as_patterns(lone, brokers))}" if lone else inside
 
 
 def tolerated_loss(topology: Topology) -> str:

@@ -23,9 +23,26 @@ def outside_zones(topology: Topology) -> list[int]:
     return [number for number in processes if number not in inside]
 
 
-def assumed_of_zones(topology: Topology) -> Proof:
-    """Return the part of a proof that names the brokers `outside_zones`."""
+def outside_sites(topology: Topology) -> list[str]:
+    """Name the brokers and members that stay up in each tolerated loss of sites, because they have no ``site``."""
+    sites = [group for group in topology.groups if group.noun == "site"]
+    if not sites:
+        return []
+    inside = set(topology.with_hosted(broker for site in sites for broker in site.brokers))
+    members = declared_members(topology)
+    names = []
+    for number, broker in enumerate(topology.brokers):
+        if number in members:
+            names += (member.name for member in members[number] if member.site is None)
+        elif number not in inside and broker.host in (None, broker.id):
+            names.append(broker.id)
+    return names
+
+
+def assumed_of_places(topology: Topology) -> Proof:
+    """Return the part of a proof that names the brokers `outside_zones` and `outside_sites`."""
     details = [AssumedDetail("outside-zones", topology.brokers[broker].id) for broker in outside_zones(topology)]
+    details += (AssumedDetail("outside-sites", name) for name in outside_sites(topology))
     return Proof(assumed={detail.condition: 0 for detail in details}, assumed_details=frozenset(details))
 
 

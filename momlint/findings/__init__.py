@@ -14,6 +14,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from momlint.base.causes import SharedCause
 from momlint.base.nouns import Noun
 from momlint.base.phrasing import Phrase, reason_of
+from momlint.findings.guarantees import Guarantees, TopologySize
 from momlint.findings.locations import Part as Part
 from momlint.findings.locations import Place as Place
 from momlint.findings.locations import Position as Position
@@ -373,8 +374,10 @@ class ProvedStatement(NamedTuple):
 
     one: str
     many: str
-    #: The clauses that must be true for it to hold.
+    #: The conditions that it needs, as `momlint.report.conditions` names them.
     provisos: tuple[str, ...] = ()
+    #: Whether the verdict's line for each entry of ``topics`` states it too.
+    is_in_entries: bool = False
 
 
 class CheckedRequirement(NamedTuple):
@@ -530,6 +533,10 @@ class Proof:
     service_levels: tuple[LevelScope, ...] = ()
     #: The number of topologies with a planned colour that does not bind every topic.
     with_planned_levels: int = 0
+    #: What each topology without a refuted requirement guarantees for its entries.
+    guarantees: tuple[Guarantees, ...] = ()
+    #: The size of each topology that has no broker configuration.
+    topology_sizes: tuple[TopologySize, ...] = ()
     #: What the claims do not cover.
     limits: frozenset[Limit] = frozenset()
     #: The brokers and settings that some conditions in `assumed` concern.

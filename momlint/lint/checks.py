@@ -76,6 +76,10 @@ def run_checks(
         checked: list[frozenset[Property]] = []
         if loaded.topology is not None:
             add_proof(result.proof, _counted_nodes(loaded.topology))
+            if loaded.configuration is None:
+                from momlint.analysers.guarantees import size_of
+
+                result.proof.topology_sizes += (size_of(loaded.topology),)
             result.proof.limits |= unselected_rows(loaded.origins.unselected_rows)
             topics = loaded.topology.topics
             result.matched_rules += [policy.code for policy in options.policies if policy.speaks_of(topics)]
@@ -183,11 +187,11 @@ def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis
     assert loaded.topology is not None
     names = loaded.topology.names
     drafts = [*map(names.in_finding, analysis.drafts())]
-    if any(group.noun == "zone" for group in loaded.topology.groups):
-        from momlint.analysers.zones import assumed_of_zones, with_zone_advice
+    if any(group.noun in ("zone", "site") for group in loaded.topology.groups):
+        from momlint.analysers.zones import assumed_of_places, with_zone_advice
 
         drafts = [*with_zone_advice(loaded.topology, drafts)]
-        add_proof(result.proof, assumed_of_zones(loaded.topology))
+        add_proof(result.proof, assumed_of_places(loaded.topology))
     entries = RowEntries(loaded, result.suppressions)
     kept = _reported(loaded, drafts, FindingFilter(options, result.suppressions), entries, analysis.disagreed)
     for draft in _with_rows(loaded, kept):
@@ -203,6 +207,10 @@ def _add_analysis(result: FileResult, loaded: LoadedTopology, analysis: Analysis
     result.sections += outcome.sections
     result.certificates += outcome.certificates
     result.uncertified += outcome.uncertified
+    if outcome.proof.checked & {Property.DELIVERY, Property.FORBIDDEN_DELIVERY}:
+        from momlint.analysers.guarantees import guarantees_of
+
+        outcome.proof.guarantees = guarantees_of(loaded, outcome)
     add_counts(result.summary, outcome.summary)
     add_proof(result.proof, outcome.proof)
     return outcome

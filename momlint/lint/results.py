@@ -240,6 +240,8 @@ def add_proof(total: Proof, part: Proof) -> None:
     total.written_only += part.written_only
     total.gaps += part.gaps
     total.requirements += part.requirements
+    total.guarantees += part.guarantees
+    total.topology_sizes += part.topology_sizes
     total.exemptions += part.exemptions
     total.service_levels += part.service_levels
     total.unprotected += part.unprotected

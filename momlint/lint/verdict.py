@@ -324,7 +324,10 @@ def as_reported(verdict: Verdict, reported: Sequence[Finding], *, fails_on_warni
         status=status,
         settings=verdict.settings if status is Status.PROVED else (),
         properties=tuple(entry._replace(findings=marked(entry.findings)) for entry in verdict.properties),
-        requirements=tuple(entry._replace(findings=marked(entry.findings)) for entry in verdict.requirements),
+        requirements=tuple(
+            entry._replace(findings=marked(entry.findings)) if entry.findings else entry
+            for entry in verdict.requirements
+        ),
     )
 
 

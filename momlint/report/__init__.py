@@ -45,8 +45,9 @@ def render(
 
     Only ``sarif`` uses the catalogue `rules`. Only ``text`` uses `colour`, `width` (terminal columns) and `quiet` (no
     summary). `fail_on` selects the failures for ``junit``. `statistics` replaces the findings with a count per rule, as
-    JSON for ``json`` and as text otherwise. `verbose` gives ``text`` the full verdict. Without `shows_advice`,
-    ``text``, ``concise``, ``github`` and ``markdown`` shorten the notes that `momlint.report.advice` describes.
+    JSON for ``json`` and as text otherwise. `verbose` adds reasons and full lists to the verdict of ``text`` and
+    ``markdown``. Without `shows_advice`, ``text``, ``concise``, ``github`` and ``markdown`` shorten the notes that
+    `momlint.report.advice` describes.
     """
     if statistics:
         from momlint.report.statistics import render_json, render_text
@@ -77,7 +78,7 @@ def render(
         case "markdown":
             from momlint.report import markdown
 
-            return RenderedReport(markdown.render(report, advice))
+            return RenderedReport(markdown.render(report, advice, verbose=verbose))
         case "sarif":
             from momlint.report import sarif
 

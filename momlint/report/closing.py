@@ -2,20 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
-from momlint.base.nouns import common_noun
 from momlint.base.phrasing import counted, joined, listed
-from momlint.findings import Proof, Report
-from momlint.findings.verdict import BASE_RUNS, State, Status
+from momlint.findings import Report
+from momlint.findings.verdict import State, Status
 from momlint.report import assumptions, causes, claims, engines, obstacles
 from momlint.report.census import unchecked_lines, unchecked_summary
-from momlint.report.deployments import DEPLOYMENTS_SHOWN, deployment_lines, proved_share
-from momlint.report.folding import folded
-from momlint.report.limits import NOT_COVERED, not_covered
+from momlint.report.counts import checked_line
+from momlint.report.deployments import DEPLOYMENTS_SHOWN, deployment_items, proved_share
+from momlint.report.entries import MAX_LINES, Names, entry_items
+from momlint.report.limits import not_covered
 from momlint.report.link_coverage import covered_lines
+from momlint.report.worded import (
+    ASSUMED,
+    EXEMPT,
+    NOT_COVERED,
+    PAGE_WIDTH,
+    YOU_MUST_SET,
+    Item,
+    TitledList,
+    WordedVerdict,
+    sentence,
+)
 
 #: The words that begin the verdict. Scripts search for them, so they never change and begin no other line.
 FIRST_WORDS: Final = {
@@ -26,16 +37,10 @@ FIRST_WORDS: Final = {
     Status.UNDECIDED: "Undecided:",
     Status.NOTHING_TO_PROVE: "Nothing to prove:",
 }
-#: Starts each line of the verdict after the first.
-INDENT: Final = "  "
-#: The verdict names this many requirements that do not hold, each for a different reason.
-REQUIREMENTS_NAMED: Final = 3
-#: The short verdict only counts more external resources than these.
-_RESOURCES_NAMED: Final = 3
-_LINE_LENGTH: Final = 120 - len(INDENT)
+#: Short claims share a line up to this many characters.
+_LINE_LENGTH: Final = PAGE_WIDTH - 2
 
-_WORDINGS: Final = {
-    Status.PROVED: claims.proved,
+_OBSTACLES: Final = {
     Status.FAILED: obstacles.failed,
     Status.NOT_PROVED: obstacles.not_proved,
     Status.INCOMPLETE: obstacles.incomplete,
@@ -62,93 +67,114 @@ def totals_line(report: Report, *, by_cause: bool = False) -> str:
     return f"Found {joined(counts)} in {files}." if counts else f"No findings in {files}."
 
 
-def proof_lines(report: Report, requirements_named: int, *, verbose: bool = True) -> list[str]:
-    """Return what was checked, if there are brokers, the verdict's sentence and its indented details, all unescaped."""
+def worded_verdict(report: Report, *, verbose: bool) -> WordedVerdict:
+    """Return the verdict of a report in words, neither masked nor escaped. `verbose` adds reasons and full lists."""
     report = replace(report, verdict=causes.verdict_by_cause(report))
     verdict = report.verdict
-    clause, details = _in_full(report, requirements_named) if verbose else _in_brief(report, requirements_named)
-    details = [*dict.fromkeys(details)]
-    if len(verdict.deployments) > 1:
-        details[:0] = deployment_lines(verdict.deployments, len(verdict.deployments) if verbose else DEPLOYMENTS_SHOWN)
-        if verdict.status is Status.INCOMPLETE and not report.failures:
-            clause = proved_share(verdict.deployments) or clause
-    checked = [_checked(report, verbose=verbose)] if report.summary.brokers else []
-    return [*checked, f"{FIRST_WORDS[verdict.status]} {clause}.", *(INDENT + line for line in details)]
+    names = Names(report, is_full=verbose)
+    worded = _proof(report, names) if verdict.status is Status.PROVED else _no_proof(report, names)
+    remarks = [item.text for item in worded.remarks]
+    if verbose or verdict.status is not Status.FAILED:
+        remarks += assumptions.covered_values(verdict, verbose=verbose)
+    remarks += unchecked_lines(verdict.census) if verbose else unchecked_summary(verdict.census)
+    remarks += _run_remarks(report)
+    most = len(verdict.deployments) if verbose else DEPLOYMENTS_SHOWN
+    return worded._replace(
+        checked=checked_line(report, verbose=verbose),
+        outcome=f"{FIRST_WORDS[verdict.status]} {worded.outcome}.",
+        deployments=tuple(deployment_items(report, most)) if len(verdict.deployments) > 1 else (),
+        remarks=_items(remarks),
+        lists=tuple(titled for titled in worded.lists if titled.items),
+    )
 
 
-def _in_full(report: Report, requirements_named: int) -> tuple[str, list[str]]:
-    verdict = report.verdict
-    clause, details = _WORDINGS[verdict.status](report)
-    if verdict.status is not Status.PROVED:
-        details += _partial_results(report, requirements_named, has_claims=_claims_something(report))
-        if _claims_something(report) or verdict.status is Status.NOTHING_TO_PROVE:
-            details += assumptions.assumed_conditions(report)
-            details += assumptions.assumed_of_clients(verdict.requirements, report.proof.reaching)
-        details += assumptions.assumed_of_covered_links(report)
-        details += assumptions.assumed_recovery(verdict.assumptions)
-    details += assumptions.covered_values(report.verdict, verbose=True)
-    return clause, [*details, *unchecked_lines(verdict.census), *_run_remarks(report)]
+def _items(sentences: Iterable[str]) -> tuple[Item, ...]:
+    return tuple(map(Item, dict.fromkeys(sentences)))
 
 
-def _in_brief(report: Report, requirements_named: int) -> tuple[str, list[str]]:
-    verdict = report.verdict
-    if verdict.status is Status.PROVED:
-        clause, details = claims.proved_briefly(report)
-        last_sentences = [assumptions.assumed_briefly(report), engines.engines_briefly(report.proof, verdict)]
-        if len(verdict.deployments) > 1:
-            details = _packed([*filter(None, (*details, last_sentences.pop()))])
+def _proof(report: Report, names: Names) -> WordedVerdict:
+    """Word a proved run. Its outcome is only a clause so far."""
+    verdict, proof = report.verdict, report.proof
+    main_claim, *other_claims = claims.all_claims(report, with_counts=names.is_full)
+    details = [*map(sentence, other_claims)]
+    if names.is_full:
+        details = [*_packed(details), *engines.engine_lines(proof, verdict)]
     else:
-        clause, details = _WORDINGS[verdict.status](report)
-        if verdict.status is Status.INCOMPLETE and len(verdict.deployments) > 1:
-            details = []  # The line of each deployment has its step.
-        # Beside a fault such as a loop, "3 hold" would read as a contradiction.
-        is_unaffected = all(entry.state is State.HOLDS for entry in verdict.requirements)
-        if verdict.status is Status.FAILED and is_unaffected:
-            details += covered_lines(verdict.coverage)
-            details += not_covered(verdict, has_claims=False)
-        else:
-            has_claims = _claims_something(report) and verdict.status is not Status.FAILED
-            details += _partial_results(report, requirements_named, has_claims=has_claims)
-        has_assumptions = _claims_something(report) or verdict.coverage.covered or BASE_RUNS in report.proof.assumed
-        last_sentences = (
-            [assumptions.assumed_briefly(report)] if has_assumptions and verdict.status is not Status.FAILED else []
-        )
-    if verdict.status is not Status.FAILED:
-        details += assumptions.covered_values(report.verdict, verbose=False)
-    details += (*unchecked_summary(verdict.census), *_run_remarks(report))
-    last_sentences = [*filter(None, last_sentences)]
-    if last_sentences and not {*_in_full(report, requirements_named)[1]} <= {*details, *last_sentences}:
-        last_sentences.append("See `--verbose`.")
-    return clause, [*details, *_packed(last_sentences)]
+        details = _packed([*details, engines.engines_briefly(proof, verdict)])
+    remarks = [] if verdict.coverage.covered else [*covered_lines(verdict.coverage)]
+    remarks += claims.unchecked_delivery(report)
+    lists = (
+        TitledList(EXEMPT, _exempt(report, names)),
+        TitledList(YOU_MUST_SET, _settings(report, names)),
+        TitledList(ASSUMED, _items(assumptions.assumed_by_claims(report, names))),
+        TitledList(NOT_COVERED, _items(not_covered(report, names, has_claims=True))),
+    )
+    entries = tuple(entry_items(report, names))
+    return WordedVerdict("", main_claim, (), entries, _items(details), _items(remarks), lists, is_proof=True)
 
 
-def _packed(sentences: Sequence[str]) -> list[str]:
-    """Fill lines with sentences. Only one that exceeds a line is divided. The limits keep one line of their own."""
+def _exempt(report: Report, names: Names) -> tuple[Item, ...]:
+    verdict, proof = report.verdict, report.proof
+    has_exempt_entries = any(entry.exempt for entry in verdict.requirements)
+    if not (verdict.exemptions or verdict.unprotected or proof.accepted or proof.exempt_routes or has_exempt_entries):
+        return ()
+    from momlint.report.exemptions import exempt_sentences
+
+    return _items(exempt_sentences(report, names))
+
+
+def _settings(report: Report, names: Names) -> tuple[Item, ...]:
+    if not report.verdict.settings:
+        return ()
+    from momlint.report.settings import setting_items
+
+    return tuple(setting_items(report.verdict.settings, names))
+
+
+def _no_proof(report: Report, names: Names) -> WordedVerdict:
+    """Word a run that is no proof. If it claims that a part holds, it also lists what that claim rests on."""
+    verdict = report.verdict
+    has_failed = verdict.status is Status.FAILED and not names.is_full
+    clause, remarks = _OBSTACLES[verdict.status](report)
+    if verdict.status is Status.INCOMPLETE and len(verdict.deployments) > 1:
+        if not report.failures:
+            clause = proved_share(report) or clause
+        if not names.is_full:
+            remarks = []  # The line of each deployment has its step.
+    remarks += covered_lines(verdict.coverage)
+    # Beside a fault such as a loop, "3 hold" would read as a contradiction.
+    if verdict.requirements and not (has_failed and all(entry.state is State.HOLDS for entry in verdict.requirements)):
+        from momlint.report.requirements import requirement_lines
+
+        remarks += requirement_lines(verdict.requirements, MAX_LINES)
+    has_claims = _claims_something(report) and not has_failed
+    if has_claims or (names.is_full and verdict.status is Status.NOTHING_TO_PROVE):
+        assumed = assumptions.assumed_by_claims(report, names)
+    else:
+        assumed = [] if has_failed else assumptions.assumed_by_findings(report, names)
+    lists = (
+        TitledList(EXEMPT, _exempt(report, names) if has_claims or names.is_full else ()),
+        TitledList(ASSUMED, _items(assumed)),
+        TitledList(NOT_COVERED, _items(not_covered(report, names, has_claims=has_claims))),
+    )
+    return WordedVerdict("", clause, remarks=_items(remarks), lists=lists)
+
+
+def _packed(sentences: Iterable[str]) -> list[str]:
+    """Fill lines with whole sentences."""
     lines: list[str] = []
-    for sentence in sentences:
-        if sentence.startswith(NOT_COVERED):
-            lines.append(sentence)
-        elif lines and len(lines[-1]) + len(sentence) < _LINE_LENGTH and not lines[-1].startswith(NOT_COVERED):
-            lines[-1] += f" {sentence}"
+    for text in filter(None, sentences):
+        if lines and len(lines[-1]) + len(text) < _LINE_LENGTH:
+            lines[-1] += f" {text}"
         else:
-            lines += folded(sentence, _LINE_LENGTH, len(INDENT)).split("\n")
+            lines.append(text)
     return lines
 
 
 def _claims_something(report: Report) -> bool:
     """Return whether a run that is no proof still reports a requirement or a deployment as proved."""
     verdict = report.verdict
-    return any(entry.state is State.HOLDS for entry in verdict.requirements) or bool(proved_share(verdict.deployments))
-
-
-def _partial_results(report: Report, requirements_named: int, *, has_claims: bool) -> list[str]:
-    from momlint.report.requirements import requirement_lines
-
-    return [
-        *covered_lines(report.verdict.coverage),
-        *requirement_lines(report.verdict.requirements, requirements_named),
-        *not_covered(report.verdict, has_claims=has_claims),
-    ]
+    return any(entry.state is State.HOLDS for entry in verdict.requirements) or bool(proved_share(report))
 
 
 def _run_remarks(report: Report) -> Iterator[str]:
@@ -170,42 +196,3 @@ def _run_remarks(report: Report) -> Iterator[str]:
 
         options = " ".join(f"--exclude {shell_word(pattern)}" for pattern in proof.exclusions)
         yield f"To check only the complete deployments, pass `{options}`."
-
-
-def _checked(report: Report, *, verbose: bool) -> str:
-    """Count what was checked. Applications and clusters are counted by product, and a network by its links."""
-    summary, proof = report.summary, report.proof
-    resources = sum(proof.resources.values()) + len(proof.external_resources)
-    parts = [counted(number, noun.singular, noun.plural) for noun, number in sorted(proof.resources.items())]
-    has_only_clusters = not summary.links and sum(proof.servers.values()) > proof.server_nodes
-    has_lone_brokers = not summary.links and summary.brokers <= summary.deployments
-    if proof.servers and (proof.services or has_only_clusters or has_lone_brokers):
-        counts = {
-            "other broker": summary.brokers - resources - len(proof.external) - proof.server_nodes,
-            "link": summary.links,
-            "topic": proof.named_topics,
-            "queue": proof.named_queues,
-            "service": proof.services,
-        }
-        products = [f"{title} ({counted(number, 'broker')})" for title, number in sorted(proof.servers.items())]
-        if summary.deployments > 1 and not verbose:  # Environments repeat their brokers, topics and queues.
-            products = sorted(proof.servers)
-            del counts["topic"], counts["queue"]
-        others = [counted(number, noun) for noun, number in counts.items() if number > 0]
-        scope = f" in {counted(summary.deployments, 'deployment')}" if summary.deployments > 1 else ""
-        return f"Checked {joined([*products, *parts, *_external(proof, verbose=verbose), *others])}{scope}."
-    if summary.brokers > resources:
-        parts.insert(0, counted(summary.brokers - resources - len(proof.external), "broker"))
-    parts += [counted(summary.links, "link"), *_external(proof, verbose=verbose)]
-    return f"Checked {counted(summary.deployments, 'deployment')}: {', '.join(parts)}."
-
-
-def _external(proof: Proof, *, verbose: bool) -> Iterator[str]:
-    """Count and list the external brokers, and then the other external nodes."""
-    if names := sorted(set(proof.external)):
-        yield f"{counted(len(names), 'external broker')} ({listed(names, plain=True)})"
-    if names := sorted({name for _, name in proof.external_resources}):
-        noun = common_noun(noun for noun, _ in proof.external_resources)
-        count = counted(len(names), f"external {noun.singular}", f"external {noun.plural}")
-        is_listed = verbose or len(names) <= _RESOURCES_NAMED
-        yield f"{count} ({listed(names, plain=True)})" if is_listed else count

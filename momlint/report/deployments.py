@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Final
 
 from momlint.base.phrasing import counted, joined
 from momlint.findings import Report
-from momlint.findings.verdict import DeploymentState, Property, Status
+from momlint.findings.verdict import Property, Status
 from momlint.report import claims, obstacles
+from momlint.report.worded import Item
 
 #: The short verdict has a line for this many deployments, and counts the rest.
 DEPLOYMENTS_SHOWN: Final = 5
-#: Longer names do not widen the column.
-_NAME_COLUMNS: Final = 60
 _ADJECTIVES: Final = {
     Status.FAILED: "failed",
     Status.PROVED: "proved",
@@ -49,7 +48,7 @@ def result_of(report: Report) -> str:
 
 def _proved(report: Report) -> str:
     proof = report.proof
-    main_claim = claims.all_claims(report, with_provisos=False)[0]
+    main_claim = claims.all_claims(report)[0]
     if not (proof.reaching and claims.holds(report.verdict, Property.CLIENT_ACCESS)):
         return main_claim
     services = counted(len(proof.reaching), "service reaches", "services reach")
@@ -61,23 +60,30 @@ def _capitalised(text: str) -> str:
     return text if text.startswith("momlint") else text[:1].upper() + text[1:]
 
 
-def proved_share(deployments: Sequence[DeploymentState]) -> str:
+def proved_share(report: Report) -> str:
     """Return a clause such as "2 of 3 deployments are proved", or an empty string if none is."""
+    deployments = report.verdict.deployments
     proved = sum(entry.status is Status.PROVED for entry in deployments)
-    return f"{proved:,} of {len(deployments):,} deployments {'is' if proved == 1 else 'are'} proved" if proved else ""
+    total = f"{len(deployments):,} {_nouns(report)[1]}"
+    return f"{proved:,} of {total} {'is' if proved == 1 else 'are'} proved" if proved else ""
 
 
-def deployment_lines(deployments: Sequence[DeploymentState], most: int) -> Iterator[str]:
+def _nouns(report: Report) -> tuple[str, str]:
+    """Return the singular and the plural for the inputs of a run. Only broker files are a deployment."""
+    if len(report.proof.topology_sizes) >= len(report.verdict.deployments):
+        return "topology", "topologies"
+    return "deployment", "deployments"
+
+
+def deployment_items(report: Report, most: int) -> Iterator[Item]:
     """Yield a line for each of the first deployments, and one that counts the others by their status."""
-    shown, others = deployments[:most], deployments[most:]
-    # A CI runner reads a line that starts with `::` or `##` as a command.
-    names = [f"./{entry.name}" if entry.name.lstrip().startswith((":", "#")) else entry.name for entry in shown]
-    width = max((len(name) for name in names if len(name) <= _NAME_COLUMNS), default=0)
+    shown, others = report.verdict.deployments[:most], report.verdict.deployments[most:]
     previous = ""
-    for name, entry in zip(names, shown, strict=True):
+    for entry in shown:
         has_same_step = entry.status is Status.INCOMPLETE and entry.result == previous
-        yield f"{name:<{width}}   {'The same.' if has_same_step else entry.result}"
+        yield Item("The same." if has_same_step else entry.result, entry.name)
         previous = entry.result
     if counts := Counter(entry.status for entry in others):
         states = [f"{counts[status]:,} {adjective}" for status, adjective in _ADJECTIVES.items() if counts[status]]
-        yield f"{counted(len(others), 'more deployment')}: {joined(states)}. `--verbose` lists all."
+        count = counted(len(others), *(f"more {noun}" for noun in _nouns(report)))
+        yield Item(f"{count}: {joined(states)}. `--verbose` lists all.")

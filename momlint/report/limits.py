@@ -1,4 +1,7 @@
-"""Words what a verdict does not cover."""
+"""Words what can still go wrong, for the list ``Not covered``.
+
+To add a limit, put a `Limit` in `Proof.limits`, and add its sentence to `LIMITS`.
+"""
 
 from __future__ import annotations
 
@@ -6,59 +9,102 @@ from collections.abc import Iterator
 from typing import Final
 
 from momlint.base.phrasing import listed
-from momlint.findings.verdict import Limit, Verdict
+from momlint.findings import Report
+from momlint.findings.verdict import Limit
+from momlint.report.entries import Names, levels_of
 from momlint.report.link_coverage import omitted_links
 
-#: These words always begin a line.
-NOT_COVERED: Final = "Not covered:"
-#: A noun phrase for each limit, in the order of the verdict. ``{subjects}`` stands for `Limit.subjects`, and
+#: The sentence for each limit, in the order of the verdict. ``{subjects}`` stands for `Limit.subjects`, and
 #: ``{phrases}`` does so without backticks.
 LIMITS: Final = {
-    "messages-during-failover": "messages sent before the network has reacted to a failure (see `durable`)",
-    "lost-broker": "messages that a lost broker had not yet forwarded, and consumers' positions",
-    "designed-members": "the names, zones, sites and racks of members, which are not compared with the deployment",
-    "written-members": "the members that the file declares, because the deployment decides them (see `design`)",
-    "unknown-cluster-size": "the number of members or voters of {subjects}, which the files do not show",
-    "unknown-copies": "the stated copies of {subjects}, where the files show no store or no number to compare",
-    "deployed-standby": "whether a failover target already has the earlier messages",
-    "network-partitions": "network partitions between members",
-    "restarts-in-failures": "a restart while another broker is down",
-    "failed-targets": "the clients of a broker that fails together with all its `takeover` targets",
-    "empty-standby": "earlier messages at a failover target that gets no copy under the subscribed name ({subjects})",
-    "outage-during-failure": "the outage of a link that is not `durable` during another failure",
-    "replayed-backlogs": "duplicates from a backlog that a hub replays after a failover",
-    "specifications-in-failures": "specifications in tolerated failures (the search exceeded its limit)",
-    "specifications-in-domains": "specifications under {subjects}",
-    "deduplication-in-specifications": "the effect of deduplication on specifications",
-    "undeclared-loops": "loops of undeclared topics (the search exceeded its limit)",
-    "picks-in-specifications": "specifications if a broker picks another link for each copy of a message",
-    "never-yields": "the `never` of {subjects} on the routes that another entry or a subscription requires",
-    "stores-of-subscriptions": "the stores that `subscriptions` need (use `topics`)",
-    "other-replicas": "the other replicas that a link to {subjects} may reach",
-    "built-in-topics": "the built-in filters of links, such as MirrorMaker's default exclusions, in the comparison",
-    "unselected-rows": "{phrases} that no `where` selects",
-    "further-standbys": "loops at some standby addresses, outside the declared failures",
+    "messages-during-failover": (
+        "Messages that are sent during a failure, before brokers and clients have reconnected, may be lost unless "
+        "their topic is `durable`"
+    ),
+    "lost-broker": "A broker that is lost takes with it the messages that it has not yet passed on",
+    "empty-standby": "After a failover, subscribers get only the new messages of {subjects}. Nothing copies the rest",
+    "deployed-standby": "A failover target may lack the messages from before the failover",
+    "failed-targets": "If a broker fails together with all its `takeover` targets, its clients have no broker",
+    "outage-during-failure": (
+        "If a link that is not `durable` goes down during another failure, it may lose durable messages"
+    ),
+    "restarts-in-failures": "A broker that restarts while another is down may lose messages",
+    "replayed-backlogs": "After a failover, a hub may send its backlog again, so that subscribers get duplicates",
+    "further-standbys": "Messages may loop if a link moves to a standby address without a covered failure",
+    "undeclared-loops": "Topics that the file does not declare may loop. The search for them exceeded its limit",
+    "never-yields": "The `never` of {subjects} does not apply to routes that another entry or a subscription requires",
+    "stores-of-subscriptions": (
+        "A failure may stop the queues, topics or streams behind `subscriptions`. List them in `topics` to check that"
+    ),
+    "other-replicas": "A link to {subjects} may reach another replica than the one that was checked",
+    "specification-goals": (
+        "A specification that requires a message to reach a broker does not apply while a tolerated failure stops that "
+        "broker, or cuts off an unprotected one"
+    ),
+    "specifications-in-failures": "A specification may fail in a tolerated failure. That search exceeded its limit",
+    "specifications-in-domains": "A specification may fail in the failures of {subjects}",
+    "deduplication-in-specifications": "Specifications were checked as if no link removed duplicates",
+    "picks-in-specifications": "A specification may fail if a broker picks another link for each copy of a message",
+    "designed-members": "The deployed servers may have other names, zones, sites or racks than the file gives them",
+    "written-members": "The deployment may have other servers than the file declares. Set `design` to compare them",
+    "unknown-cluster-size": "{subjects} may have another number of servers or voters, which the files do not show",
+    "unknown-copies": "{subjects} may be deployed with another number of replicas, which the files do not show",
+    "built-in-topics": (
+        "The design was compared without the built-in filters of links, such as MirrorMaker's default exclusions"
+    ),
+    "unselected-rows": "Nothing was checked for {phrases} that no `where` selects",
+    "load-after-failure": "After a failure, the remaining servers may be too few for the load",
+    "network-partitions": "A network partition inside a cluster, whose servers run but cannot reach each other",
 }
 
 
-def described_limit(limit: Limit) -> str:
-    """Return the noun phrase for one limit."""
-    return LIMITS[limit.name].format(
-        subjects=listed(limit.subjects) if limit.subjects else "",
-        phrases=listed(limit.subjects, plain=True) if limit.subjects else "",
-    )
+def described_limit(limit: Limit, names: Names | None = None) -> str:
+    """Return the sentence for one limit."""
+    list_names = names.listed if names else listed
+    subjects = limit.subjects
+    return LIMITS[limit.name].format(subjects=list_names(subjects), phrases=list_names(subjects, plain=True)) + "."
 
 
-def not_covered(verdict: Verdict, *, has_claims: bool) -> Iterator[str]:
-    """Yield one line for the limits and the omitted links, if there are any. A verdict without claims has no limits."""
-    clauses = []
-    if has_claims:
-        order = list(LIMITS)
-        for limit in sorted(verdict.limits, key=lambda limit: order.index(limit.name)):
-            clauses.append(described_limit(limit))
-    advice = ""
+def not_covered(report: Report, names: Names, *, has_claims: bool) -> Iterator[str]:
+    """Yield a sentence for each limit, and one for the omitted links. A verdict without claims has no limits."""
+    verdict = report.verdict
+    order = list(LIMITS)
+    for limit in sorted(verdict.limits if has_claims else (), key=lambda limit: order.index(limit.name)):
+        specific = [*_WITH_TOPICS[limit.name](report, names)] if limit.name in _WITH_TOPICS else []
+        yield from specific or [described_limit(limit, names)]
     if verdict.coverage.omitted:
-        clauses.append(omitted_links(verdict.coverage))
-        advice = " `momlint inspect` lists these links."
-    if clauses:
-        yield f"{NOT_COVERED} {'; '.join(clauses)}.{advice}"
+        yield f"Some links were not checked: {omitted_links(verdict.coverage)}. `momlint inspect` lists them."
+
+
+def _during_failover(report: Report, names: Names) -> Iterator[str]:
+    """Name the topics whose messages do not wait, unless ``subscriptions`` have that limit too."""
+    topologies = report.proof.guarantees
+    if any(topology.has_subscriptions for topology in topologies):
+        return
+    levels = [level for level in levels_of(topologies) if level.scope.has_failures and not level.is_durable]
+    if keys := [*dict.fromkeys(entry.key for level in levels for entry in level.entries if entry.topics)]:
+        yield (
+            f"Messages of {names.listed(keys)} may be lost if they are sent during a failure, before brokers and "
+            "clients have reconnected."
+        )
+
+
+def _with_lost_broker(report: Report, names: Names) -> Iterator[str]:
+    """Name the brokers and the durable topics, and say what a failover does to subscribers."""
+    for topology in report.proof.guarantees:
+        entries = [entry for level in topology.levels if level.is_durable for entry in level.entries if entry.topics]
+        if not (entries and topology.lost_holders):
+            continue
+        keys = names.listed([entry.key for entry in entries])
+        is_kafka = topology.syntax == "kafka"
+        lost = f"records of {keys} that it has not yet mirrored" if is_kafka else f"messages of {keys} that wait there"
+        yield f"If {names.any_broker(topology.lost_holders)} is lost, so are the {lost}."
+        if any(entry.failover for entry in entries):
+            if is_kafka:
+                yield "Consumers' offsets are not checked. After a failover, consumers may read records again."
+            else:
+                yield "Subscribers lose their position in a failover, so they may get a message again or miss one."
+
+
+#: The limits that name their topics and brokers if the verdict knows them.
+_WITH_TOPICS: Final = {"messages-during-failover": _during_failover, "lost-broker": _with_lost_broker}

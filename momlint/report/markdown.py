@@ -13,21 +13,24 @@ from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, listed
 from momlint.report.brief import Folded, by_entry
 from momlint.report.causes import by_cause, verdict_by_cause
-from momlint.report.closing import FIRST_WORDS, INDENT, totals_line
+from momlint.report.closing import FIRST_WORDS, totals_line
 from momlint.report.requirements import state_counts, worst_first
-from momlint.report.wording import by_severity, details, see, verdict_lines
+from momlint.report.wording import by_severity, details, see, shown_verdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from momlint.findings import Report
     from momlint.findings.verdict import RequirementState
+    from momlint.report.worded import Item, WordedVerdict
 
 #: GitHub refuses a step's summary above 1 MiB and a comment above 65,536 characters.
 MOST = 60_000
 #: The limits of the table of requirements, in rows and in characters. They leave room for the findings.
 REQUIREMENTS_SHOWN = 50
 _MOST_FOR_REQUIREMENTS = MOST // 3
+#: The limit of each list of the verdict, in characters.
+_MOST_FOR_LIST = MOST // 6
 #: Up to this many requirements on one line have their own rows.
 _MAX_SEPARATE = 3
 _PREPOSITIONS = {"publishers": "from", "subscribers": "to", "never": "never to"}
@@ -36,14 +39,14 @@ _PREPOSITIONS = {"publishers": "from", "subscribers": "to", "never": "never to"}
 _SPECIAL = re.compile(r"[^\w \t.,;:()/=+\-→…'%?–]|_|[:.](?=\S)")
 
 
-def render(report: Report, advice: Sequence[str] = ()) -> str:
+def render(report: Report, advice: Sequence[str] = (), *, verbose: bool = False) -> str:
     """Render the totals, the verdict, a table of requirements and a table of findings, each with the worst first.
 
     The lines of `advice` follow the verdict. Rows beyond `MOST` characters are omitted and counted.
     """
     status = FIRST_WORDS[report.verdict.status].removesuffix(":")
     head = f"### momlint: {status}\n\n{plain(totals_line(report, by_cause=True))}\n\n"
-    head += _verdict(report, advice)
+    head += _verdict(shown_verdict(report, advice, verbose=verbose))
     head += "".join(f"\n- **could not be checked:** {_text(sentence)}\n" for sentence in report.failures)
     head += _requirements_table(verdict_by_cause(report).requirements)
     findings = by_entry(by_cause(by_severity(report)))
@@ -62,13 +65,28 @@ def render(report: Report, advice: Sequence[str] = ()) -> str:
     return "".join(parts)
 
 
-def _verdict(report: Report, advice: Sequence[str]) -> str:
-    """Render the verdict with its details as a list. The table names the requirements."""
-    lines = [*verdict_lines(report, requirements_named=0), *(INDENT + line for line in advice)]
-    paragraphs = [f"{_text(line)}\n" for line in lines if not line.startswith(INDENT)]
-    if items := [f"- {_text(line.removeprefix(INDENT))}\n" for line in lines if line.startswith(INDENT)]:
-        paragraphs.append("".join(items))
+def _verdict(verdict: WordedVerdict) -> str:
+    """Render the verdict, with a list for its details and one under each title."""
+    paragraphs = [f"{_text(line)}\n" for line in (verdict.checked, verdict.outcome) if line]
+    if items := (*verdict.deployments, *verdict.entries, *verdict.details, *verdict.remarks):
+        paragraphs.append(_list(items))
+    for title, items in verdict.lists:
+        paragraphs += (f"**{title}:**\n", _list(items))
     return "\n".join(paragraphs)
+
+
+def _list(items: Sequence[Item]) -> str:
+    """Render some lines of the verdict, and count those that would leave no room for the findings."""
+    rows: list[str] = []
+    length = 0
+    for text, label in items:
+        row = f"- <code>{plain(label)}</code> {_text(text)}\n" if label else f"- {_text(text)}\n"
+        length += len(row)
+        if length > _MOST_FOR_LIST:
+            rows.append(f"- {counted(len(items) - len(rows), 'more line')} omitted. See the text report.\n")
+            break
+        rows.append(row)
+    return "".join(rows)
 
 
 def _requirements_table(requirements: Sequence[RequirementState]) -> str:

@@ -6,7 +6,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from momlint.base.phrasing import counted, joined
+from momlint.base.phrasing import counted, joined, listed
 from momlint.findings.verdict import RequirementState, State
 
 _RANKS: Final = {state: rank for rank, state in enumerate(State)}
@@ -69,4 +69,5 @@ def _with_reason(alike: Sequence[RequirementState]) -> str:
     reason = f": {first.reason}" if first.reason else ""
     if len(alike) == 1:
         return f"Requirement {named} {singular}{reason}."
-    return f"{len(alike):,} requirements {plural}, such as {named}{reason}."
+    topics = listed([*dict.fromkeys(requirement.topic for requirement in alike)])
+    return f"{len(alike):,} requirements {plural}, namely {topics} ({first.file}:{first.line}){reason}."

@@ -15,9 +15,9 @@ from momlint.findings import Related, Severity
 from momlint.findings.verdict import BASE_RUNS, Status
 from momlint.report import brief
 from momlint.report.causes import by_cause, cause_notes
-from momlint.report.closing import FIRST_WORDS, INDENT, totals_line
-from momlint.report.exemptions import exemption_lines
+from momlint.report.closing import FIRST_WORDS, totals_line
 from momlint.report.folding import folded
+from momlint.report.worded import PAGE_WIDTH, text_lines
 from momlint.report.wording import (
     affected_line,
     by_severity,
@@ -25,8 +25,8 @@ from momlint.report.wording import (
     place,
     see,
     shown_path,
+    shown_verdict,
     trace_lines,
-    verdict_lines,
     witness_line,
 )
 
@@ -104,14 +104,8 @@ def render(
 def _closing(report: Report, advice: Sequence[str], painter: _Painter, width: int | None, *, verbose: bool) -> str:
     status = report.verdict.status
     lines = [totals_line(report, by_cause=True)]
-    verdict = verdict_lines(report, verbose=verbose)
-    if verbose:
-        verdict += (INDENT + printable(line) for line in exemption_lines(report.verdict.exemptions))
-    verdict += (INDENT + line for line in advice)
-    for line in verdict:
-        style = _STATUS[status] if line.startswith(FIRST_WORDS[status]) else ""
-        # A wrapped line is indented further than the verdict's details.
-        lines.append(painter(folded(line, width, 2 * len(INDENT)), style))
+    for line in text_lines(shown_verdict(report, advice, verbose=verbose), width or PAGE_WIDTH, width):
+        lines.append(painter(line, _STATUS[status] if line.startswith(FIRST_WORDS[status]) else ""))
     return "".join(f"{line}\n" for line in lines)
 
 

@@ -9,7 +9,8 @@ from momlint.base.phrasing import arrow, counted, listed
 from momlint.findings import Severity
 from momlint.findings.masking import mask
 from momlint.report.causes import cause_notes, is_undecided
-from momlint.report.closing import REQUIREMENTS_NAMED, proof_lines
+from momlint.report.closing import worded_verdict
+from momlint.report.worded import Item, WordedVerdict, text_lines
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -34,9 +35,16 @@ def by_severity(report: Report) -> list[Finding]:
     return sorted(report.findings, key=rank)
 
 
-def verdict_lines(report: Report, requirements_named: int = REQUIREMENTS_NAMED, *, verbose: bool = True) -> list[str]:
-    """Return what was checked and the verdict, masked and escaped. No line can be read as a CI command."""
-    return [printable(mask(line)) for line in proof_lines(report, requirements_named, verbose=verbose)]
+def shown_verdict(report: Report, advice: Sequence[str] = (), *, verbose: bool = False) -> WordedVerdict:
+    """Return the verdict that every output renders, masked and printable. The lines of `advice` end its remarks."""
+    worded = worded_verdict(report, verbose=verbose)
+    worded = worded._replace(remarks=(*worded.remarks, *map(Item, advice)))
+    return worded.cleaned(lambda text: printable(mask(text)))
+
+
+def verdict_lines(report: Report, *, verbose: bool = True) -> list[str]:
+    """Return what was checked and the verdict, with each item on one line. No line can be read as a CI command."""
+    return [*text_lines(shown_verdict(report, verbose=verbose))]
 
 
 def place(finding: Finding) -> str:

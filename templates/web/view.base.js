@@ -18,7 +18,6 @@ const MEANINGS = {
 const PROBLEMS = ["lost", "cut", "many", "endless", "late", "leaks"];
 const RANKS = { error: 0, warning: 1, note: 2 };
 const MOST_ROWS = 500;
-const MOST_DETAILS = 5;
 const HOP_MS = 650;
 const $ = (id) => document.getElementById(id);
 const still = matchMedia("(prefers-reduced-motion: reduce)");

@@ -7,10 +7,10 @@ const casePages = { topics: 0, colours: 0 };
 function caseIn(requirement, state) {
   const scenario = estate.states[state];
   if (scenario.lacks_routes || scenario.is_open) return { result: "untraced", says: "This scenario is too large to trace.", state };
-  const [result, says, , lengths] = requirement.others[state] || requirement.usual;
+  const [result, says, , lengths, hasExemptions] = requirement.others[state] || requirement.usual;
   // A forbidden route must stay closed in every failure.
   const isUnbound = result !== "fails" && estate.unboundTopics?.[scenario.unbound]?.includes(requirement.topic);
-  return isUnbound ? { result: "unbound", says, state } : { result, says, lengths, state };
+  return isUnbound ? { result: "unbound", says, state } : { result, says, lengths, state, has_exemptions: hasExemptions };
 }
 
 function lengthText([value, budget, unit, isLeast]) {
@@ -30,8 +30,9 @@ function caseCell(index, shown, failure = "") {
   // A figure within its budget would not explain why the case fails.
   const isLost = result === "fails" && state !== undefined && lengths.every(([value, budget]) => value <= budget);
   const details = isLost ? [caseIn(data.requirements[index], state).says] : lengths.map(lengthText);
-  return h("td", {}, h("button", { type: "button", "data-result": result, title: shown.says, onclick: () => chooseCase(index, shown) },
-    h("b", {}, RESULTS[result]), [...details, failure].filter(Boolean).map((text) => h("div", {}, text))));
+  const isPartlyExempt = result === "holds" && shown.has_exemptions;
+  return h("td", {}, h("button", { type: "button", "data-result": isPartlyExempt ? "exempt" : result, title: shown.says, onclick: () => chooseCase(index, shown) },
+    h("b", {}, isPartlyExempt ? "partly exempt" : RESULTS[result]), [...details, failure].filter(Boolean).map((text) => h("div", {}, text))));
 }
 
 // Draw a case: a traced scenario, a finding, or a failure that comes with its only path.

@@ -84,21 +84,19 @@ function showTheme() {
   drawMatrix();
 }
 
-// Show the verdict in the colour of its status. Many details are folded, so that the diagram stays on the first screen.
+// Show the verdict in the colour of its status. Only the assumptions are folded, to keep the diagram on the first screen.
 function showVerdict() {
-  const isDetail = (text) => text.startsWith(" ");
-  const sentences = data.verdict.filter((text) => !isDetail(text)).map((text) => h("p", {}, words(text)));
-  const isLimits = (text) => text.trimStart().startsWith("Not covered:");
-  const detail = (text) => h("p", { class: "small" }, words(text));
-  const details = data.verdict.filter((text) => isDetail(text) && !isLimits(text)).map(detail);
-  // With several deployments, the details start with a line for each. Those lines are padded for a terminal.
-  const deployments = data.deployments.map(([name, result]) => h("p", { class: "small" }, h("code", {}, name), ": ", words(result)));
-  details.splice(0, deployments.length, ...deployments);
-  const unfolded = Math.min(deployments.length, MOST_DETAILS) || 1;
-  const folded = details.length > unfolded + 1 ? details.splice(unfolded) : [];
-  sentences.at(-1)?.classList.add("outcome");
-  $("verdict").replaceChildren(...sentences, ...details, ...data.verdict.filter(isLimits).map(detail));
-  if (folded.length) $("verdict").append(h("details", {}, h("summary", { class: "small" }, `Assumptions and other details (${folded.length})`), folded));
+  const { checked, outcome, deployments, entries, details, remarks, lists } = data.verdict;
+  const item = ([text, label]) => h("li", {}, label ? [h("code", {}, label), " "] : "", words(text));
+  const lines = (items) => h("ul", { class: "small" }, items.map(item));
+  const titled = ([title, items]) => (title === "Assumed"
+    ? h("details", { "data-list": title }, h("summary", { class: "small" }, `${title} (${items.length})`), lines(items))
+    : h("section", { "data-list": title, "aria-label": title }, h("b", { class: "small" }, `${title}:`), lines(items)));
+  const parts = [h("p", {}, words(checked)), h("p", { class: "outcome" }, words(outcome))];
+  const claims = h("section", { "data-list": "claims", "aria-label": "Results" }, lines([...deployments, ...entries, ...details, ...remarks]));
+  // The short verdict only counts the later deployments.
+  if (data.deployments.length) claims.append(h("details", {}, h("summary", { class: "small" }, `All deployments (${data.deployments.length})`), lines(data.deployments)));
+  $("verdict").replaceChildren(...parts, h("div", { class: "lists" }, claims, lists.map(titled)));
   document.body.dataset.status = data.status;
 }
 

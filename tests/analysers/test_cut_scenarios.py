@@ -58,7 +58,7 @@ def test_the_report_names_each_exempt_route(routing, run):
         ("prices", "oslo", "bern", "red", "no-path"),
     ]
     output = run("check", "t.yaml", "--verbose").out
-    assert "Exempt in scenario `blue`: `news` from `riga` to `oslo`, because the publisher is down." in output
+    assert "\n  In scenario `blue`: `news` from `riga` to `oslo`, because the publisher is down." in output
 
 
 @pytest.mark.parametrize(("comment", "options"), [("  # momlint: ignore[MOM506]", ()), ("", ("--ignore", "MOM506"))])
@@ -66,7 +66,7 @@ def test_ignoring_the_rule_accepts_the_cut(routing, run, comment, options):
     Path("t.yaml").write_text(STAR % (routing, f"[oslo--bern]{comment}"))
     output = run("check", "t.yaml", *options).out
     assert "\nProved: " in output
-    assert "Exempt: in scenario `red`, `bern` is up but cannot get `prices` from `oslo`." in output
+    assert "Exempt:\n  In scenario `red`, `bern` may miss `prices` from `oslo`, because no path is left." in output
 
 
 def test_accepting_one_cut_accepts_no_other(routing):

@@ -88,7 +88,8 @@ topics:
 def test_the_reports_give_the_scope_of_each_group():
     write({"topology.yaml": topology(ROUTED, alarms="single-link")})
     text = run("check", "topology.yaml")[1]
-    assert "Scope of `alarms`: also the loss of any one link.\n  Scope of `logs`: no further failure." in text
+    assert "  alarms  from `hq` reaches `oslo` and `bern`. It is also delivered if any one link is lost.\n" in text
+    assert "  logs    from `lab` reaches `hq`. No further failure is covered.\n" in text
     assert json.loads(run("check", "topology.yaml", "--format", "json")[1])["verdict"]["service_levels"] == [
         {"topics": ["alarms"], "subscriptions": False, "survives": "the loss of any one link"},
         {"topics": ["logs"], "subscriptions": False, "survives": ""},

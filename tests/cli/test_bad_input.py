@@ -159,7 +159,7 @@ def test_unreadable_paths(run: Run, folder: Path) -> None:
         # The other file is still checked.
         both = run("check", path, "good.mom.yaml")
         assert both.code == 2
-        assert "Checked 1 deployment: 3 brokers, 3 links.\nIncomplete: " in both.out
+        assert "Checked 3 brokers and 3 links.\nIncomplete: " in both.out
 
 
 @pytest.mark.skipif(os.geteuid() == 0, reason="root reads everything")

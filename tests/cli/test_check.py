@@ -71,11 +71,13 @@ def test_a_good_topology(run: Run) -> None:
     assert ran.code == 0
     lines = ran.out.splitlines()
     assert lines[0] == "No findings in 1 file."
-    assert lines[1] == "Checked 1 deployment: 3 brokers, 3 links."
-    assert lines[2] == "Proved: 2 publisher-to-subscriber routes (1 topic) deliver."
+    assert lines[1] == "Checked 3 brokers and 3 links."
+    assert lines[2] == "Proved: 1 topic is delivered in normal operation."
     assert lines[3:] == [
-        "  Scope: normal operation.",
-        "  Assumed: brokers take shortest paths. z3 confirmed the result. See `--verbose`.",
+        "  weather  from `1` reaches `2` and `3`.",
+        "  z3 confirmed the result.",
+        "Assumed:",
+        "  Brokers send each message along a shortest path.",
     ]
     assert ran.err == ""
 

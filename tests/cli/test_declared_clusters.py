@@ -11,6 +11,7 @@ from momlint.tools.lsp.completing import names_in, offers
 from momlint.tools.lsp.hovering import on_broker
 from tests.comparison.estates import compared, start_from
 from tests.support.repositories import check, verdict, write
+from tests.support.verdicts import proved_routes
 from tests.tools.lsp.renaming import opened_of, renamed
 from tests.tools.studio.editing import edited
 
@@ -207,7 +208,7 @@ def test_the_studio_keeps_the_keys():
     after = edited(LISTED, lambda editing: editing.change_broker("van", {"site": "road"}))
     assert after == LISTED.replace("zone: d", "zone: d, site: road")
     write({"topology.yaml": edited(LISTED, lambda editing: editing.add_topic("jobs", ["core"], ["van"]))})
-    assert verdict(check("topology.yaml")).startswith("Proved: 2 required routes")
+    assert proved_routes(verdict(check("topology.yaml"))) == 2
 
 
 def test_the_studio_does_not_take_a_cluster_for_its_first_member():

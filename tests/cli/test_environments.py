@@ -42,7 +42,7 @@ def platform(file: str = "base/kafka/topics.yaml", before: str = "replicas: 3", 
 
 def test_a_zone_is_one_scenario_for_all_products(run: Run) -> None:
     platform()
-    assert " 3 failure scenarios" in run("check", "old").out
+    assert " 3 failure scenarios" in run("check", "old", "--verbose").out
     data = page_data(run, "new")
     prod, staging = data["estates"]
     assert (prod["name"], staging["name"]) == ("prod", "staging")

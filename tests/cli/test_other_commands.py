@@ -361,7 +361,10 @@ def test_the_starter_passes_its_own_check(run: Run) -> None:
     assert ran.code == 0
     checked = run("check", "topology.yaml", "--fail-on", "note")
     assert checked.code == 0
-    assert "Proved: 2 publisher-to-subscriber routes" in checked.out
+    assert (
+        "Proved: 1 topic is delivered in normal operation.\n  weather  from `london` reaches `paris` and `berlin`."
+        in checked.out
+    )
 
 
 @pytest.mark.slow

@@ -24,6 +24,7 @@ from tests.analysers.stores.racks import strimzi
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import run, write
 from tests.support.service_levels import BRIDGED, ROUTED, both_kinds, topology
+from tests.support.verdicts import verdict_in
 from tests.tools.lsp.renaming import renamed
 from tests.tools.studio.editing import edited
 from tests.tools.view.deployments import journey
@@ -302,8 +303,9 @@ def test_a_store_survives_only_the_failures_of_its_entries(weaker, is_breaking):
 def test_the_verdict_and_the_certificate_of_a_deployment_name_only_its_levels():
     write(shop("{brokers: 1, restarts: 1}"))
     out = run("check", ".", "--certificate", "proof")[1]
-    assert "Scope of `orders.created`: also the loss of any one broker, and `restarts: 1`." in out
-    assert "Scope of `payments.settled`: no further failure." in out
+    _, created, settled, *_ = verdict_in(out).splitlines()
+    assert "also delivered if any one broker of a cluster is lost. Its messages survive the restart of" in created
+    assert ("No further failure is covered." in settled, "restart" in settled) == (True, False)
     assert "orders.created" in re.search(r'"stores":.*', Path("proof").read_text())[0]
     assert "payments.settled" not in re.search(r'"stores":.*?\]\]', Path("proof").read_text())[0]
     assert run("verify", "proof")[0] == 0

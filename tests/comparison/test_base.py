@@ -378,7 +378,7 @@ def test_every_format_has_the_old_line_without_its_secret(run: Run, tmp_path: Pa
         assert "wiki" not in report, name
         assert ("partitions = 12 " in report) == (name not in ("concise", "json")), name
         assert ("(base)" in report) == (name == "text"), name
-    assert reports["text"].count("Assumed: the base revision is what runs") == 1
+    assert reports["text"].count("\n  The base revision is what runs") == 1
     jsonschema.validate(json.loads(reports["json"]), json.loads(run("schema", "--of", "report").out))
 
 

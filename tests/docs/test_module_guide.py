@@ -44,7 +44,7 @@ def test_the_first_example_reaches_each_named_module_and_template(run):
         ran = run("check", str(CHECKOUT / "examples" / "first" / "topology.yaml"))
     finally:
         sys.setprofile(None)
-    assert "Proved: 2 publisher-to-subscriber routes" in ran.out
+    assert "Proved: 1 topic is delivered" in ran.out
     reached = [Path(file) for file in files] + [Path(inspect.getfile(model)) for model in models]
     named = paths_in(FIRST_PATH)
     assert "lint/pipeline.py" in named

@@ -21,7 +21,7 @@ from tests.analysers.routed.engines.nusmv import nusmv
 from tests.examples.checking import check, momlint, source_line
 from tests.examples.oracle import EXAMPLES, Topology, read, super_paths
 from tests.support.timing import HANG_SECONDS
-from tests.support.verdicts import verdict_in, without_engines
+from tests.support.verdicts import proved_routes, verdict_in, without_engines
 
 GOOD = [
     "six-brokers/topology.yaml",
@@ -201,8 +201,9 @@ def supers_of(path: Path) -> int:
 @pytest.mark.slow
 def test_pair_and_super_path_counts_match_brute_force(example: str) -> None:
     topology = read(EXAMPLES / example)
-    verdict = verdict_in(momlint("check", f"examples/{example}")[1])
-    assert f"{len(topology.pairs)} publisher-to-subscriber routes ({len(topology.topics)} topics) deliver" in verdict
+    verdict = verdict_in(momlint("check", f"examples/{example}", "--verbose")[1])
+    assert verdict.startswith(f"Proved: {len(topology.topics)} topics are delivered")
+    assert proved_routes(verdict) == len(topology.pairs)
     assert supers_of(EXAMPLES / example) == len(super_paths(topology, topology.pairs))
 
 

@@ -109,7 +109,7 @@ def test_the_steps_build_a_working_program(tmp_path: Path) -> None:
     program = json.loads(here(of("ENTRYPOINT", SHIPPED)[0]))
     for arguments, code, said in (
         (json.loads(of("CMD", SHIPPED)[0]), 0, "Usage: momlint"),
-        (["check", "topology.yaml"], 0, "Proved: 6 publisher-to-subscriber routes (4 topics) deliver"),
+        (["check", "topology.yaml"], 0, "Proved: 4 topics are delivered"),
         (["check", "misrouted.yaml"], 1, "error[MOM303] black-hole"),
     ):
         done = subprocess.run(

@@ -6,6 +6,7 @@ import pytest
 
 import momlint
 from tests.support.paths import CHECKOUT
+from tests.support.verdicts import items_under
 
 FILE = CHECKOUT / "examples/first/topology.yaml"
 FIRST = FILE.read_text()
@@ -32,7 +33,7 @@ def test_a_budget_needs_latencies_on_its_routes(text, is_warned, is_assumed):
 
 
 def test_the_verdict_and_a_trace_show_milliseconds(run):
-    assert "take at most 12 ms" in run("check", str(FILE)).out
+    assert "no route takes more than 12 ms" in run("check", str(FILE)).out
     assert run("trace", str(FILE), "--from", "oslo", "--to", "riga").out.endswith(", in 12 ms\n")
 
 
@@ -53,9 +54,12 @@ def test_the_verdict_cites_the_reported_fault_of_a_default_route():
 
 def test_the_verdict_names_the_only_colour_with_exempt_routes(run, tmp_path):
     out = run("check", str(FILE)).out
-    assert "1 route is exempt in scenario `blue`, where its publisher or subscriber is down." in out
+    assert "Exempt:\n  In scenario `blue`, `riga` is down, so its clients cannot receive `prices`.\nAssumed:" in out
     (tmp_path / "t.yaml").write_text(FIRST.replace("  green: []", "  green: []\n  grey: [bern]"))
-    assert "2 routes are exempt for that time" in run("check", str(tmp_path / "t.yaml"), "--verbose").out
+    assert items_under("Exempt", run("check", str(tmp_path / "t.yaml"), "--verbose").out) == [
+        "In scenario `blue`: `prices` from `oslo` to `riga`, because the subscriber is down.",
+        "In scenario `grey`: `prices` from `oslo` to `bern`, because the subscriber is down.",
+    ]
 
 
 @pytest.mark.parametrize(("red", "is_needed"), [("oslo--bern", True), ("bern--riga", False)])

@@ -8,6 +8,7 @@ import pytest
 import momlint
 from tests.support.first_use import EDITS, HUB, JOURNEYS, SCRIPT, Edit
 from tests.support.repositories import run, write
+from tests.support.verdicts import verdict_in
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_folder")]
 
@@ -77,11 +78,11 @@ def test_only_a_refused_setting_of_the_broker_breaks_its_start(edit, route, is_b
 @pytest.mark.parametrize(
     ("journey", "checked", "failures"),
     [
-        ("shop", "Kafka (3 brokers), 2 topics and 5 services.", "3 failure scenarios (the loss of any one broker)"),
+        ("shop", "Kafka (3 brokers), 2 topics and 5 services.", "any one broker of a cluster"),
         (
             "platform",
             "Kafka, RabbitMQ and 6 services in 2 deployments.",
-            "3 failure scenarios (the loss of any one group)",
+            "any one group",
         ),
     ],
 )
@@ -89,7 +90,7 @@ def test_the_verdict_names_what_runs_and_what_it_survives(journey, checked, fail
     shutil.copytree(JOURNEYS / journey, ".", dirs_exist_ok=True)
     _, output = run("check", ".", "--engine", "graph")
     assert f"\nChecked {checked}\nProved: " in output
-    assert f"Scope: normal operation and {failures}." in output
+    assert f"\nProved: 2 topics are delivered in normal operation, and if {failures} is lost.\n" in output
     assert "QoS" not in output
     assert "link" not in output
 
@@ -99,7 +100,11 @@ def test_the_verdict_names_no_failure_that_only_some_routes_survive():
         shutil.copytree(JOURNEYS / "shop", name)
     topology = Path("west/topology.yaml")
     topology.write_text(topology.read_text().partition("failures:")[0])
-    assert "Scope: normal operation and 3 failure scenarios.\n" in run("check", ".", "--engine", "graph")[1]
+    outcome, *lines = verdict_in(run("check", ".", "--engine", "graph")[1]).splitlines()
+    assert outcome == "Proved: 2 topics are delivered in normal operation."
+    east, west = (line for line in lines if line.startswith("  orders.created "))
+    assert ("(in `east/topology.yaml`)" in east, "also delivered if any one broker" in east) == (True, True)
+    assert ("(in `west/topology.yaml`)" in west, "No further failure is covered" in west) == (True, True)
 
 
 def test_redpanda_is_not_called_kafka():

@@ -35,17 +35,15 @@ def closing(*arguments):
 
 
 @pytest.mark.parametrize("journey", JOURNEYS)
-def test_a_proof_is_short(journey):
+def test_a_proof_fits_a_screen(journey):
     copy(journey)
-    all_lines = closing()
-    lines = [line for line in all_lines if not line.startswith("  Not covered: ")]
-    assert len(all_lines) <= len(lines) + 1
+    lines = closing()
     assert lines[2].startswith("Proved: ")
-    assert len(lines) <= 7 + len(check().verdict.deployments)
-    assert max(map(len, lines)) <= 120
+    assert len(lines) <= 35 + len(check().verdict.deployments)
+    assert max(map(len, lines)) <= 100
     assert " ".join(lines).count("persistent") <= 1
     in_full = " ".join(closing("--verbose"))
-    for words in ("Scope: ", "Assumed: ", "z3 confirmed"):
+    for words in ("in normal operation", "Assumed: ", "Not covered: ", "z3 confirmed"):
         assert (words in " ".join(lines)) == (words in in_full)
 
 

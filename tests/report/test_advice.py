@@ -29,7 +29,7 @@ def check(run, text, *options):
 def test_each_kind_of_note_takes_one_line_below_the_verdict(run):
     lines = check(run, RING).splitlines()
     assert lines[0] == "No findings in 1 file."
-    assert lines[-2:] == [f"  {SINGLE_POINTS}", f"  {REROUTING}"]
+    assert lines[: lines.index("Assumed:")][-2:] == [f"  {SINGLE_POINTS}", f"  {REROUTING}"]
 
 
 @pytest.mark.parametrize("option", ["--verbose", "--select=MOM4,MOM5", "--notes=full", "--fail-on=note"])
@@ -72,7 +72,7 @@ links: [[office, shop], [office, "hub-*"]]
 topics: {{news: {{publishers: [office], subscribers: [shop]}}}}
 failures: {{tolerate: {{brokers: 1, among: ["hub-*"]}}}}
 """
-    assert "the loss of any one broker among `hub-*`" in check(run, text)
+    assert "if any one broker among `hub-*` is lost" in check(run, text)
 
 
 def test_only_the_full_verdict_says_what_the_solver_relied_on(run):

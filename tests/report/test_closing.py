@@ -8,14 +8,16 @@ from pathlib import Path
 
 import pytest
 
+import momlint
 from momlint import Assumption, Evidence, Property, PropertyState, RequirementState, State, Status, Verdict
 from momlint.findings import Problem, Proof, ProvedStatement, Report
+from momlint.findings.guarantees import CoveredLoss, Guarantees, Scope
 from momlint.findings.meaning import Meaning
 from momlint.findings.verdict import SolverCheck
 from momlint.report import claims, closing, markdown, obstacles, requirements
 from momlint.report.text import render
 from tests.report.sample import BLACK_HOLE, report, span
-from tests.support.verdicts import verdict_in, verdict_text
+from tests.support.verdicts import items_under, verdict_in, verdict_text
 
 BRIDGED = (Property.LOOP_FREEDOM, Property.DUPLICATE_FREEDOM, Property.DELIVERY)
 HELD = RequirementState("alarm/#", "topology.yaml", 4, State.HOLDS, routes=6)
@@ -33,81 +35,82 @@ def lines_of(verdict: Verdict, proof: Proof | None = None) -> list[str]:
     return verdict_text(made).splitlines()
 
 
-def test_a_proof_has_its_scope_claims_assumptions_and_engine_on_their_own_lines() -> None:
+def test_a_proof_has_its_claims_its_engine_and_its_lists_on_their_own_lines() -> None:
     assumptions = tuple(Assumption(condition, 6) for condition in ("connect", "login", "start"))
     verdict = Verdict(Status.PROVED, holding(*BRIDGED), (HELD._replace(exempt=1),), assumptions)
     proof = Proof(("graph", "smt"), 2, 2, bridged=1, with_delivery=1, required_routes=6, scenarios=2)
     proof.claims[FORBIDDEN] = 2
     assert lines_of(verdict, proof) == [
-        "Proved: 6 required routes deliver.",
-        "  Scope: normal operation and 2 failure scenarios. 1 route is exempt in a scenario.",
-        "  Also proved: 2 forbidden routes carry no message. No message loops and no duplicates.",
-        "  Assumed: 6 links start, connect and log in.",
+        "Proved: 6 required routes deliver, in 2 failure scenarios too.",
+        "  2 forbidden routes carry no message. No message loops and no duplicates.",
         "  z3 confirmed the result.",
+        "Exempt:",
+        "  Some routes need not deliver in a failure scenario.",
+        "Assumed:",
+        "  6 links can start, can connect and can log in. `momlint inspect` shows which.",
     ]
 
 
 def test_a_claim_needs_its_property_to_hold_in_the_record() -> None:
     assert lines_of(Verdict(Status.PROVED, holding(*BRIDGED[:2]))) == ["Proved: no message loops and no duplicates."]
-    assert lines_of(Verdict(Status.PROVED, holding(*BRIDGED[1:]))) == [
-        "Proved: 6 required routes deliver.",
-        "  Scope: normal operation.",
-    ]
+    assert lines_of(Verdict(Status.PROVED, holding(*BRIDGED[1:]))) == ["Proved: 6 required routes deliver."]
     assert lines_of(Verdict(Status.PROVED, holding(Property.LOOP_FREEDOM))) == ["Proved: loop freedom."]
 
 
-def test_a_requirement_inside_a_broker_has_one_scope() -> None:
+def test_a_requirement_inside_a_broker_keeps_both_claims() -> None:
     proof = Proof(required_routes=1, inside={ProvedStatement("binding", "bindings"): 2})
     assert lines_of(Verdict(Status.PROVED, holding(Property.DELIVERY, Property.INTERNAL_ROUTING)), proof) == [
         "Proved: 1 required route delivers.",
-        "  Scope: normal operation. There are no links between brokers.",
-        "  Also proved: no fault in 2 bindings.",
+        "  No fault in 2 bindings.",
+        "  There are no links between brokers.",
     ]
 
 
-def test_bridged_and_routed_topologies_keep_their_own_scopes() -> None:
-    proof = Proof(("graph",), estates=1, bridged=1, with_delivery=1, required_routes=6, scenarios=2)
-    verdict = Verdict(Status.PROVED, holding(Property.DELIVERY), (HELD._replace(exempt=3), HELD._replace(exempt=4)))
-    assert lines_of(verdict, proof)[:4] == [
-        "Proved: 12 required routes deliver.",
-        "  Scope of bridged topologies: normal operation and 2 failure scenarios.",
-        "  Scope of routed topologies: normal operation.",
-        "  Some routes are exempt in a scenario, with 7 exemptions in all.",
+def test_subscriptions_and_pairs_keep_their_own_scopes() -> None:
+    bridged = Guarantees((), Scope(scenarios=("red", "blue")), has_subscriptions=True)
+    routed = Guarantees((), Scope(losses=(CoveredLoss("any one link"),)), pairs=6)
+    proof = Proof(("graph",), estates=1, bridged=1, with_delivery=1, guarantees=(bridged, routed))
+    assert lines_of(Verdict(Status.PROVED, holding(Property.DELIVERY)), proof)[:2] == [
+        "Proved: every declared subscription receives each publication that its filter covers in normal operation, "
+        "and in the scenarios `red` and `blue`.",
+        "  6 broker-to-broker routes deliver in normal operation, and if any one link is lost.",
     ]
 
 
 @pytest.mark.parametrize(
     ("assumptions", "said"),
     [
-        ({"login": 1, "start": 1}, "1 link starts and logs in"),
-        ({"login": 2, "connect": 1200, "start": 1200}, "1,200 links start and connect; 2 links log in"),
+        ({"login": 1, "start": 1}, ["1 link can start and can log in"]),
+        (
+            {"login": 2, "connect": 1200, "start": 1200},
+            ["1,200 links can start and can connect", "2 links can log in"],
+        ),
     ],
 )
-def test_assumptions_take_one_sentence(assumptions: dict[str, int], said: str) -> None:
+def test_the_conditions_of_equally_many_links_share_a_sentence(assumptions: dict[str, int], said: list[str]) -> None:
     verdict = Verdict(Status.PROVED, holding(*BRIDGED), (), tuple(Assumption(*item) for item in assumptions.items()))
-    assert lines_of(verdict)[-1] == f"  Assumed: {said}."
+    assert [item.partition(". ")[0] for item in items_under("Assumed", "\n".join(lines_of(verdict)))] == said
 
 
 def test_the_worst_requirements_are_named_and_all_are_counted() -> None:
-    states = [State.HOLDS, State.UNCHECKED, State.DOUBTED, State.DEPENDS_ON_GAP, State.DOUBTED, State.HOLDS]
+    states = [State.HOLDS, State.UNCHECKED, State.DOUBTED, State.DEPENDS_ON_GAP, *[State.DOUBTED] * 6, State.HOLDS]
     entries = tuple(
         RequirementState(f"t/{line}", "topology.yaml", line, state, "" if state is State.HOLDS else f"cause {line}")
         for line, state in enumerate(states, start=1)
     )
     assert lines_of(Verdict(Status.NOT_PROVED, requirements=entries)) == [
-        "Not proved: 2 requirements are in doubt.",
-        "  Requirements: 2 are in doubt, 1 depends on a gap, 1 was not checked and 2 hold.",
-        "  Requirement `t/3` (topology.yaml:3) is in doubt: cause 3.",
-        "  Requirement `t/5` (topology.yaml:5) is in doubt: cause 5.",
+        "Not proved: 7 requirements are in doubt.",
+        "  Requirements: 7 are in doubt, 1 depends on a gap, 1 was not checked and 2 hold.",
+        *(f"  Requirement `t/{n}` (topology.yaml:{n}) is in doubt: cause {n}." for n in (3, 5, 6, 7, 8, 9, 10)),
         "  Requirement `t/4` (topology.yaml:4) depends on a gap: cause 4.",
     ]
 
 
 def test_requirements_with_the_same_reason_share_a_line() -> None:
     unchecked = HELD._replace(state=State.UNCHECKED, reason="no rule applies")
-    entries = (HELD, unchecked._replace(line=7), unchecked._replace(line=8), HELD)
+    entries = (HELD, unchecked._replace(line=7), unchecked._replace(topic="b", line=8), HELD)
     assert lines_of(Verdict(Status.NOT_PROVED, requirements=entries))[1:] == [
-        "  2 requirements were not checked, such as `alarm/#` (topology.yaml:7): no rule applies. 2 others hold."
+        "  2 requirements were not checked, namely `alarm/#` and `b` (topology.yaml:7): no rule applies. 2 others hold."
     ]
 
 
@@ -157,10 +160,7 @@ def test_the_status_chooses_the_first_words_and_the_colour(status: Status, start
 
 
 def test_markdown_lists_the_details_below_the_first_line() -> None:
-    assert markdown.render(report()).endswith(
-        "\n\nProved: 6 publisher-to-subscriber routes (4 topics) deliver.\n\n"
-        "- Scope: normal operation.\n- z3 confirmed the result.\n"
-    )
+    assert markdown.render(report()).endswith("\n\nProved: 6 required routes deliver.\n\n- z3 confirmed the result.\n")
 
 
 def test_the_wording_names_no_rule_code() -> None:
@@ -172,8 +172,7 @@ def test_the_verdict_names_the_property_and_the_engines() -> None:
     clean = render(report())
     assert clean == (
         "No findings in 1 file.\nChecked 1 deployment: 6 brokers, 5 links.\n"
-        "Proved: 6 publisher-to-subscriber routes (4 topics) deliver.\n"
-        "  Scope: normal operation.\n  z3 confirmed the result.\n"
+        "Proved: 6 required routes deliver.\n  z3 confirmed the result.\n"
     )
     once = report(proof=Proof(engines=("graph",), questions=2, estates=1))
     assert render(once).endswith("\n  Checked by graph search.\n")
@@ -186,47 +185,44 @@ def test_the_verdict_names_the_property_and_the_engines() -> None:
     unasked = report(proof=Proof(engines=("graph",), questions=1))
     assert render(unasked).endswith("\nNot proved: no selected rule checks delivery.\n")
     specs = report(proof=Proof(engines=("ctl",), questions=1, estates=1, specifications=1))
-    assert render(specs).endswith("\n  Also proved: 1 specification holds.\n  Checked by CTL model checking.\n")
+    assert render(specs).endswith("\n  1 specification holds. Checked by CTL model checking.\n")
 
 
 @pytest.mark.parametrize(
-    ("colours", "promises", "kept", "said"),
+    ("failures", "said"),
     [
-        (0, 0, 0, "normal operation"),
-        (2, 0, 0, "the one declared scenario"),
-        (1, 0, 0, "normal operation and every failure scenario"),
-        (0, 1, 1, "normal operation and every failure that `tolerate` covers"),
-        (2, 2, 2, "the one declared scenario and every failure that `tolerate` covers"),
-        # The verdict omits a `tolerate` requirement that was violated or not checked.
-        (2, 2, 1, "the one declared scenario"),
+        ("", "in normal operation"),
+        ("colours: {red: [a--b]}", "in the scenario `red`"),
+        ("colours: {green: [], red: [a--b]}", "in normal operation, and in the scenario `red`"),
+        ("failures: {tolerate: {links: 1}}", "in normal operation, and if any one link is lost"),
+        (
+            "colours: {green: [], red: [a--b]}\nfailures: {tolerate: [{links: 1}, {brokers: 1}]}",
+            "in normal operation, in the scenario `red`, and if any one link or any one broker is lost",
+        ),
     ],
 )
-def test_the_verdict_names_the_failure_scenarios(colours: int, promises: int, kept: int, said: str) -> None:
-    proof = Proof(
-        engines=("graph",), questions=1, estates=2, with_colours=colours, with_promise=promises, promise_kept=kept
-    )
-    assert render(report(proof=proof)).endswith(
-        f"Proved: 6 publisher-to-subscriber routes (4 topics) deliver.\n  Scope: {said}.\n  Checked by graph search.\n"
-    )
+def test_the_verdict_names_the_failure_scenarios(failures: str, said: str) -> None:
+    text = f"momlint: 1\nbrokers: [a, b, c]\nlinks: [[a, b], [b, c], [c, a]]\n{failures}\n"
+    verdict = verdict_text(momlint.check_text(text, engine="graph"))
+    assert verdict.startswith(f"Proved: 6 broker-to-broker routes deliver {said}.\n")
+
+
+def test_the_verdict_omits_a_tolerance_that_no_selected_rule_checks() -> None:
+    text = "momlint: 1\nbrokers: [a, b]\nlinks: [[a, b]]\nfailures: {tolerate: {links: 1}}\n"
+    assert "is lost" not in verdict_text(momlint.check_text(text, engine="graph", select=["MOM3"]))
 
 
 @pytest.mark.parametrize(
     ("healing", "keeping", "said"),
     [
-        (1, 0, "brokers reroute after a failure"),
-        (0, 3, "brokers keep their routes after a failure"),
-        (2, 1, "brokers reroute after a failure or brokers keep their routes after a failure"),
+        (1, 0, ["Brokers compute new routes after a failure."]),
+        (0, 3, ["Brokers keep their routes after a failure."]),
+        (2, 1, ["Brokers compute new routes after a failure.", "Brokers keep their routes after a failure."]),
     ],
 )
-def test_the_verdict_names_the_assumed_routing_behaviour(healing: int, keeping: int, said: str) -> None:
+def test_the_verdict_names_the_assumed_routing_behaviour(healing: int, keeping: int, said: list[str]) -> None:
     proof = Proof(engines=("graph",), questions=1, estates=1, with_colours=1, healing=healing, keeping=keeping)
-    assert f"\n  Assumed: {said}.\n" in render(report(proof=proof), verbose=True)
-
-
-def test_without_topics_all_pairs_are_checked() -> None:
-    bare = report()
-    bare.summary = dataclasses.replace(bare.summary, topics=0)
-    assert "Proved: 6 broker-to-broker routes deliver" in render(bare)
+    assert items_under("Assumed", render(report(proof=proof))) == said
 
 
 def test_nothing_is_called_proved_that_was_not() -> None:

@@ -4,6 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.verdicts import proved_routes, verdict_in
+
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
 RING = """\
@@ -32,4 +34,5 @@ def test_a_single_note_with_several_places_is_brief(run):
 def test_the_verdict_adds_up_routed_and_bridged_routes(run):
     Path("ring.yaml").write_text(RING)
     Path("bridge.yaml").write_text(BRIDGE)
-    assert "\nProved: 3 required routes deliver." in run("check").out
+    assert "\nProved: 2 topics are delivered in normal operation" in run("check").out
+    assert proved_routes(verdict_in(run("check", "--verbose").out)) == 3

@@ -191,7 +191,7 @@ def test_the_helps_lead_from_a_first_file_to_a_proof_about_zones_and_regions():
     text = text.replace("  orders:\n", f"  orders:\n    {quoted(helps['MOM803'], 'arrives_as')}\n")
 
     report = report_of(text)
-    assert "\nProved: 2 required routes deliver." in report
+    assert "\nProved: 2 topics are delivered in normal operation, and if any one zone" in report
     assert "the loss of any one zone, or any one site" in report
 
 

@@ -4,6 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.verdicts import items_under
+
 pytestmark = [pytest.mark.every_case, pytest.mark.usefixtures("empty_folder")]
 
 RING = """\
@@ -23,7 +25,7 @@ topics:
   news: {publishers: [ash], subscribers: [birch, cedar]}
 failures: {tolerate: {brokers: 1}}
 """
-OWN_ENDS = "A route need not deliver while its own publisher or subscriber is down."
+OWN_ENDS = "While `ash`, `birch` or `cedar` is down, its own clients cannot send or receive `news`."
 
 
 def check(run, text, *options):
@@ -32,18 +34,20 @@ def check(run, text, *options):
 
 
 @pytest.mark.parametrize("text", [RING, STAR], ids=["routed", "bridged"])
-def test_only_the_full_verdict_counts_the_routes_whose_end_can_fail(run, text):
+def test_only_the_full_verdict_lists_the_routes_whose_end_can_fail(run, text):
     brief = check(run, text)
-    assert "\nProved: 2 " in brief
-    assert OWN_ENDS in brief
-    assert "exempt" not in brief
-    full = check(run, text, "--verbose")
-    assert OWN_ENDS in full
-    assert "2 routes are exempt for that time, with 4 exemptions in all." in full
+    assert "\nProved: 1 topic is delivered" in brief
+    assert items_under("Exempt", brief) == [OWN_ENDS]
+    assert items_under("Exempt", check(run, text, "--verbose")) == [
+        OWN_ENDS,
+        "After a tolerated failure: `news` from `ash` to `birch` and `cedar`, because the failure stops the publisher "
+        "or the subscriber.",
+    ]
 
 
-def test_an_accepted_cut_is_still_counted(run):
+def test_an_accepted_cut_is_named(run):
     text = STAR.replace("failures: {tolerate: {brokers: 1}}", "colours: {green: [], dig: [ash--birch]}")
     out = check(run, text, "--ignore", "MOM506")
-    assert "1 route is exempt in scenario `dig`." in out
-    assert OWN_ENDS not in out
+    assert items_under("Exempt", out) == [
+        "In scenario `dig`, `birch` may miss `news` from `ash`, because no path is left."
+    ]

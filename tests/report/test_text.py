@@ -92,7 +92,7 @@ def test_input_cannot_send_control_codes_to_the_terminal() -> None:
 
 def test_counts_have_separators_and_long_lists_are_cut() -> None:
     big = report(summary=Summary(files=1, brokers=1000, links=2, colours=1, topics=100000, pairs=50000))
-    assert "50,000 publisher-to-subscriber routes (100,000 topics) deliver" in render(big)
+    assert "50,000 required routes deliver" in render(big)
     affected = dataclasses.replace(
         BLACK_HOLE, affected=dataclasses.replace(BLACK_HOLE.affected, topics=tuple("abcdefgh"), pairs=1200)
     )

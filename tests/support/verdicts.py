@@ -8,19 +8,38 @@ from momlint.findings import Report
 from momlint.report.wording import verdict_lines
 
 _VERDICT = re.compile(
-    r"^(?:Proved|Failed|Not proved|Incomplete|Undecided|Nothing to prove): .*(?:\n  .*)*", re.MULTILINE
+    r"^(?:Proved|Failed|Not proved|Incomplete|Undecided|Nothing to prove): .*"
+    r"(?:\n(?:  .*|(?:Exempt|You must set|Assumed|Not covered):$))*",
+    re.MULTILINE,
 )
 
 
+def unwrapped(output: str) -> str:
+    """Join the wrapped lines of a verdict. They are indented further than its items."""
+    return re.sub(r"\n {4,}", " ", output)
+
+
 def verdict_in(output: str) -> str:
-    """Return the only verdict in a text report: its first line, and the indented lines that follow."""
+    """Return the only verdict in a text report, from its status to the end of its lists, with each item on one line."""
     (verdict,) = _VERDICT.findall(output)
-    return str(verdict)
+    return unwrapped(str(verdict))
 
 
-def verdict_text(report: Report) -> str:
+def verdict_text(report: Report, *, verbose: bool = True) -> str:
     """Return the verdict of a report as the text format words it. Prefer `report.verdict` unless the words matter."""
-    return verdict_in("\n".join(verdict_lines(report)))
+    return verdict_in("\n".join(verdict_lines(report, verbose=verbose)))
+
+
+def proved_routes(verdict: str) -> int:
+    """Return the number of required routes that a verbose verdict has proved. It is 0 for any other status."""
+    found = re.search(r"^  (?:.*\. )?([\d,]+) required routes? deliver", verdict, re.MULTILINE)
+    return int(found[1].replace(",", "")) if found and verdict.startswith("Proved: ") else 0
+
+
+def items_under(title: str, output: str) -> list[str]:
+    """Return the items of one list of a verdict, such as ``Assumed``. An omitted list has none."""
+    found = re.search(rf"^{title}:((?:\n  .*)+)", verdict_in(output), re.MULTILINE)
+    return [line.strip() for line in found[1].strip().splitlines()] if found else []
 
 
 def without_engines(json_report: str) -> str:

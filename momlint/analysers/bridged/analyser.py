@@ -167,7 +167,7 @@ class _BridgedAnalysis:
                 decided_twice=confirmed,
                 unconfirmed=tuple(context.followed.queries.left_out if context.followed is not None else ()),
                 specifications=context.specifications,
-                of_declared_topics=_of_declared_topics(context),
+                of_declared_topics=_of_declared_topics(context) | _specifications_of_declared_topics(context),
                 allowing_duplicates=keys_allowing_duplicates(context.loaded),
                 bridged=int(bool(topology.links)),
                 with_subscriptions=int(has_subscriptions),
@@ -235,6 +235,13 @@ def _unfinished(context: BridgedContext, checked: Collection[Property]) -> froze
         if topic.name in undelivered and (topic.has_latency_budget or topic.max_hops is not None):
             unfinished.add(Property.BUDGETS)
     return frozenset(unfinished.intersection(checked))
+
+
+def _specifications_of_declared_topics(context: BridgedContext) -> frozenset[Property]:
+    """Return the property of the specifications, if they were checked only for the declared messages."""
+    if context.specifications and context.followed is not None and context.followed.relay.omits_topics:
+        return frozenset({Property.SPECIFICATIONS})
+    return frozenset()
 
 
 def _find_faults(outcomes: Outcomes) -> Literal[True]:

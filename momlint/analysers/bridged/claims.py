@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from momlint.base.phrasing import joined
 from momlint.findings import ProvedStatement
 from momlint.model.facts.client_options import NEEDED_OPTIONS
 from momlint.model.topology.written_entries import topic_label
@@ -14,9 +13,18 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
 
 #: What a publisher must do for its messages to last. A Kafka cluster has an assumption of its own for that.
-_LASTING = {"mqtt": "QoS 1", "amqp": "persistent messages", "jms": "persistent messages", "nats": "acknowledgements"}
-_WRITABLE = ProvedStatement("required store stays writable", "required stores stay writable")
-_FORBIDDEN = ProvedStatement("forbidden route carries no message", "forbidden routes carry no message")
+_LASTING = {
+    "mqtt": "durable-sessions",
+    "amqp": "persistent-messages",
+    "jms": "persistent-messages",
+    "nats": "publisher-acknowledgements",
+}
+_WRITABLE = ProvedStatement(
+    "required topic, queue or stream stays writable", "required topics, queues or streams stay writable"
+)
+_FORBIDDEN = ProvedStatement(
+    "forbidden route carries no message", "forbidden routes carry no message", is_in_entries=True
+)
 
 
 def forbidden_claims(topology: Topology) -> dict[ProvedStatement, int]:
@@ -40,25 +48,27 @@ def survival_claims(
 ) -> dict[ProvedStatement, int]:
     """Count the routes and stores that survive."""
     claims = {_durable(topology, has_restarts=has_restarts): durable_routes} if durable_routes else {}
-    return claims | ({_WRITABLE: writable_stores} if writable_stores else {})
+    if writable_stores:
+        # Only a declared cluster tells which entry needs each store.
+        is_in_entries = all(cluster.is_designed for cluster in topology.clusters) and not topology.subscriptions
+        claims[_WRITABLE._replace(is_in_entries=is_in_entries)] = writable_stores
+    return claims
 
 
 def _durable(topology: Topology, *, has_restarts: bool) -> ProvedStatement:
     """Describe what the durable routes survive, with the conditions of the products that they use."""
-    means = sorted({_LASTING[protocol] for protocol in _unknown_publishers(topology) if protocol in _LASTING})
-    conditions = [f"publishers use {joined(means, 'or')}"] if means else []
-    if means == [_LASTING["amqp"]]:
-        # Queues and clients have an assumption in these words, so the short verdict states it once.
-        conditions = ["messages are persistent"]
+    conditions = sorted({_LASTING[protocol] for protocol in _unknown_publishers(topology) if protocol in _LASTING})
     if has_restarts:
         event = "the restart of any one broker"
         event += ", also during the outage of a link" if topology.links else ""
     else:
         event = "the outage of any one link"
         if not topology.may_lose_brokers:  # Otherwise the scope and the limits say what may fail.
-            conditions.append("brokers stay up")
-    conditions.append("records are kept" if topology.syntax == "kafka" else "queues have room")
-    return ProvedStatement(f"durable route survives {event}", f"durable routes survive {event}", tuple(conditions))
+            conditions.append("brokers-stay-up")
+    conditions.append("records-kept" if topology.syntax == "kafka" else "queues-have-room")
+    return ProvedStatement(
+        f"durable route survives {event}", f"durable routes survive {event}", tuple(conditions), is_in_entries=True
+    )
 
 
 def _unknown_publishers(topology: Topology) -> set[str]:

@@ -27,7 +27,11 @@ def declared_limits(
         yield from _limits_of_specifications(topology)
     if Property.FAULT_TOLERANCE in checked and _has_subscriptions_beside_stores(topology):
         yield Limit("stores-of-subscriptions")
-    if has_writable_stores or any(cluster.is_designed for cluster in topology.clusters):
+    may_lose_server = Property.FAULT_TOLERANCE in checked and topology.may_lose_brokers
+    has_smaller_cluster = may_lose_server and any(len(cluster.members) > 1 for cluster in topology.clusters)
+    if has_smaller_cluster:
+        yield Limit("load-after-failure")
+    if has_writable_stores or has_smaller_cluster or any(cluster.is_designed for cluster in topology.clusters):
         yield Limit("network-partitions")
     if has_restarts and topology.may_lose_brokers:
         yield Limit("restarts-in-failures")
@@ -36,6 +40,9 @@ def declared_limits(
 
 
 def _limits_of_specifications(topology: Topology) -> Iterator[Limit]:
+    tolerate = topology.tolerate
+    if tolerate is not None and (tolerate.brokers or tolerate.groups or (tolerate.links and tolerate.unprotected)):
+        yield Limit("specification-goals")
     if topology.has_choices:
         yield Limit("picks-in-specifications")
     if any(link.deduplicated for link in topology.links):

@@ -70,6 +70,12 @@ def topic_label(written: Place, name: str) -> str:
     return str(written.path[-1]) if written.section == "topics" else name
 
 
+def written_items(loaded: LoadedTopology, written: Place) -> list[str]:
+    """Return the text of each item of a written list, or of a single value. A missing key has none."""
+    node = loaded.documents[written.document][1].find(written.path)
+    return [*filter(None, map(_text, node.items if isinstance(node, SequenceNode) else [node]))]
+
+
 def _grouped(loaded: LoadedTopology, named_places: Iterable[tuple[Place, str]]) -> list[WrittenEntry]:
     entries: dict[Place, WrittenEntry] = {}
     for index, (place, name) in enumerate(named_places):

@@ -40,6 +40,7 @@ def add_worst_cases(
     ]
     is_whole = picture.tolerated == "all" and traced == tolerated
     refuting = _refuting_failures(findings, report)
+    exempt = {route.topic for route in report.verdict.exemptions if route.colour is None}
     for number, requirement in enumerate(picture.requirements):
         topic, settled = requirement.record.topic, requirement
         if topic in unsettled:
@@ -49,7 +50,10 @@ def add_worst_cases(
             # A forbidden route must stay closed in every failure.
             bound = [state for state in traced if topic not in picture.states[state].unbound or _fails(settled, state)]
             worst = _worst_traced(picture, settled, bound)
-            settled = settled._replace(worst=_with_verdict(settled, worst, refuting.get(topic), is_whole=is_whole))
+            worst = _with_verdict(settled, worst, refuting.get(topic), is_whole=is_whole)
+            summaries = (settled.others.get(state, settled.usual) for state in bound)
+            is_exempt = topic in exempt or any(summary.has_exemptions for summary in summaries)
+            settled = settled._replace(worst=worst._replace(has_exemptions=is_exempt))
         picture.requirements[number] = settled
 
 
@@ -105,7 +109,7 @@ def _worst_traced(picture: Picture, requirement: DrawnRequirement, states: Seque
     summaries = {state: requirement.others.get(state, requirement.usual) for state in states}
 
     def badness(state: int) -> tuple[int, float, bool]:
-        result, _, example, lengths = summaries[state]
+        result, _, example, lengths, _ = summaries[state]
         is_changed = example >= 0 and state in picture.route(example).others
         return _SEVERITIES[result], max((length.load for length in lengths), default=0), is_changed
 

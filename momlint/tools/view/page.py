@@ -21,8 +21,9 @@ from momlint.findings.masking.understood import excerpt_lines
 from momlint.findings.masking.unread import texts_of
 from momlint.model.facts.forwarding import LINK_KINDS
 from momlint.report.causes import by_cause, summary_by_cause
+from momlint.report.deployments import DEPLOYMENTS_SHOWN
 from momlint.report.requirements import worst_first
-from momlint.report.wording import verdict_lines
+from momlint.report.wording import shown_verdict
 from momlint.tools.view.damage import described, harms_of
 from momlint.tools.view.finding_cases import RISK, FindingCase, case_of
 from momlint.tools.view.grouping import common_text
@@ -127,7 +128,7 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
         "version": __version__,
         "riskMeaning": RISK,
         "summary": {key: getattr(summary, key) for key in ("errors", "warnings", "notes", "undecided")},
-        "verdict": verdict_lines(gathered.report),
+        "verdict": shown_verdict(gathered.report)._asdict(),
         "deployments": _deployments(gathered.report),
         "status": gathered.report.verdict.status.value,
         "hasEnvironments": all(unit is not None and unit.deployment is not None for unit in units),
@@ -141,11 +142,11 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
 
 
 def _deployments(report: Report) -> list[tuple[str, str]]:
-    """Return the name and result of each deployment that has a line in the verdict."""
+    """Return the result and the name of each deployment, if the verdict has no line for some of them."""
     deployments = report.verdict.deployments
-    if len(deployments) < 2:
+    if len(deployments) <= DEPLOYMENTS_SHOWN:
         return []
-    return [(printable(mask(entry.name)), printable(mask(entry.result))) for entry in deployments]
+    return [(printable(mask(entry.result)), printable(mask(entry.name))) for entry in deployments]
 
 
 def _requirements(gathered: PageContent) -> list[dict[str, Any]]:

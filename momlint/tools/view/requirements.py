@@ -206,7 +206,7 @@ def _summary(counts: Counter[Status], example: int) -> RequirementSummary:
         result = "open"
     elif {*counts} == {"exempt"}:
         result = "exempt"
-    return RequirementSummary(result, f"{_words(counts)}.", example)
+    return RequirementSummary(result, f"{_words(counts)}.", example, has_exemptions=counts["exempt"] > 0)
 
 
 def _words(counts: Counter[Status]) -> str:

@@ -27,6 +27,8 @@ class WorstCase(NamedTuple):
     way: int | None = None
     links: tuple[int, ...] = ()
     brokers: tuple[int, ...] = ()
+    #: Whether a tolerated failure exempts one of its routes. `result` is that of the other routes and failures.
+    has_exemptions: bool = False
 
 
 class TopicRole(NamedTuple):
@@ -55,6 +57,8 @@ class RequirementSummary(NamedTuple):
     says: str
     example: int = -1
     lengths: tuple[Length, ...] = ()
+    #: Whether a route is exempt. `result` is that of the other routes, if there are any.
+    has_exemptions: bool = False
 
 
 class DrawnRequirement(NamedTuple):

@@ -135,7 +135,7 @@ def test_a_finding_names_both_topics():
 
 def test_a_deduplicated_link_is_an_assumption():
     links = [link[:-1] + ", deduplicated: true}" for link in TWO_PATHS]
-    assert "the receivers of `deduplicated` links" in verdict(checked(topology(links, STRICT)))
+    assert "The receiver of each `deduplicated` link" in verdict(checked(topology(links, STRICT)))
 
 
 @pytest.mark.parametrize(

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 import momlint
-from momlint.report.closing import proof_lines
 from momlint.report.json import verdict_object
+from momlint.report.wording import verdict_lines
 from tests.support.reductions import forced_reductions
 
 STANDBY = """\
@@ -118,8 +118,8 @@ def test_every_output_has_the_limits_of_all_files_once(run, tmp_path, monkeypatc
         Path(name).write_text(text, encoding="utf-8")
     for options in ([], ["--verbose"], ["--format", "markdown"], ["--jobs", "2"]):
         output = run("check", *files, *options).out
-        assert output.count("Not covered:") == output.count("messages sent before") == 1
-        assert "the routes that another entry" in " ".join(output.split())
+        assert output.count("Not covered:") == " ".join(output.split()).count("sent during a failure") == 1
+        assert "routes that another entry" in " ".join(output.split())
     limits = json.loads(run("check", *files, "--format", "json").out)["verdict"]["limits"]
     subjects = {limit["name"]: limit["subjects"] for limit in limits}
     assert subjects["never-yields"] == ["recipes/#"]
@@ -127,13 +127,13 @@ def test_every_output_has_the_limits_of_all_files_once(run, tmp_path, monkeypatc
     sarif = json.loads(run("check", *files, "--format", "sarif").out)
     assert sarif["runs"][0]["properties"]["verdict"]["limits"] == limits
     run("view", "a.yaml", "--output", "page.html")
-    assert "Not covered: messages sent" in Path("page.html").read_text(encoding="utf-8")
+    assert "may be lost if they are sent during a failure" in Path("page.html").read_text(encoding="utf-8")
 
 
 @pytest.mark.slow
 def test_the_short_verdict_says_what_z3_did(monkeypatch):
     def verdict():
-        return " ".join(proof_lines(momlint.check_text(FAILOVER), 0, verbose=False))
+        return " ".join(verdict_lines(momlint.check_text(FAILOVER), verbose=False))
 
     assert "z3 confirmed the result." in verdict()
     with monkeypatch.context() as patch:

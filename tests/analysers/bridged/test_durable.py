@@ -66,7 +66,7 @@ def test_the_verdict_follows_the_link(
     main(["check", str(tmp_path / "topology.yaml")])
     text = verdict_in(capsys.readouterr().out)
     assert text.startswith(verdict)
-    assert ("publishers use QoS 1" in text) == bool(durable)
+    assert ("Publishers   `qos=1` or more" in text) == bool(durable)
 
 
 def test_an_ignored_doubt_is_no_proof() -> None:

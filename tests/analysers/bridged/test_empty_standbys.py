@@ -68,7 +68,7 @@ def test_a_standby_with_a_copy_is_proved(product, links, entry):
     assert codes(report) == []
     assert verdict(report).startswith("Proved")
     assert "lost-broker" in limits(report)
-    assert "brokers stay up" not in verdict(report)
+    assert "The brokers keep running" not in verdict(report)
 
 
 @pytest.mark.parametrize(

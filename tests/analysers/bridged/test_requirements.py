@@ -199,7 +199,7 @@ def test_an_external_broker_can_publish(topic, expected):
         f'topics: {{"{topic}": {{publishers: [cloud], subscribers: [edge]}}}}\n'
     )
     assert [finding.code for finding in report.findings] == expected
-    assert verdict(report).startswith("Failed" if expected else "Proved: 1 required route delivers")
+    assert verdict(report).startswith("Failed" if expected else "Proved: 1 topic is delivered")
 
 
 @pytest.mark.parametrize(("key", "start"), [("a#", "Failed: 1 input error"), ("a/*", "Incomplete")])

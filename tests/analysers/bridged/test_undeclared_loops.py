@@ -61,26 +61,27 @@ def test_a_loop_that_a_declared_message_enters_is_one_error(name):
 @pytest.mark.parametrize("guard", ["deduplicated: true", "max_hops: 2"])
 def test_a_cycle_that_ends_leaves_the_proof(output, guard):
     text = output(RING + f"  - {{from: west, to: north, {guard}}}\n")
-    assert "Also proved: no message loops, and no duplicates of the declared topics." in text
+    assert "reaches `cloud` by one path" in text
+    assert "\n  No message loops. " in text
 
 
 def test_a_suppression_accepts_the_loop_as_an_assumption(output):
     assert "Not proved: 1 loop of undeclared topics." in output(CLOSED)
     text = output(CLOSED.rstrip() + "  # momlint: ignore[MOM801] the ring has no clients\n")
     assert "\nProved: " in text
-    assert "no client publishes into the loops that you have accepted" in text
+    assert "No client publishes a topic that enters a loop whose finding you have suppressed" in text
 
 
 def test_publications_are_complete_and_narrow_the_claim(output):
     text = output(CLOSED + "publications: [{at: hq, filter: status}]\n")
-    assert "Also proved: no loops and no duplicates among the declared publications." in text
+    assert "\n  No declared publication loops. " in text
 
 
 def test_a_search_that_exceeds_its_limit_narrows_the_claim(output, monkeypatch):
     monkeypatch.setattr("momlint.analysers.bridged.checks.undeclared_loops.limited", lambda *_: None)
     text = output(CLOSED)
-    assert "Also proved: no loops and no duplicates among the declared publications." in text
-    assert "Not covered: loops of undeclared topics" in text
+    assert "\n  No declared publication loops. " in text
+    assert "Not covered:\n  Topics that the file does not declare may loop." in text
 
 
 def test_the_solver_notices_a_cycle_that_the_screening_drops(monkeypatch):

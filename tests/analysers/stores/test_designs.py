@@ -112,7 +112,11 @@ def test_the_clients_in_a_lost_zone_need_a_target(
     assert outcome(zoned(product, f"{ZONE}, {keys}", spare_zone)) == expected
 
 
-GATEWAYS = {"product": "nats", "links": '{between: ["*", "*"], kind: gateway}', "failures": FAILOVER}
+GATEWAYS = {
+    "product": "nats",
+    "links": '{between: ["*", "*"], kind: gateway}',
+    "failures": "tolerate: {sites: 1}, unprotected: [main]",
+}
 #: A faulty design, the start of its help, and the design that follows that help.
 ADVICE = {
     "racks": (
@@ -191,17 +195,17 @@ def test_a_finding_names_the_zone_and_the_copies() -> None:
 def test_a_hub_without_a_zone_is_named_and_noted(product: str | None, keys: str) -> None:
     brokers = "src:", "hub:", "dst:", "idle: {zone: a}"
     report = check(design(*brokers, product=product, links='[hub, "*"]', ends="src dst", keys=keys))
-    assert "`dst`, `hub` and `src` have no `zone`" in verdict_text(report)
+    assert "without a `zone` stays up when a zone is lost: `dst`, `hub` and `src`." in verdict_text(report)
     assert [finding.span.start.line for finding in report.findings if "no `zone`" in finding.label] == [4]
 
 
 def test_the_verdict_names_the_changed_defaults_and_the_small_clusters() -> None:
     report = check(design(cluster("main", "abcd"), cluster("lake"), **TO_LAKE, keys="replicas: 4"))
     text = verdict_text(report)
-    assert "at `main`, `offsets.topic.replication.factor=4`" in text
-    assert "at `lake`, MirrorMaker's `replication.factor=3`" in text
-    assert "lowers `replicas`: `lake` to 3" in text
-    assert "MirrorMaker's workers survive" in text
+    assert "offsets.topic.replication.factor" not in text  # Its default, 3, survives the loss of a zone.
+    assert "MirrorMaker  `replication.factor=3` for `main->lake`" in text
+    assert "you lower the number of replicas: `lake` to 3" in text
+    assert "MirrorMaker has workers in several places" in text
     assert "network-partitions" in {limit.name for limit in report.verdict.limits}
 
 

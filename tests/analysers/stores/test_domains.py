@@ -113,7 +113,7 @@ def test_the_platform_survives_a_zone_and_drains():
     platform()
     report = check()
     assert not faults(report)
-    assert "Scope: normal operation, the loss of any zone and node drains." in verdict(report)
+    assert "in normal operation, and if any one zone is lost, or if any one machine is drained.\n" in verdict(report)
     assert {"balanced-spread", "ready-members"} <= dict(report.verdict.assumptions).keys()
 
 
@@ -176,17 +176,17 @@ def test_fix_adds_no_hard_rule():
         (spread(OWN), "zones: 1", "", "incomplete", "number of zones"),
         (spread(OWN), "zones: 1", "zones: 2", "failed", "more zones"),
         (spread(OWN), "zones: 2", "zones: 3", "failed", "more members"),
-        (spread(OWN), "machines: 1", "zones: 3", "proved", "no scale-down"),
+        (spread(OWN), "machines: 1", "zones: 3", "proved", "still spread evenly"),
         (spread(OWN, maxSkew=2), "zones: 1", "", "failed", "maxSkew: 1"),
-        (spread(OWN, HOST), "machines: 1", "", "proved", "a machine for each member"),
+        (spread(OWN, HOST), "machines: 1", "", "proved", "at least as many machines"),
         (spread(OWN, HOST), "machines: 1", "machines: 2", "failed", "more machines"),
         (apart(term(OWN, ZONE)), "zones: 1", "zones: 2", "incomplete", "need 3 zones"),
         (apart(term(OWN)), "zones: 1", "zones: 3", "failed", "may share a zone"),
-        (apart(term(OWN)), "drains: 1", "", "proved", "stop hook"),
+        (apart(term(OWN)), "drains: 1", "", "proved", "`preStop` hook"),
         (apart(term(OWN, "example.com/rack")), "zones: 1", "", "incomplete", "example.com/rack"),
         ({"nodeSelector": {ZONE: "a"}} | spread(OWN), "zones: 1", "zones: 3", "failed", "no working member"),
         (TOGETHER | spread(OWN), "zones: 1", "zones: 3", "incomplete", "remove the `podAffinity`"),
-        (None, "brokers: 1", "", "proved", "may share a machine"),
+        (None, "brokers: 1", "", "proved", "run on the same machine"),
         (None, "nodes: 1", "", "failed", "`machines`?"),
         (None, "hosts: 1", "zones: 3", "failed", "`machines`?"),
         (None, "brokers: 1", "zones: 3", "failed", "`domains` has no effect"),

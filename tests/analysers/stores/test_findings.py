@@ -49,7 +49,9 @@ def test_a_proof_counts_the_stores_and_states_what_their_cluster_assumes() -> No
     own = cluster("a", 3, store("q", 3), store("unused", 1), own_stores=(store("meta", 3),), assumes=("acks-all",))
     drafts, outcome = alone(own).check()
     assert not drafts
-    assert {claim.many: count for claim, count in outcome.proof.claims.items()} == {"required stores stay writable": 2}
+    assert {claim.many: count for claim, count in outcome.proof.claims.items()} == {
+        "required topics, queues or streams stay writable": 2
+    }
     assert [*outcome.proof.assumed] == ["acks-all"]
 
 

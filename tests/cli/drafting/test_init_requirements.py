@@ -12,6 +12,7 @@ from tests.support.commands import Run
 from tests.support.paths import CHECKOUT
 from tests.support.renderers import require_renderers
 from tests.support.repositories import check, codes, mosquitto, verdict, write
+from tests.support.verdicts import proved_routes
 
 EXAMPLES = CHECKOUT / "examples"
 #: The examples that have only topology files, and so no broker files to draft from.
@@ -102,7 +103,7 @@ def test_a_topology_file_gets_a_section_to_add(run: Run) -> None:
     text = "momlint: 1\nbrokers: {a: , b: }\nlinks: [{from: a, to: b}]\nrouting: {protocol: relay}\n"
     write({"topology.yaml": text})
     write({"topology.yaml": text + run("init", "--requirements", "topology.yaml").out})
-    assert verdict(check()).startswith("Proved: 1 required route delivers")
+    assert proved_routes(verdict(check())) == 1
 
 
 def test_brokers_without_flows_are_a_usage_error(run: Run) -> None:

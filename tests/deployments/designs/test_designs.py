@@ -34,7 +34,7 @@ def messages(report):
     return [finding.message for finding in report.findings]
 
 
-def assert_proved(report, clause="the deployment matches its design"):
+def assert_proved(report, clause="The deployment matches its design"):
     assert messages(report) == []
     assert report.verdict.status == "proved"
     assert clause in verdict(report)
@@ -89,7 +89,7 @@ def test_the_verdict_names_assumed_and_external_links(key):
     topology = design("assumed: true", "{a: , b: , c: , x: {external: true}}") + link("x", "c")
     topology = topology.replace("design: true\n", key) + link("a", "c", topic="u")
     report = checked(topology, CHAIN | {"a.conf": mosquitto("c:1883", topic="u out")})
-    assert_proved(report, "the link from `a` to `b` and the link from `x` to `c` work as written")
+    assert_proved(report, "work as written: the link from `a` to `b` and the link from `x` to `c`.")
 
 
 def test_hosts_match_a_broker_with_another_name():
@@ -184,7 +184,7 @@ def test_an_assumed_setting_is_named():
     topology = (
         f"{HEAD}brokers: {{b: {{transit: false, assumed: true}}}}\ntopics: {{t: {{publishers: [a], never: [c]}}}}"
     )
-    assert_proved(checked(topology), "the broker `b` works as written")
+    assert_proved(checked(topology), "work as written: the broker `b`.")
 
 
 CLUSTER = "cluster {name: hub, port: 6222, routes: [nats://n1:6222, nats://n2:6222]}\nleafnodes {port: 7422}\n"

@@ -139,7 +139,7 @@ def test_an_idle_flow_without_topics_has_no_unused_filter():
 def test_a_link_without_kind_may_join_a_cluster():
     report = checked(nats(ROUTE % "a, b", "[c, b]"))
     assert report.verdict.status == "proved"
-    assert "a cluster is the hub" in " ".join(verdict(report).split())
+    assert "the server is the leaf node" in " ".join(verdict(report).split())
 
 
 @pytest.mark.parametrize(("returns", "status"), [("", "failed"), (", returns: true", "proved")])

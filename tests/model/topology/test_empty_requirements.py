@@ -9,6 +9,7 @@ import pytest
 import momlint
 from tests.support.budget import seeds
 from tests.support.repositories import verdict
+from tests.support.verdicts import proved_routes
 
 MESH = "momlint: 1\nbrokers: {a: {site: x}, b: , c: {site: x}, d: }\n"
 STARTS = {
@@ -113,5 +114,5 @@ topics:
   "m/+/fx": {subscribers: [c, d]}
   m/us/fx: {publishers: [c]}
 """
-    assert outcome(MESH + text)[1].startswith("Proved: 3 required routes")
+    assert proved_routes(outcome(MESH + text)[1]) == 3
     assert outcome(MESH + text.replace("m/eu/fx", "m/eu/bonds"))[1].startswith("Failed")

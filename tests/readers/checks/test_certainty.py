@@ -83,7 +83,7 @@ def test_files_that_only_share_a_folder_may_never_run_together(start, severity):
 
 def test_a_proof_names_a_guessed_pairing():
     write({"bus.yaml": compose(bus=kafka()), "app.yaml": compose(orders=client())})
-    assert "Assumed: Compose files in one folder run together." in verdict(check())
+    assert "Assumed:\n  Compose files in one folder run together." in verdict(check())
 
 
 @pytest.mark.parametrize(("environment", "expected"), [("production", []), ("development", ["MOM808 warning"])])

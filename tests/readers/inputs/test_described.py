@@ -14,7 +14,7 @@ from tests.readers.inputs.packagings.common import random_network
 from tests.support.budget import seeds
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, codes, inspect, mosquitto, run, verdict, write
-from tests.support.verdicts import verdict_in
+from tests.support.verdicts import items_under, proved_routes, verdict_in
 
 pytestmark = pytest.mark.usefixtures("repository")
 
@@ -54,7 +54,8 @@ def test_the_deployment_is_reported_once(path):
     write({**PAIR, "topology.yaml": HEADER + REQUIRED})
     report = check(path)
     assert (report.summary.deployments, report.summary.brokers, report.summary.files) == (1, 2, 3)
-    assert verdict(report).startswith("Proved: 1 required route delivers.\n  Scope: normal operation.\n")
+    assert verdict(report).startswith("Proved: 1 topic is delivered in normal operation.\n")
+    assert proved_routes(verdict(report)) == 1
     assert len(inspect(path)) == 1
 
 
@@ -65,9 +66,9 @@ def test_the_text_of_a_file_is_checked_against_the_deployment_beside_it():
 
 @pytest.mark.slow
 def test_the_example_is_proved():
-    assert verdict(check(EXAMPLES / "requirements")).startswith(
-        "Proved: 6 required routes deliver.\n  Scope: normal operation and 2 failure scenarios"
-    )
+    text = verdict(check(EXAMPLES / "requirements"))
+    assert text.startswith("Proved: ")
+    assert "6 required routes deliver, in 2 failure scenarios too." in text
 
 
 @pytest.mark.parametrize(
@@ -182,7 +183,7 @@ def test_routers_take_topics_and_failures():
     for file in (EXAMPLES / "qpid").glob("*.conf"):
         shutil.copy(file, ".")
     write({"topology.yaml": HEADER + "topics: {a: {publishers: [shop], subscribers: [west]}}\n"})
-    assert "1 publisher-to-subscriber route (1 topic) delivers" in verdict(check())
+    assert proved_routes(verdict(check())) == 1
     write({"topology.yaml": HEADER + "failures: {tolerate: {links: 1}}\n"})
     assert [code for code, _ in errors(check())] == ["MOM502"]
 
@@ -289,7 +290,9 @@ def test_the_verdict_says_which_routes_it_does_not_cover():
     required = REQUIRED.replace("[edge]", '["edge*"]')
     write({"edge2.conf": mosquitto("hub:1883")})
     write({"topology.yaml": HEADER + required + "failures: {colours: {normal: [], cut: [edge.c0]}}\n"})
-    assert "and 1 failure scenario (`cut`). 1 route is exempt in scenario `cut`." in verdict(check(ignore=["MOM506"]))
+    text = verdict(check(ignore=["MOM506"]))
+    assert text.startswith("Proved: 1 topic is delivered in normal operation, and in the scenario `cut`.\n")
+    assert items_under("Exempt", text) == ["In scenario `cut`: `t/#` from `edge` to `hub`, because no path is left."]
 
 
 def artemis(name, upstream=None, pulled=(), divert=None):

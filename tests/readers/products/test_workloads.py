@@ -97,7 +97,7 @@ def test_the_setting_says_what_a_private_image_is(packaging):
     write({"stack.yaml": packaging(**services), "momlint.toml": settings})
     assert named("broker") == ["bus"]
     assert verdict(check()).startswith("Proved: 1 service reaches")
-    assert "private images are what `images` says" in verdict(check())
+    assert "Each private image holds the product that `images` names" in verdict(check())
 
 
 @pytest.mark.parametrize("image", ["acme/hardened-nats:3", "${REGISTRY}/acme/acme-activemq:5", "acme/rabbitmq-fips"])

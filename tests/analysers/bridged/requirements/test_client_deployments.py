@@ -13,6 +13,7 @@ from momlint.findings.verdict import State, Status
 from momlint.lint.certificate_files import bridged
 from tests.support.paths import CHECKOUT
 from tests.support.repositories import check, run, verdict, write
+from tests.support.verdicts import proved_routes
 
 EXAMPLE = CHECKOUT / "examples" / "services"
 
@@ -246,7 +247,7 @@ QUEUED = '"orders.%s.#": {publishers: [{client: shop}], subscribers: [{client: b
 def test_a_rabbitmq_subscriber_reads_the_queue_that_it_names() -> None:
     write_rabbitmq()
     require(QUEUED % "new")
-    assert verdict(check()).startswith("Proved: 1 required route delivers")
+    assert proved_routes(verdict(check())) == 1
     require(QUEUED % "old")
     assert "the queue `billing` at `mq` does not get" in errors()[0][2]
     write_rabbitmq(read="^bills$")
@@ -310,7 +311,7 @@ def test_the_key_broker_selects_one_of_two_families() -> None:
         "orders.test: {publishers: [{client: shop, broker: bus}], never: [{client: books}]}",
         "orders/test: {publishers: [hub], subscribers: [{client: books}]}",
     )
-    assert verdict(check()).startswith("Proved: 2 required routes deliver")
+    assert proved_routes(verdict(check())) == 2
 
 
 @pytest.mark.slow

@@ -26,7 +26,7 @@ from momlint.source.readers import read_any
 from tests.analysers.bridged.requirements import client_oracle
 from tests.analysers.bridged.requirements.client_hops import RUN, hop, line
 from tests.support.budget import seeds
-from tests.support.verdicts import verdict_text
+from tests.support.verdicts import items_under, verdict_text
 
 LINE = """\
 momlint: 1
@@ -153,10 +153,10 @@ def test_a_missing_link_names_the_clients(check: Check) -> None:
 def test_the_verdict_names_each_assumption(check: Check) -> None:
     report = check(ROUTE, hop("pump", "edge", conditions=(), writable=None), hop("board", "hub", protocol="kafka"))
     assert report.verdict.status is Status.PROVED
-    assert "Assumed: the service `pump` connects, logs in, has permission and writes the required" in verdict_text(
-        report
-    )
-    assert "Assumed: the service `board` needs no group that it may not join and reads the" in verdict_text(report)
+    pump, board = items_under("Assumed", verdict_text(report))
+    assert pump.startswith("The service `pump` can connect, can log in, has permission for its topics and queues and")
+    assert pump.endswith(" writes the required topics.")
+    assert board == "The service `board` may join its consumer group and reads the required topics."
     assert "from <code>pump</code> to <code>board</code>" in markdown.render(report)
     verdict = json.loads(json_report.render(report))["verdict"]
     assert {"condition": "client-group", "links": 0} in verdict["assumptions"]

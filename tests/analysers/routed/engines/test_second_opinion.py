@@ -12,7 +12,7 @@ from momlint.analysers.routed.overlay import build, latency
 from momlint.analysers.routed.recovery import implied
 from momlint.analysers.routed.smt import engine, witnessed
 from momlint.model.topology.takeover import FailoverTargets
-from momlint.report.claims import proved
+from momlint.report.wording import verdict_lines
 
 SQUARE = """\
 momlint: 1
@@ -59,7 +59,7 @@ PLACED = latency.placed
 
 def confirmation(report):
     """Return the lines of the full verdict."""
-    return "\n".join(proved(report)[1])
+    return "\n".join(verdict_lines(report))
 
 
 def at_last_target(overlay, colour, broker, takeover, role):

@@ -161,8 +161,8 @@ RECOVERY = """
 def test_summary_states_the_assumed_after_failure_mode(text: str, assumed: str | None) -> None:
     options = Options(engine="graph")
     report = merge([lint_bytes((TRIANGLE + A_TO_B + text).encode(), "estate.yaml", options)], options)
-    said = re.findall(r"Assumed: brokers (reroute|keep) ", verdict_text(report))
-    assert said == ([] if assumed is None else [assumed.replace("heal", "reroute")])
+    said = re.findall(r"\n  Brokers (compute new|keep) ", verdict_text(report))
+    assert said == ([] if assumed is None else [assumed.replace("heal", "compute new")])
 
 
 def test_route_through_a_non_transit_broker_is_reported() -> None:

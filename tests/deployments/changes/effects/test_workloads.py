@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from momlint.report.closing import proof_lines
+from momlint.report.wording import verdict_lines
 from tests.deployments.changes.effects.histories import check_change, effects_in, files_in
 from tests.deployments.changes.effects.revisions import COMPOSE, importing, queue_entry, resource
 
@@ -77,7 +77,7 @@ def test_the_verdict_counts_the_edits():
     assert [(found.code, found.file, found.span.start.line) for found in report.findings] == [
         ("MOM848", "rabbitmq.conf", 3)
     ]
-    assert "  The effect of 1 edit on running brokers and stores is unknown." in proof_lines(report, 0)
+    assert "  The effect of 1 edit on running brokers and stores is unknown." in verdict_lines(report)
 
 
 def claim(name="store", size="8Gi", **spec):

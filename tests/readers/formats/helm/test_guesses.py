@@ -56,7 +56,7 @@ def test_a_command_states_the_facts_of_the_cluster():
 def test_a_proof_names_its_values_and_its_guesses():
     report = checked(chart(address=f"nats://{NAMED}:4222", broker=NAMED))
     assert "Helm values: post/values.yaml." in verdict(report)
-    assert "the release is called `post`" in verdict(report)
+    assert "The release is called `post`" in verdict(report)
     assert "release-name" in dict(report.verdict.assumptions)
     assert "release-name" not in dict(checked({"up.sh": "helm install a ./post\n"}).verdict.assumptions)
 

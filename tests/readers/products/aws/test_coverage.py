@@ -9,7 +9,7 @@ from tests.support.repositories import check, codes, inspect, mosquitto, run, ve
 
 pytestmark = pytest.mark.usefixtures("repository")
 SOUND = TOPIC + queue("shipping", "shipping")
-ASSUMED = "Assumed: function code"
+ASSUMED = "Assumed:\n  Function code"
 FOREIGN = '"arn:aws:sqs:eu-west-1:444455556666:partner"'
 LAMBDA = "terraform-aws-modules/lambda/aws"
 TARGET = (

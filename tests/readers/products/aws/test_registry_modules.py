@@ -49,7 +49,7 @@ def test_the_queue_module(inputs, expected):
 def test_a_modules_queue_has_its_released_name_and_a_policy_beside_it():
     queue = published("inbox", "sqs", name='"inbox"')
     assert results(ORDERS, queue, TO_MODULE, grant("module.inbox.queue_url")) == ["admitted"]
-    assert "Assumed: the modules of terraform-aws-modules" in run("check", ".", "--verbose")[1]
+    assert "\n  The modules of terraform-aws-modules" in run("check", ".", "--verbose")[1]
     assert run("why", ".", "--from", "topic/orders", "--to", "queue/module.inbox.queue_arn")[0] == 0
 
 

@@ -381,7 +381,7 @@ def test_a_wildcard_assumes_that_no_topic_names_the_target(key: str, status: str
     write({"mm2.properties": clusters("us", "eu") + flow("us", "eu"), "topology.yaml": topology}, tmp_path)
     report = check(str(tmp_path))
     assert (report.verdict.status, ("topic-names", 1) in report.verdict.assumptions) == (status, True)
-    assert ("Assumed: no topic is named after a cluster" in verdict_text(report)) == (status == "proved")
+    assert ("No topic's name has the alias of a cluster" in verdict_text(report)) == (status == "proved")
 
 
 def test_the_identity_policy_needs_two_aliases() -> None:

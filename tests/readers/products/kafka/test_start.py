@@ -244,9 +244,9 @@ def test_an_advertised_port_must_lead_somewhere_even_without_a_client():
 def test_a_route_inside_a_broker_needs_its_start():
     write({"topology.yaml": "momlint: 1\ndeployment: .\ntopics: {fares: {publishers: [bus], subscribers: [bus]}}\n"})
     compose({"bus": server()})
-    assert "the brokers start" not in verdict(check())
+    assert "The brokers start" not in verdict(check())
     compose({"bus": server({"METRIC_REPORTERS": "com.example.Reporter"}, CONFLUENT)})
-    assert "the brokers start" in verdict(check())
+    assert "The brokers start" in verdict(check())
     compose({"bus": server({"NODE_ID": 2})})
     assert [requirement.state for requirement in check().verdict.requirements] == ["fails"]
 

@@ -7,6 +7,7 @@ import yaml
 
 from tests.readers.products.rabbitmq.objects import COMPLETE, QUEUES, member, operator_objects
 from tests.support.repositories import check, codes, verdict, write
+from tests.support.verdicts import proved_routes
 
 
 @pytest.fixture(autouse=True)
@@ -71,7 +72,7 @@ def test_an_assumed_end_is_named_and_not_proved(bindings, expected):
     report = checked(operator(bindings))
     assert codes(report) == []
     assert verdict(report).startswith(expected)
-    assert "Assumed: applications declare the exchange `media`, which bindings need." in verdict(report)
+    assert "bindings need and the files lack: the exchange `media`." in verdict(report)
     assert [assumption.condition for assumption in report.verdict.assumptions] == ["bound-objects"]
 
 
@@ -88,8 +89,8 @@ def test_a_requirement_names_the_assumed_end():
     write({"topology.yaml": yaml.safe_dump({"momlint": 1, "deployment": ".", "topics": required})})
     write(operator([("media", "thumbnails")]))
     text = verdict(check("topology.yaml"))
-    assert text.startswith("Proved: 1 required route delivers")
-    assert "applications declare the exchange `media`" in text
+    assert proved_routes(text) == 1
+    assert "the files lack: the exchange `media`" in text
 
 
 @pytest.mark.slow
@@ -102,7 +103,7 @@ def test_definitions_report_an_undeclared_end_once():
     listed = {**definitions, "queues": [{"name": queue} for queue in QUEUES]}
     assert codes(checked({"definitions.json": json.dumps(listed)})) == ["MOM808 error"]
     del definitions["bindings"][-1]
-    assert "declare the queue `billing` and the queue `packing`" in verdict(
+    assert "the files lack: the queue `billing` and the queue `packing`" in verdict(
         checked({"definitions.json": json.dumps(definitions)})
     )
 

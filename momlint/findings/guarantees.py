@@ -1,0 +1,118 @@
+"""Defines what a proved topology guarantees for each written entry of ``topics``, and in which failures.
+
+`momlint.analysers.guarantees` makes these records, and `momlint.report.entries` words them. Their sets of brokers are
+phrases already, such as "2,100 brokers (`shop-*`)", so that a record stays small.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+
+class CoveredLoss(NamedTuple):
+    """One case of ``tolerate`` as a clause, such as "any one zone" and "is lost"."""
+
+    subject: str
+    predicate: str = "is lost"
+
+
+class Scope(NamedTuple):
+    """The situations in which messages are delivered. `scenarios` names the declared ones in which something fails."""
+
+    has_normal_operation: bool = True
+    scenarios: tuple[str, ...] = ()
+    losses: tuple[CoveredLoss, ...] = ()
+
+    @property
+    def has_failures(self) -> bool:
+        """Return whether anything fails in it."""
+        return bool(self.scenarios or self.losses)
+
+
+class EntryGuarantee(NamedTuple):
+    """What holds for one written entry, which has the `position` among those of its topology.
+
+    `matches` has the keys of the requirements that it stands for, which are several with ``for_each``. `topics` counts
+    their distinct topics. It is 0 if the entry requires no delivery.
+    """
+
+    key: str
+    position: int
+    matches: tuple[str, ...]
+    topics: int
+    publishers: str
+    subscribers: str
+    #: Whether each match has all its clients at one broker.
+    is_local: bool = False
+    never: str = ""
+    never_others: str = ""
+    arrives_as: str = ""
+    allows_duplicates: bool = False
+    max_latency_ms: float | None = None
+    normal_latency_ms: float | None = None
+    max_hops: int | None = None
+    #: Whether it has a topic, queue or stream in a declared cluster that the covered failures leave writable.
+    stays_writable: bool = False
+    #: Says where the clients of its failed brokers move, such as "its clients fail over from `east` to `west`".
+    failover: str = ""
+    #: Whether a link may filter out some of its messages, so that only the delivery of one is proved.
+    is_filtered: bool = False
+
+
+class LevelGuarantee(NamedTuple):
+    """The entries of one service level. `outlasts` names what their messages survive if they are `durable`."""
+
+    scope: Scope
+    entries: tuple[EntryGuarantee, ...]
+    is_durable: bool = False
+    outlasts: str = ""
+
+
+class UnprotectedEnds(NamedTuple):
+    """The unprotected `brokers`, the keys of the entries that they read and write, and a failure that affects one."""
+
+    brokers: tuple[str, ...]
+    receives: tuple[str, ...] = ()
+    sends: tuple[str, ...] = ()
+    example: str = ""
+
+
+class Guarantees(NamedTuple):
+    """The guarantees of one topology. `scope` applies to its ``subscriptions``, or to all pairs if it has no topics."""
+
+    brokers: tuple[str, ...]
+    scope: Scope
+    #: The file of its first entry.
+    file: str = ""
+    levels: tuple[LevelGuarantee, ...] = ()
+    has_subscriptions: bool = False
+    #: The number of routes of a routed topology without topics.
+    pairs: int = 0
+    #: The syntax of its topics, which decides the product's words.
+    syntax: str = "mqtt"
+    #: How a message avoids duplicates, such as "by one path". It is empty if that was not checked.
+    path: str = ""
+    #: The brokers with exempt routes that a tolerated failure stops, together with all their ``takeover`` targets.
+    stopped_ends: tuple[str, ...] = ()
+    unprotected: UnprotectedEnds | None = None
+    #: The brokers that a covered failure stops while they may hold durable messages.
+    lost_holders: tuple[str, ...] = ()
+    #: The assumed conditions that the topology file settles.
+    settled: tuple[str, ...] = ()
+
+
+class TopologySize(NamedTuple):
+    """Counts what a topology file declares. `product` is its ``routing.product``, or an empty string.
+
+    `brokers` and `arcs` are its share of the `Summary`, in which a cluster is one broker and each direction of a
+    product's connection is a link. `links` counts such a connection once.
+    """
+
+    product: str
+    brokers: int
+    arcs: int
+    links: int
+    clusters: int = 0
+    #: The servers of those clusters.
+    servers: int = 0
+    external: int = 0

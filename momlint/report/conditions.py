@@ -1,0 +1,379 @@
+"""Gives each condition that a proof can assume its one sentence, which says what an operator must check.
+
+To add a condition, name it in `Proof.assumed`, add its row to `CONDITIONS`, and run ``scripts/write_references.py``.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, BASE_RUNS, WRITTEN_ONLY
+
+
+class Wording(NamedTuple):
+    """The `sentence` of a condition, and the `reason` that ``--verbose`` adds.
+
+    A sentence that `lists` subjects ends with them. ``names`` are put in backticks, and ``phrases`` are not.
+    """
+
+    sentence: str
+    reason: str
+    lists: str = ""
+
+
+#: The singular and plural verb phrase for each condition of a link, in the order in which a message needs them.
+LINK_CONDITIONS: Final = {
+    "start": ("can start", "can start"),
+    "connect": ("can connect", "can connect"),
+    "login": ("can log in", "can log in"),
+    "permission": ("may read and write its topics", "may read and write their topics"),
+    "filter": ("has a filter that matches its messages", "have filters that match their messages"),
+    "accept": ("has a target that accepts its messages", "have targets that accept their messages"),
+}
+#: The singular and plural verb phrase for each condition of a client, in the order in which it needs them.
+CLIENT_CONDITIONS: Final = {
+    "client-connect": ("can connect", "can connect"),
+    "client-network": ("has a network path to its broker", "have a network path to their brokers"),
+    "client-port": ("uses a port that accepts it", "use ports that accept them"),
+    "client-tls": ("has the TLS settings that its broker expects", "have the TLS settings that their brokers expect"),
+    "client-sasl": ("uses a SASL security protocol", "use a SASL security protocol"),
+    "client-advertised": ("reaches the advertised addresses", "reach the advertised addresses"),
+    "client-login": ("can log in", "can log in"),
+    "client-permission": ("has permission for its topics and queues", "have permission for their topics and queues"),
+    "client-group": ("may join its consumer group", "may join their consumer groups"),
+    "client-binding": ("binds a queue to the topic", "bind queues to the topic"),
+    "client-writes": ("writes the required topics", "write the required topics"),
+    "client-reads": ("reads the required topics", "read the required topics"),
+    "client-acks": ("waits for all in-sync replicas (`acks=all`)", "wait for all in-sync replicas (`acks=all`)"),
+    "client-persistence": ("sends persistent messages", "send persistent messages"),
+    "client-confirms": ("waits for publisher confirms", "wait for publisher confirms"),
+    "client-acknowledgement": ("acknowledges what it has handled", "acknowledge what they have handled"),
+    "client-qos": ("uses QoS 1 or 2", "use QoS 1 or 2"),
+    "client-session": ("keeps its session when it reconnects", "keep their sessions when they reconnect"),
+    "client-members": (
+        "has learnt the addresses of the other servers before a failure",
+        "have learnt the addresses of the other servers before a failure",
+    ),
+    "client-failover": ("can also use its failover broker", "can also use their failover brokers"),
+}
+#: The conditions for which the list of settings always stands.
+LISTED_AS_SETTINGS: Final = frozenset({"changed-defaults", "topics-as-designed", "queues-as-designed"})
+#: The conditions that need more than their settings. A setting replaces any other in the verdict.
+KEPT_BESIDE_SETTINGS: Final = frozenset({"mirror-workers"})
+
+_OF_ROUTERS: Final = {
+    "after-failure-heal": Wording(
+        "Brokers compute new routes after a failure",
+        "If yours keep their routes, set `failures.after_failure: keep`",
+    ),
+    "after-failure-keep": Wording(
+        "Brokers keep their routes after a failure",
+        "If yours compute new ones, set `failures.after_failure: heal`",
+    ),
+    "best-uplink": Wording(
+        "An edge broker with several uplinks sends each message over the one with the shortest path",
+        "If yours use only one of them, set `routing.uplinks`",
+    ),
+    "computed-routes": Wording(
+        "Brokers send each message along a shortest path",
+        "The file does not name its product in `routing.product`, and has no routing tables",
+    ),
+    "each-address": Wording(
+        "A subscriber with a wildcard attaches to each matching address by name",
+        "The routers take `#` and `*` as plain text",
+    ),
+    "multicast": Wording(
+        "Each address with several subscribers has the distribution `multicast`",
+        "With the default, `balanced`, only one subscriber gets each message",
+    ),
+    "no-peers": Wording(
+        "Every node runs in the mode `router` or `client`",
+        "The default mode is `peer`, and a router does not forward between two peers",
+    ),
+    "missing-latencies": Wording(
+        "Links without `latency_ms` add no delay", "Their real delay counts against the latency limits too"
+    ),
+    "standby-latency": Wording(
+        "A link is as fast at its standby address as at its first one", "The file gives the link only one latency"
+    ),
+}
+_OF_LINKS: Final = {
+    "accepted-loops": Wording(
+        "No client publishes a topic that enters a loop whose finding you have suppressed",
+        "Such a message would circle for ever",
+    ),
+    "accepted-cycles": Wording(
+        "The brokers' loop prevention stops messages on each cycle whose finding you have suppressed",
+        "No filter stops them",
+    ),
+    ACCEPTED_EXEMPTIONS: Wording(
+        "The routes of each suppressed MOM506 need not deliver in its scenario", "The scenario leaves them no path"
+    ),
+    "deduplication": Wording(
+        "The receiver of each `deduplicated` link drops every message that it has already seen",
+        "Otherwise subscribers get a message once for each path",
+    ),
+    "one-copy-per-link": Wording(
+        "Each Mosquitto broker whose link has overlapping filters runs a version before 2.1",
+        "Later ones send a copy for each matching filter (see `version`)",
+    ),
+    "idle-fallbacks": Wording(
+        "No message expires or is rejected while its link works",
+        "It would then take a fallback, such as a dead-letter route",
+    ),
+    "hop-limits": Wording("Each broker enforces the hop limits of its links", "Only those limits end a cycle"),
+    "loop-detection": Wording("Loop detection is on at each broker of a cycle", "Nothing else ends the cycle"),
+    "clusters-are-hubs": Wording(
+        "On each link without `kind` between a server and a cluster, the server is the leaf node",
+        "NATS forwards differently in the two directions of a leaf connection",
+    ),
+    "one-hub": Wording("Each leaf node connects to one hub at a time", "A second hub would add a path"),
+    "leaf-release": Wording(
+        "Each NATS leaf node with denied imports runs 2.15.3 or later", "The proof uses the filters of that release"
+    ),
+    "learnt-addresses": Wording(
+        "Each NATS leaf node has connected before a failure, and can reach every address that its cluster advertises",
+        "It fails over to one of those addresses",
+    ),
+    "links-return": Wording(
+        "A link leaves its standby address once its first address works again",
+        "If yours stay, set `returns: false` on them",
+    ),
+    "links-are-returned": Wording(
+        "After a repair, someone moves each link back to its first address, for example by restarting it",
+        "Its broker leaves it at the standby",
+    ),
+    "external-addresses": Wording(
+        "No external IP address in the files belongs to one of the checked brokers",
+        "If one does, name it under `hosts` in a topology file",
+    ),
+    "topic-names": Wording(
+        "No topic's name has the alias of a cluster that it is mirrored to before a dot, as in `west.orders`",
+        "MirrorMaker takes such a topic for a mirrored one, and skips it",
+    ),
+    "mirror-workers": Wording(
+        "MirrorMaker has workers in several places, so that one still runs after each covered failure",
+        "Nothing is mirrored without a worker",
+    ),
+    WRITTEN_ONLY: Wording(
+        "No configuration confirms these parts of the topology file, so check that they work as written",
+        "momlint has read no file that sets them up",
+        lists="phrases",
+    ),
+}
+_OF_DURABILITY: Final = {
+    "persistent-messages": Wording(
+        "Publishers send persistent messages, and wait for the broker to confirm each",
+        "A broker may drop any other message",
+    ),
+    "durable-sessions": Wording(
+        "The MQTT clients of durable topics use QoS 1 or 2, and their subscribers keep their sessions",
+        "A broker queues nothing with QoS 0, and nothing for a clean session",
+    ),
+    "link-settings": Wording(
+        "Each link has the settings that its keys stand for", "The product's defaults give a link other properties"
+    ),
+    "failover-clients": Wording(
+        "After a failover, consumers start at the earliest record",
+        "They have no offsets at the other cluster, and would skip what it already holds",
+    ),
+    "publisher-acknowledgements": Wording(
+        "Publishers wait for JetStream to acknowledge each message, and send it again otherwise",
+        "A plain publication is lost if no stream takes it",
+    ),
+    "brokers-stay-up": Wording(
+        "The brokers keep running while a link is down", "The file tolerates neither their loss nor their restart"
+    ),
+    "records-kept": Wording(
+        "Each topic's retention is longer than the longest outage",
+        "Kafka deletes old records, even if they are not yet mirrored or read",
+    ),
+    "queues-have-room": Wording(
+        "Each queue has room for all the messages that wait during an outage",
+        "A full queue drops or refuses messages",
+    ),
+    "orderly-restart": Wording(
+        "Each broker that saves its messages only at intervals gets time to shut down",
+        "A crash or a kill loses the messages since the last save",
+    ),
+    "same-client-id": Wording(
+        "A restarted bridge keeps its host name", "Its client id, and so its session, depends on that name"
+    ),
+    "jetstream-source": Wording(
+        "A JetStream source copies the subjects of each `durable` link into a stream at its target",
+        "A gateway or a leaf connection keeps no messages",
+    ),
+    "jetstream-origin": Wording(
+        "Each stream is created in the cluster that the file gives it", "JetStream otherwise chooses the cluster itself"
+    ),
+    "jetstream-clients": Wording(
+        "Clients publish and consume through JetStream", "A plain publication or subscription gets no guarantee"
+    ),
+    "standby-backlog": Wording(
+        "A standby broker accepts the queued messages that a bridge sends to it after a failover",
+        "The bridge sends them only once",
+    ),
+    "standby-subscriptions": Wording(
+        "Each `takeover` target has the queue, stream or session of each durable subscriber before a failure",
+        "Otherwise it keeps nothing for that subscriber",
+    ),
+    "takeover-backlog": Wording(
+        "Subscribers are already subscribed at their `takeover` target when queued messages arrive there",
+        "A broker drops a message that has no subscriber",
+    ),
+}
+_OF_CLUSTERS: Final = {
+    "acks-all": Wording("Kafka producers use `acks=all`", "Otherwise one replica acknowledges a record alone"),
+    "backup-in-sync": Wording(
+        "Each replicating backup has caught up with its primary before a failure", "It does not take over before that"
+    ),
+    "backup-vote": Wording(
+        "A majority of the other primaries is up when a backup takes over", "The backup needs their votes"
+    ),
+    "copies-caught-up": Wording(
+        "The other replicas have caught up before a server restarts without its data",
+        "They then hold the only copy of its messages",
+    ),
+    "copies-in-sync": Wording(
+        "Every replica of a durable topic is in sync when a failure occurs",
+        "A covered failure can take as many replicas as must acknowledge a write",
+    ),
+    "topics-as-designed": Wording(
+        "Kafka's internal and mirrored topics have the `replicas` and `min_insync_replicas` of their entry",
+        "Kafka and MirrorMaker have their own defaults for them",
+    ),
+    "queues-as-designed": Wording(
+        "The queues of federation links and shovels are quorum queues with the `replicas` of their entry",
+        "A classic queue stops with its node",
+    ),
+    "changed-defaults": Wording(
+        "The brokers have each setting under `You must set`", "The product's defaults do not give what is proved"
+    ),
+    "fewer-copies": Wording(
+        "Where a cluster has fewer servers than `replicas`, you lower the number of replicas",
+        "A server holds at most one replica",
+        lists="phrases",
+    ),
+    "fewer-insync-replicas": Wording(
+        "Your Kafka release accepts writes to a topic with fewer replicas than `min.insync.replicas`",
+        "Older releases refuse them",
+    ),
+    "outside-zones": Wording(
+        "Each broker without a `zone` stays up when a zone is lost", "Give it a `zone` to check its loss", lists="names"
+    ),
+    "outside-sites": Wording(
+        "Each broker without a `site` stays up when a site is lost", "Give it a `site` to check its loss", lists="names"
+    ),
+    "external-database": Wording(
+        "The brokers' database stays available and keeps its data", "The brokers store their messages there"
+    ),
+    "kafka-controllers": Wording(
+        "A majority of the Kafka controllers outside these files stays up", "A partition gets no new leader without it"
+    ),
+    "existing-consumers": Wording(
+        "Every JetStream consumer is created before a failure",
+        "A failure can stop the meta group, which creates consumers",
+    ),
+    "lock-manager": Wording(
+        "The lock manager of each primary and its backup stays available", "A backup needs the lock to take over"
+    ),
+    "mirrors-synchronised": Wording(
+        "The mirrors of each classic RabbitMQ queue are synchronised before a failure",
+        "An unsynchronised mirror lacks the earlier messages",
+    ),
+    "nodes-joined": Wording(
+        "All RabbitMQ nodes have joined their cluster before a queue is declared",
+        "A quorum queue gets replicas only on the nodes that have joined (see `target_cluster_size_hint`)",
+    ),
+    "racks-before-topics": Wording(
+        "Every broker had its `broker.rack` before the topics were created, and no topic was reassigned",
+        "Kafka spreads replicas over the racks only when it creates a partition",
+    ),
+    "groups-are-racks": Wording(
+        "The Kafka brokers of each entry of `groups` share a `broker.rack`, which no other broker has",
+        "The proof takes each group for one rack",
+    ),
+    "shared-store": Wording(
+        "A primary and its backup mount the same persistent volume", "The backup reads the primary's journal"
+    ),
+    "zookeeper": Wording(
+        "A majority of the ZooKeeper servers stays up and keeps its data", "Kafka elects no leaders without it"
+    ),
+}
+_OF_DEPLOYMENTS: Final = {
+    BASE_RUNS: Wording(
+        "The base revision is what runs now, and nobody has changed the brokers by hand",
+        "momlint judges each edit against that revision",
+    ),
+    "brokers-start": Wording("The brokers start with their settings", "momlint does not validate all of them"),
+    "bound-objects": Wording(
+        "Applications declare what the RabbitMQ bindings need and the files lack",
+        "A binding without its exchange or queue routes nothing",
+        lists="phrases",
+    ),
+    "balanced-spread": Wording(
+        "The brokers' pods are still spread evenly", "Kubernetes does not restore the spread after a scale-down"
+    ),
+    "machine-for-each-member": Wording(
+        "Kubernetes has at least as many machines as the cluster has pods",
+        "If it has fewer, state their number in `failures.domains`",
+    ),
+    "separate-machines": Wording(
+        "No two servers of a cluster run on the same machine",
+        "They would fail together; to check their placement, tolerate `machines: 1`",
+    ),
+    "ready-members": Wording(
+        "An evicted pod reports ready only when its replicas have caught up",
+        "Kubernetes evicts the next pod as soon as it does",
+    ),
+    "stop-hook": Wording(
+        "The operator's `preStop` hook has time to hold an evicted node until each of its queues can spare it",
+        "Kubernetes kills the pod when its grace period ends",
+    ),
+    "clients-rescheduled": Wording(
+        "Kubernetes has room to restart lost services and mirroring workers on another machine",
+        "momlint checks only the placement of the brokers",
+    ),
+    "external-brokers-stay-up": Wording(
+        "No external broker runs on these machines or in these zones", "It would fail together with them"
+    ),
+    "stated-images": Wording(
+        "Each private image holds the product that `images` names for it", "momlint does not open images"
+    ),
+    "started-together": Wording("Compose files in one folder run together", "Their services use each other's names"),
+    "outside-settings": Wording(
+        "Function code, organisation policies and role boundaries block no message", "momlint has not read them"
+    ),
+    "default-stage": Wording(
+        "Each Serverless Framework service has the same links in every stage", "momlint has read only the default stage"
+    ),
+    "joined-deployments": Wording(
+        "Stacks whose names or exports match are deployed together, in one account and region",
+        "momlint has followed the links between them",
+    ),
+    "registry-modules": Wording(
+        "The modules of terraform-aws-modules create what their inputs say", "momlint has not read their source"
+    ),
+    "guessed-values": Wording("The charts are installed with the guessed values", "The files do not give them"),
+    "release-name": Wording("The releases have the guessed names", "A chart names its services after the release"),
+    "release-namespace": Wording("The releases are in the namespace `default`", "The files name no other"),
+    "kubernetes-version": Wording(
+        "The clusters run the guessed Kubernetes versions", "The charts' output depends on the version"
+    ),
+    "api-versions": Wording(
+        "The clusters have only the APIs that Helm assumes by default", "The charts' output depends on the APIs"
+    ),
+    "empty-lookups": Wording(
+        "The charts' calls of `lookup` find nothing in the cluster", "momlint renders them without a cluster"
+    ),
+    "unknown-values": Wording(
+        "The values that the files do not show do not change what the charts deploy", "momlint renders without them"
+    ),
+    "sample-settings": Wording("The real settings files equal their samples", "The repository has only the samples"),
+    "values-combinations": Wording(
+        "The charts are installed with no other combination of the values files", "momlint has not rendered the others"
+    ),
+    "remote-add-ons": Wording("Remote add-ons change no broker or client", "momlint has not fetched them"),
+}
+#: The conditions that concern no single link or client, in the order of the verdict.
+CONDITIONS: Final = _OF_ROUTERS | _OF_LINKS | _OF_DURABILITY | _OF_CLUSTERS | _OF_DEPLOYMENTS

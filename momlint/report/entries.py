@@ -1,0 +1,317 @@
+"""Words what holds for each written entry of ``topics``. Many entries are grouped by their service level."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from functools import cached_property
+from typing import Final, NamedTuple
+
+from momlint.base.name_groups import NameGroups
+from momlint.base.phrasing import LISTED, counted, joined, listed
+from momlint.findings import Report
+from momlint.findings.guarantees import CoveredLoss, EntryGuarantee, Guarantees, LevelGuarantee, Scope
+from momlint.report.worded import Item, sentence
+
+#: The verdict has a line for this many entries, or else for this many service levels.
+MAX_LINES: Final = 8
+#: What stays writable in a cluster, by the syntax of its topics.
+_WRITABLE: Final = {"kafka": "it stays", "amqp": "its queues stay", "nats": "its streams stay"}
+
+
+class _Line(NamedTuple):
+    """A written entry, with what it shares with others."""
+
+    topology: Guarantees
+    level: LevelGuarantee
+    entry: EntryGuarantee
+
+
+class Names:
+    """Words the sets of topics and brokers in the verdict of a report. With `is_full`, it omits no name."""
+
+    def __init__(self, report: Report, *, is_full: bool) -> None:
+        self._topologies = report.proof.guarantees
+        self.is_full = is_full
+
+    @cached_property
+    def _groups(self) -> NameGroups:
+        return NameGroups({broker for topology in self._topologies for broker in topology.brokers})
+
+    @cached_property
+    def _expanded(self) -> dict[str, EntryGuarantee]:
+        """Return the written entry of each requirement that a ``for_each`` has made."""
+        expanded = {}
+        for level in levels_of(self._topologies):
+            for entry in level.entries:
+                if len(entry.matches) > 1:
+                    expanded.update(dict.fromkeys(entry.matches, entry))
+        return expanded
+
+    def listed(self, names: Sequence[str], *, plain: bool = False) -> str:
+        """List some names, and count the rest."""
+        return listed(names, len(names) if self.is_full else LISTED, plain=plain)
+
+    def topics(self, keys: Iterable[str]) -> str:
+        """List the keys of some requirements. A written entry stands for its matches if they are all among them."""
+        keys = dict.fromkeys(keys)
+        is_whole: dict[int, bool] = {}
+        names: dict[str, None] = {}
+        for key in keys:
+            entry = self._expanded.get(key)
+            if entry is not None and id(entry) not in is_whole:
+                is_whole[id(entry)] = all(match in keys for match in entry.matches)
+            names[entry.key if entry is not None and is_whole[id(entry)] else key] = None
+        return self.listed([*names])
+
+    def brokers(self, names: Sequence[str]) -> str:
+        """List a few brokers, or count many and give their patterns."""
+        return self.listed(names) if self.is_full else self._groups.described(names)
+
+    def any_broker(self, names: Sequence[str]) -> str:
+        """Like `brokers`, for one of them."""
+        if len(names) <= LISTED:
+            return joined([f"`{name}`" for name in names], "or")
+        return f"one of {self.brokers(names)}"
+
+    def patterns(self, names: Sequence[str]) -> Sequence[str]:
+        """Return some brokers with a pattern for each whole group."""
+        return self._groups.shortened(names)
+
+
+def levels_of(topologies: Iterable[Guarantees]) -> Iterator[LevelGuarantee]:
+    """Yield the service levels of some topologies."""
+    for topology in topologies:
+        yield from topology.levels
+
+
+def delivered_topics(topologies: Sequence[Guarantees]) -> int:
+    """Count the topics whose delivery is required. A key that several deployments repeat counts once."""
+    if len(topologies) == 1:
+        return sum(entry.topics for level in levels_of(topologies) for entry in level.entries)
+    by_key: dict[str, int] = {}
+    for level in levels_of(topologies):
+        for entry in level.entries:
+            by_key[entry.key] = max(entry.topics, by_key.get(entry.key, 0))
+    return sum(by_key.values())
+
+
+def scope_of_topics(topologies: Sequence[Guarantees]) -> Scope:
+    """Return the situations in which all topics are delivered."""
+    return common_scope([level.scope for level in levels_of(topologies) if any(_delivering(level))])
+
+
+def _delivering(level: LevelGuarantee) -> Iterator[EntryGuarantee]:
+    return (entry for entry in level.entries if entry.topics)
+
+
+def common_scope(scopes: Sequence[Scope]) -> Scope:
+    """Return the situations that all of some scopes have."""
+    common = scopes[0] if scopes else Scope()
+    for scope in scopes[1:]:
+        scenarios = set(scope.scenarios)
+        common = Scope(
+            common.has_normal_operation and scope.has_normal_operation,
+            tuple(name for name in common.scenarios if name in scenarios),
+            tuple(loss for loss in common.losses if loss in scope.losses),
+        )
+    return common
+
+
+def described_scope(scope: Scope) -> str:
+    """Word a scope, as in "in normal operation, and if any one zone is lost". It may have no situation at all."""
+    parts = ["in normal operation"] if scope.has_normal_operation else []
+    if len(scope.scenarios) > LISTED:
+        parts.append(f"in {counted(len(scope.scenarios), 'scenario')} ({listed(scope.scenarios, LISTED - 1)})")
+    elif scope.scenarios:
+        parts.append(f"in the {'scenario' if len(scope.scenarios) == 1 else 'scenarios'} {listed(scope.scenarios)}")
+    if scope.losses:
+        parts.append(f"if {_described_losses(scope.losses)}")
+    return ", and ".join(filter(None, (", ".join(parts[:-1]), *parts[-1:])))
+
+
+def _described_losses(losses: Sequence[CoveredLoss]) -> str:
+    """Join the cases of ``tolerate``. Short ones share their verb, as in "any one zone or any one site is lost"."""
+    subjects_of: dict[str, list[str]] = {}
+    for subject, predicate in losses:
+        subjects_of.setdefault(predicate, []).append(subject)
+    clauses = []
+    for predicate, subjects in subjects_of.items():
+        if any("`" in subject or " and " in subject for subject in subjects):
+            clauses += (f"{subject} {predicate}" for subject in subjects)
+        else:
+            clauses.append(f"{joined(subjects, 'or')} {predicate}")
+    return ", or if ".join(clauses)
+
+
+def entry_items(report: Report, names: Names) -> list[Item]:
+    """Return a line for each written entry. More than `MAX_LINES` are grouped, unless `names` is full."""
+    topologies = report.proof.guarantees
+    wording = _EntryWording(report, names)
+    total = sum(len(level.entries) for level in levels_of(topologies))
+    if not names.is_full and total > MAX_LINES * len(topologies):
+        return wording.groups()
+    files_of: dict[Item, dict[str, None]] = defaultdict(dict)  # Environments repeat their entries.
+    for topology in topologies:
+        lines = [_Line(topology, level, entry) for level in topology.levels for entry in level.entries]
+        for line in sorted(lines, key=lambda line: line.entry.position):
+            files_of[wording.entry(line)][topology.file] = None
+    if not names.is_full and len(files_of) > MAX_LINES:
+        return wording.groups()
+    variants = Counter(item.label for item in files_of)
+    items = []
+    for item, files in files_of.items():
+        has_namesake = len(topologies) > 1 and variants[item.label] > 1
+        items.append(item._replace(text=f"(in {names.listed([*files])}) {item.text}") if has_namesake else item)
+    return items
+
+
+class _EntryWording:
+    """Words the entries of one report. To add a claim about some entries, yield it in `_further_claims`."""
+
+    def __init__(self, report: Report, names: Names) -> None:
+        self._names = names
+        self._topologies = topologies = report.proof.guarantees
+        self._common = scope_of_topics(topologies)
+        scopes = {level.scope for level in levels_of(topologies) if any(_delivering(level))}
+        self._has_levels = len(scopes) > 1
+        #: For each requirement, whether its acknowledged messages survive inside each cluster.
+        self._is_safe: dict[str, dict[str, bool]] = defaultdict(dict)
+        for topics, cluster, lost_in in report.verdict.acknowledgements:
+            for topic in topics:
+                self._is_safe[topic][cluster] = not lost_in and self._is_safe[topic].get(cluster, True)
+
+    def _further_claims(self, topology: Guarantees, matches: Sequence[str]) -> Iterator[str]:
+        """Yield a clause for each further claim that is true of all the requirements of a line."""
+        if all(topic in self._is_safe for topic in matches):
+            is_safe: dict[str, bool] = {}
+            for topic in matches:
+                for cluster, is_safe_there in self._is_safe[topic].items():
+                    is_safe[cluster] = is_safe_there and is_safe.get(cluster, True)
+            if clusters := [cluster for cluster in is_safe if is_safe[cluster]]:
+                noun = "records" if topology.syntax == "kafka" else "messages"
+                inside = self._names.listed(clusters)
+                yield f"acknowledged {noun} survive inside {inside}, unless a whole cluster is lost"
+
+    def entry(self, line: _Line) -> Item:
+        topology, level, entry = line
+        clauses = [entry.failover] if entry.failover else []
+        if entry.arrives_as and entry.subscribers:
+            clauses.insert(0, f"subscribers read it as {entry.arrives_as}")
+        if entry.topics:
+            clauses += self._own_scope(level, "it is")
+        if limits := _described_limits(entry, has_failures=level.scope.has_failures):
+            clauses.append(f"it takes {limits}")
+        if entry.stays_writable and topology.syntax in _WRITABLE and level.scope.has_failures:
+            clauses.append(f"{_WRITABLE[topology.syntax]} writable")
+        if level.outlasts and entry.topics:
+            clauses.append(f"its messages survive {level.outlasts}")
+        clauses += self._further_claims(topology, entry.matches)
+        return Item(" ".join([f"{_count(entry)}{_route(topology, entry)}.", *map(sentence, clauses)]), entry.key)
+
+    def _own_scope(self, level: LevelGuarantee, subject: str) -> Iterator[str]:
+        """Yield the situations that a level has beyond those of the heading, if the levels differ."""
+        common, scope = self._common, level.scope
+        further = Scope(
+            scope.has_normal_operation and not common.has_normal_operation,
+            tuple(name for name in scope.scenarios if name not in common.scenarios),
+            tuple(loss for loss in scope.losses if loss not in common.losses),
+        )
+        if situations := described_scope(further):
+            yield f"{subject} also delivered {situations}"
+        elif self._has_levels:
+            yield "no further failure is covered"
+
+    def groups(self) -> list[Item]:
+        """Return a line for each service level, the largest first."""
+        by_level: dict[tuple[object, ...], list[tuple[Guarantees, LevelGuarantee]]] = {}
+        for topology in self._topologies:
+            for level in topology.levels:
+                key = level.scope, level.is_durable, level.outlasts, topology.path, topology.syntax
+                by_level.setdefault(key, []).append((topology, level))
+        alike = sorted(by_level.values(), key=lambda levels: -sum(len(level.entries) for _, level in levels))
+        items = [self._group(levels) for levels in alike[:MAX_LINES]]
+        if others := alike[MAX_LINES:]:
+            items.append(Item(f"`--verbose` lists each entry, and {counted(len(others), 'more service level')}."))
+        else:
+            items.append(Item("`--verbose` lists each entry."))
+        return items
+
+    def _group(self, levels: Sequence[tuple[Guarantees, LevelGuarantee]]) -> Item:
+        topology, level = levels[0]
+        entries = [*{entry.key: entry for _, alike in levels for entry in alike.entries}.values()]
+        if len(entries) == 1:
+            return self.entry(_Line(topology, level, entries[0]))
+        delivering = [entry for entry in entries if entry.topics]
+        clauses = []
+        if delivering:
+            path = topology.path
+            if path and (allowing := [entry.key for entry in delivering if entry.allows_duplicates]):
+                path += f", except that {listed(allowing)} may arrive by several"
+            verb = "can reach" if any(entry.is_filtered for entry in delivering) else "reach"
+            clauses.append(f"{_share(delivering, entries)} {verb} their subscribers {path}".rstrip())
+            clauses += self._own_scope(level, "they are")
+        claims = {
+            "no broker that they forbid": ("reach", [entry for entry in entries if entry.never or entry.never_others]),
+            "their latency and hop limits": ("keep", [entry for entry in entries if _has_limits(entry)]),
+            "writable": ("stay", [entry for entry in entries if entry.stays_writable and level.scope.has_failures]),
+        }
+        for claim, (verb, with_claim) in claims.items():
+            if with_claim:
+                clauses.append(f"{_share(with_claim, entries)} {verb} {claim}")
+        if delivering and level.outlasts:
+            clauses.append(f"their messages survive {level.outlasts}")
+        clauses += self._further_claims(topology, [match for entry in entries for match in entry.matches])
+        keys = listed([entry.key for entry in entries], LISTED - 1)
+        return Item(" ".join([f"{keys}.", *map(sentence, clauses)]), counted(len(entries), "entry", "entries"))
+
+
+def _share(some: Sequence[EntryGuarantee], entries: Sequence[EntryGuarantee]) -> str:
+    """Return a plural subject for some entries of a group."""
+    return "they" if len(some) == len(entries) else f"the topics of {len(some):,} of them"
+
+
+def _has_limits(entry: EntryGuarantee) -> bool:
+    return entry.max_latency_ms is not None or entry.normal_latency_ms is not None or entry.max_hops is not None
+
+
+def _count(entry: EntryGuarantee) -> str:
+    if len(entry.matches) == 1:
+        return ""
+    if entry.topics >= len(entry.matches):
+        return f"({counted(entry.topics, 'topic')}) "
+    return f"({len(entry.matches):,} matches) "
+
+
+def _route(topology: Guarantees, entry: EntryGuarantee) -> str:
+    """Say where the messages of an entry go, and where they do not. The entry's key is the subject."""
+    source = f"from {entry.publishers} " if entry.publishers else ""
+    parts = []
+    if entry.topics and entry.is_local:
+        source = ""
+        parts.append(f"is published and read at {entry.publishers}")
+    elif entry.topics:
+        verb = "can reach" if entry.is_filtered else "reaches"
+        path = "by one path or by several" if entry.allows_duplicates else topology.path
+        parts.append(f"{verb} {entry.subscribers or 'its subscribers'} {path}".rstrip())
+    if entry.never:
+        parts.append(f"never reaches {entry.never}")
+    if entry.never_others:
+        parts.append(f"never reaches the others among {entry.never_others}")
+    if not parts:
+        return f"is published at {entry.publishers}, for the subscribers of other entries"
+    return source + ", and ".join(parts)
+
+
+def _described_limits(entry: EntryGuarantee, *, has_failures: bool) -> str:
+    limits = []
+    if entry.max_hops is not None:
+        limits.append(f"at most {counted(entry.max_hops, 'hop')}")
+    if entry.normal_latency_ms is not None:
+        limits.append(f"at most {entry.normal_latency_ms:,.15g} ms in normal operation")
+    if entry.max_latency_ms is not None:
+        when = "" if entry.normal_latency_ms is None else " after a failure"
+        limits.append(f"at most {entry.max_latency_ms:,.15g} ms{when}")
+    elif entry.normal_latency_ms is not None and has_failures:
+        limits.append("perhaps longer after a failure")
+    return ", and ".join(limits)

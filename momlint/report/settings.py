@@ -1,0 +1,74 @@
+"""Words the settings that a proof needs, for the list ``You must set``."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from momlint.base.phrasing import LISTED
+from momlint.findings.settings import Setting
+from momlint.report.entries import Names
+from momlint.report.worded import MAX_LABEL, Item, sentence
+
+#: The label of each kind of setting that belongs to no broker.
+_LABELS: Final = {"producer": "Publishers", "consumer": "Consumers", "mirror": "MirrorMaker", "link": "Links"}
+#: The labels that a product has its own words for. A setting without a product belongs to MQTT itself.
+_PRODUCT_LABELS: Final = {
+    "": {"consumer": "Subscribers"},
+    "kafka": {"producer": "Producers"},
+    "mosquitto": {"link": "Bridges"},
+}
+#: The products whose configuration has a space between a name and its value.
+_WITHOUT_EQUALS_SIGN: Final = frozenset({"mosquitto"})
+
+
+def setting_items(settings: Sequence[Setting], names: Names) -> list[Item]:
+    """Return a line for each setting: where it applies, its name, its value and its default."""
+    return [*dict.fromkeys(_item(setting, names) for setting in settings)]
+
+
+def _item(setting: Setting, names: Names) -> Item:
+    kind, subjects, at = setting.where
+    separator = " " if setting.product in _WITHOUT_EQUALS_SIGN else "="
+    text = f"`{setting.name}{separator}{setting.value}`" if setting.value else f"`{setting.name}`"
+    if setting.is_minimum:
+        text += " or more"
+    if kind in ("topic", "queue", "stream") and subjects:
+        noun = f"the {kind}{'s' if len(subjects) > 1 else ''}" if kind == "topic" else f"each {kind} of"
+        text += f" for {noun} {names.topics(subjects)}"
+    elif kind in ("producer", "consumer") and subjects:
+        text += f" for {names.topics(subjects)}"
+    elif kind != "broker" and subjects:
+        text += f" for {names.listed(subjects)}"
+    brokers = subjects if kind == "broker" else at
+    if kind in _LABELS:
+        label = _PRODUCT_LABELS.get(setting.product, {}).get(kind, _LABELS[kind])
+    elif brokers and _is_listed(brokers, names):
+        label = ", ".join(names.patterns(brokers))
+    else:
+        label = "Brokers"
+    if brokers and (kind in _LABELS or not _is_listed(brokers, names)):
+        text += f" at {names.brokers(brokers)}"
+    if setting.only_with:
+        text += f", only with {setting.only_with}"
+    if remarks := _remarks(setting):
+        text += f" ({'; '.join(remarks)})"
+    if names.is_full and setting.reason:
+        text += f". {sentence(setting.reason)}"
+    return Item(text, label)
+
+
+def _is_listed(brokers: Sequence[str], names: Names) -> bool:
+    """Return whether the label of a line names all its brokers."""
+    patterns = brokers if names.is_full else names.patterns(brokers)
+    return len(patterns) <= LISTED and (len(patterns) == 1 or len(", ".join(patterns)) <= MAX_LABEL)
+
+
+def _remarks(setting: Setting) -> list[str]:
+    remarks = ["new in this change"] if setting.is_new else []
+    since = f" since {setting.default_since}" if setting.default_since else ""
+    if setting.default == setting.value:
+        remarks.append(f"the default{since}")
+    elif setting.default is not None:
+        remarks.append(f"the default is {setting.default}{since}")
+    return remarks
