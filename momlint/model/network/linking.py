@@ -29,7 +29,7 @@ from momlint.model.network.peers import (
 )
 from momlint.model.network.protocols import NAME_SYNTAX, Family, Syntax, common_syntax
 from momlint.model.network.queues import QueueNetwork
-from momlint.model.network.required_queues import inlets_of, queue_requests
+from momlint.model.network.required_queues import declared_queues, inlets_of, queue_requests
 from momlint.source.gaps import gap
 
 #: A hypothesis about incomplete input: unknown filters pass everything, unevaluated access control blocks all that it
@@ -66,7 +66,8 @@ def link(
     peers = Peers(by_id, resolutions, names, manifest, syntax)
     network = _link(peers, {}, assumption)
     # Requirements use the names in reports, which are known only after linking.
-    queues = queue_requests(network.peers) if manifest.required_queues else {}
+    wanted = [*manifest.required_queues, *(declared_queues(network) if manifest.compares_queues else ())]
+    queues = queue_requests(network.peers, wanted) if wanted else {}
     return _link(peers, queues, assumption) if queues else network
 
 

@@ -100,6 +100,8 @@ class ManifestSettings(NamedTuple):
     topics: tuple[str, ...] = ()
     #: The (broker name or pattern, queue) pairs that `topics` names as subscribers.
     required_queues: tuple[tuple[str, str], ...] = ()
+    #: Whether a design states ``replicas`` for queues that it does not name, so that all bindings must be known.
+    compares_queues: bool = False
     #: The queues from which `topics` requires each client to read, by the client's name.
     client_queues: Mapping[str, Sequence[str]] = {}
     #: The (broker name or pattern, key) pairs that `topics` names as the publishers of a required delivery.

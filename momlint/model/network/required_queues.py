@@ -6,19 +6,32 @@ answers to `Inlet` records, which the delivery check reads.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from momlint.base.globs import matching_names
 from momlint.base.phrasing import phrase
 from momlint.model.facts.choices import Choice
 from momlint.model.facts.inlets import Inlet
+from momlint.model.network.clusters import clusters_of
 from momlint.model.network.model import Filter
+from momlint.model.network.network import Network
 from momlint.model.network.peers import Attachment, AttachmentRequest, Peers, Unattached
 from momlint.model.network.protocols import Syntax
 
 
-def queue_requests(peers: Peers) -> dict[tuple[str, str], AttachmentRequest]:
-    """Return a request for each required queue, by broker name and queue name. `peers` must have its final names."""
+def declared_queues(network: Network) -> Iterator[tuple[str, str]]:
+    """Yield the broker name and the name of each queue or stream that a cluster holds."""
+    for cluster in clusters_of(network):
+        # A stream has a node of its own, and each server of its cluster can read it.
+        has_servers = any(member.broker for member in cluster.members)
+        for store in cluster.stores:
+            if store.needs != 0 and not (store.is_topic or store.holds_nothing):
+                nodes = cluster.nodes if has_servers or not store.node else [store.node]
+                yield from ((node, store.name) for node in nodes)
+
+
+def queue_requests(peers: Peers, wanted: Iterable[tuple[str, str]]) -> dict[tuple[str, str], AttachmentRequest]:
+    """Return a request for each `wanted` queue, by broker name and queue name. `peers` must have its final names."""
     nodes = {
         peers.name(broker.id, node.key): (broker.id, node)
         for broker in reversed([*peers.brokers.values()])
@@ -26,7 +39,7 @@ def queue_requests(peers: Peers) -> dict[tuple[str, str], AttachmentRequest]:
         if node.part_of is None
     }
     requests = {}
-    for pattern, queue in peers.manifest.required_queues:
+    for pattern, queue in wanted:
         for name in matching_names(pattern, nodes):
             id_, node = nodes[name]
             request = AttachmentRequest(

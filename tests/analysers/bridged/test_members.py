@@ -227,7 +227,7 @@ def test_a_witness_names_the_members(monkeypatch: pytest.MonkeyPatch, cluster: C
     report = through_hub(monkeypatch, cluster, "tolerate: {brokers: 2}")
     (finding,) = (finding for finding in report.findings if finding.code == "MOM502")
     assert finding.witness.cut == cut
-    assert finding.message.startswith(f"if members `{cut[0]}` and `{cut[1]}` of `hub` fail, ")
+    assert finding.message.startswith(f"if brokers `{cut[0]}` and `{cut[1]}` of `hub` fail, ")
 
 
 def test_a_scenario_with_all_known_members_of_a_larger_cluster_is_not_proved(monkeypatch: pytest.MonkeyPatch) -> None:

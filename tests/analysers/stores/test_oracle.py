@@ -81,7 +81,7 @@ def test_following_the_advice_keeps_the_store_writable(seed: int) -> None:
             return int(found[1]) if (found := re.search(pattern, advice)) else present
 
         copies, lowered = advised(r"copies to (\d+)", copies), advised(r"minimum to (\d+)", needs)
-        assert ("more members" in advice) == (copies > size)
+        assert ("more brokers" in advice) == (copies > size)
         assert lowered == needs or lowered >= 2
         assert needs is not None or copies - majority(copies) >= 1
         assert not oracle.faults(network_of(max(size, copies), copies, lowered))

@@ -40,7 +40,7 @@ def test_more_copies_than_members():
     write(kafka_cluster(replicas=2, offsets_topic_replication_factor=3))
     (finding,) = check().findings
     assert (finding.code, finding.span.start.line) == ("MOM838", 8)
-    assert "asks for 3 copies, but `kafka` has 2 members" in finding.message
+    assert "asks for 3 replicas, but `kafka` has 2 brokers" in finding.message
 
 
 def test_a_single_development_broker_is_quiet():

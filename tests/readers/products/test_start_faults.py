@@ -87,8 +87,8 @@ def test_a_file_of_rabbitmq(name, text, expected):
         ("--routes nats://seed:6222", ""),
         ("--routes nats://seed:6222,nats://absent:6222", ""),
         ("--routes nats://nats.example.com:6222", ""),
-        ("--routes nats://absent:6222", "warning: leads to no other member"),
-        ("--routes nats://localhost:6222", "error: leads to no other member"),
+        ("--routes nats://absent:6222", "warning: leads to no other broker"),
+        ("--routes nats://localhost:6222", "error: leads to no other broker"),
         ("--routes nats://seed:6222 -m :8222", "error: the value of `-m`"),
     ],
 )

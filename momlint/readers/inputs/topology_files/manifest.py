@@ -199,6 +199,7 @@ def settings_of(
         prefixes=prefixes,
         topics=tuple(key for key, _ in _entries(models)),
         required_queues=_required_queues(models, queues),
+        compares_queues=any(model.design for model in models) and any(topic.replicas for topic in topics),
         client_queues=_client_queues(queues),
         publications=tuple(_publications(models, clients)),
         declares_links=any(model.links for model in models),
