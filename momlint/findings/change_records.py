@@ -95,6 +95,19 @@ class WeakerPromise(NamedTuple):
     line: ChangedLine
 
 
+class BacklogChange(NamedTuple):
+    """A new value of ``max_outage``, ``rate``, ``max_messages`` or ``max_age`` for some topics or links.
+
+    `names` is an ordered set. A value is None if the version does not state it.
+    """
+
+    key: str
+    names: dict[str, None]
+    old: str | None
+    new: str | None
+    line: ChangedLine
+
+
 class EntryChange(NamedTuple):
     """The brokers or links of one written `entry` that only one version has."""
 
@@ -333,6 +346,7 @@ class DeploymentChanges:
     requirements: list[RequirementChange] = field(default_factory=list)
     promises: list[WeakerPromise] = field(default_factory=list)
     entries: list[EntryChange] = field(default_factory=list)
+    backlogs: list[BacklogChange] = field(default_factory=list)
     #: The flows that are too many to list. ``check`` has decided their requirements.
     unlisted: list[str] = field(default_factory=list)
     values: list[ValueChange] = field(default_factory=list)

@@ -17,6 +17,7 @@ from momlint.base.escaping import json_printable, printable
 from momlint.base.nouns import BROKER, Noun, common_noun
 from momlint.base.phrasing import LISTED, counted, joined, listed
 from momlint.findings.change_records import (
+    BacklogChange,
     ClientChange,
     DeploymentChanges,
     FactChange,
@@ -90,6 +91,7 @@ def json_text(review: Review) -> str:
             **_facts_as_json(deployment),
             **_clients_as_json(deployment),
             **changes_as_json(deployment.requirements, deployment.promises, deployment.entries),
+            **({"backlogs": [*map(_backlog_as_json, deployment.backlogs)]} if deployment.backlogs else {}),
             **({"unlisted": deployment.unlisted} if deployment.unlisted else {}),
         }
         for deployment in review.deployments
@@ -104,6 +106,22 @@ def json_text(review: Review) -> str:
     if review.effects:
         document["effects"] = [effect._asdict() | line_as_json(effect.line) for effect in review.effects]
     return json_printable(json.dumps(mask_data(document), ensure_ascii=False, indent=2) + "\n")
+
+
+def _backlog_as_json(change: BacklogChange) -> dict[str, object]:
+    values = {"key": change.key, "names": [*change.names], "old": change.old, "new": change.new}
+    return values | line_as_json(change.line)
+
+
+def _backlog_sentence(change: BacklogChange) -> str:
+    subject = f"`{change.key}` of {listed([*change.names])}"
+    if change.old is None:
+        text = f"{subject} is now stated as {change.new}"
+    elif change.new is None:
+        text = f"{subject} was {change.old}, and is no longer stated"
+    else:
+        text = f"{subject} changes from {change.old} to {change.new}"
+    return f"{text} ({line_phrase(change.line)})"
 
 
 def _as_json(change: FlowChange) -> dict[str, object]:
@@ -198,6 +216,7 @@ def _blocks(review: Review) -> Iterator[tuple[str, list[str]]]:
         ]
     for deployment in review.deployments:
         blocks.append((f"Weaker promises in `{deployment.name}`", [*map(promise_sentence, deployment.promises)]))
+        blocks.append((f"Outages and backlogs in `{deployment.name}`", [*map(_backlog_sentence, deployment.backlogs)]))
         facts = fact_sentences(_further_facts(deployment, breaking=False))
         blocks.append((f"Declarations in `{deployment.name}`", [*facts]))
         nodes = (("added", deployment.added), ("removed", deployment.removed))

@@ -17,6 +17,7 @@ from momlint.findings.change_records import (
     PromiseKind,
 )
 from momlint.findings.verdict import Condition, Omission, Property, SolverCheck, Standing, State, Status, Trusted
+from momlint.report.backlog_schema import backlog_sum
 from momlint.report.json import VERSION
 from momlint.report.schema_parts import (
     BOOLEAN,
@@ -407,6 +408,7 @@ def diff_schema() -> dict[str, Any]:
         {"summary": summary, "not_compared": failures, "changes": list_of(change)},
         {"incomplete": TEXTS, "undecided": TEXTS, "omitted_subscribers": COUNT, **shared},
     )
+    backlog = object_of({"key": TEXT, "names": TEXTS, "old": nullable(TEXT), "new": nullable(TEXT), **_changed_line()})
     deployment = object_of(
         {
             "name": TEXT,
@@ -418,6 +420,7 @@ def diff_schema() -> dict[str, Any]:
         {
             **shared,
             "unlisted": {**TEXTS, "description": "The flows that are too many to list, and are left to `check`."},
+            "backlogs": list_of(backlog),
             "facts": list_of(_fact_change()),
             **dict.fromkeys(("stores", "stronger_stores"), list_of(_store_change())),
             "filter_values": list_of(_value_change()),
@@ -531,6 +534,7 @@ def why_schema() -> dict[str, Any]:
             "hops": hops,
             "failed": TEXTS,
             "requirements": _replayed_requirements(),
+            "backlogs": {**list_of(backlog_sum()), "description": "The queues on a route with `max_outage`."},
             "path": {**lines, "description": "The links and routes on the path in a routed topology."},
             "holds": {**BOOLEAN, "description": "Whether a routed message arrives within its budgets."},
             "latency_ms": {"type": "number"},

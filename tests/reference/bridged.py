@@ -2,7 +2,7 @@
 
 It reads the long form, in which brokers are a mapping, each link has an ``id``, and no selector occurs. It imports
 nothing from momlint. `bridged_topics` defines filters, `bridged_flow` defines what links do with a message, and
-`bridged_outages` defines ``durable``.
+`bridged_outages` defines ``durable``. `bridged_backlogs` adds the limits of queues.
 """
 
 import copy as copying
@@ -11,6 +11,7 @@ from functools import cached_property, partial
 from itertools import combinations, product
 from typing import NamedTuple
 
+from tests.reference.bridged_backlogs import Queues, overflows
 from tests.reference.bridged_flow import MAX_GROWTH, connection_of, ends_of, exact, first_up, networks_of
 from tests.reference.bridged_outages import empty_standbys, losses_in_outages
 from tests.reference.bridged_rules import is_measured, outside_brokers, selected_keys
@@ -42,8 +43,8 @@ class Fault(NamedTuple):
     | core-cut | The same for an unprotected end that still reaches a protected broker that relays |
     | stranded | A broker fails together with all its failover targets |
     | loop, duplicate, leak, budget | A copy circles, arrives twice, reaches a forbidden broker or arrives late |
-    | not-durable | A ``durable`` route loses a message in the outage of one connection |
-    | unknown-durability | It does so unless a link of unknown durability keeps the message |
+    | not-durable | A ``durable`` route loses a message in the outage of one connection, or in a full queue |
+    | unknown-durability | It does so unless a link of unknown durability or room keeps the message |
     | empty-standby | The subscribers of such a route fail over to a broker that lacks its earlier messages |
     | standby-leak | A copy reaches a forbidden broker if one connection moves, although no checked failure moves it |
     | escape, standby-escape | The same two for a broker that ``stays-within`` does not allow, or a client there |
@@ -519,9 +520,12 @@ class Reference:
         """Yield the faults of the ``durable`` routes. The `failures` may have left links at their standbys."""
         routes = [route for route in self.requirements if self.entry_of(route.subscriber).get("durable")]
         routes = [route for route in routes if route.loss == "loss"]
+        queues = Queues(self)
         for placed in self.places if routes else ():
             normal = Scenario(self, frozenset(), placed=placed)
             for kind, route, connection in losses_in_outages(normal, routes):
+                yield route.fault(kind, (connection,), route.subscriber.home)
+            for kind, route, connection in overflows(normal, routes, queues):
                 yield route.fault(kind, (connection,), route.subscriber.home)
             for route, target in empty_standbys(normal, routes, [Scenario(self, failed) for failed in failures]):
                 yield route.fault("empty-standby", (route.subscriber.home,), target)

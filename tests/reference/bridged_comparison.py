@@ -110,7 +110,7 @@ def advice_of(report):
 def kinds_of(finding):
     if finding.reason == "undeclared-loop" and "standby" not in finding.data:
         return {"undeclared-loop"}
-    if finding.code == "MOM816" and finding.reason != "durability-unknown":
+    if finding.code == "MOM816" and finding.reason not in ("durability-unknown", "backlog-unknown"):
         return set()
     return KINDS.get((finding.code, finding.severity.value), set())
 

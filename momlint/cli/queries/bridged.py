@@ -74,17 +74,25 @@ def why(query: FlowQuery) -> int:
     if answer := unreached_client(query):
         nowhere = {"end": "stopped", "walk": [], "lines": [], "either": [], "way": []}
         return _print(query, answer._replace(data=answer.data | nowhere))
-    return _answer(query, _why, why_with_clients)
+    has_max_outage = any(topic.max_outage for topic in query.topology.topics)
+    return _answer(query, _why, why_with_clients, shows_backlogs=has_max_outage)
 
 
 def _answer(
     query: FlowQuery,
     between_brokers: _BetweenBrokers,
     with_clients: Callable[[FlowQuery, BridgedContext, BridgedAnswer], BridgedAnswer],
+    *,
+    shows_backlogs: bool = False,
 ) -> int:
     def compute(variant: FlowQuery) -> BridgedAnswer:
         answer = with_routes(variant, context, _over_working_links(variant, context, between_brokers))
-        return unless_stopped(variant, with_clients(variant, context, answer))
+        answer = unless_stopped(variant, with_clients(variant, context, answer))
+        if not shows_backlogs:
+            return answer
+        from momlint.cli.queries.backlogs import with_backlogs
+
+        return with_backlogs(variant, answer)
 
     if query.arguments.topic is not None:
         _check_topic(query, query.arguments.topic)

@@ -17,14 +17,18 @@ from momlint.base.phrasing import counted, listed, phrase
 from momlint.comparison.promises.failures import FailureComparison
 from momlint.comparison.promises.records import Location, LowerEntry, Weakening, location_of
 from momlint.findings import Place
+from momlint.model.facts.amounts import duration_text, seconds_of
 from momlint.model.topology import LoadedTopology, Topic
 from momlint.model.topology.covering import TopicIndex, covers
 from momlint.model.topology.written_entries import topic_label
 
+_OUTAGE: Final = "`max_outage`"
 _BUDGETS: Final[Mapping[str, Callable[[Topic], float | None]]] = {
     "`max_latency_ms`": lambda topic: topic.max_latency_ms,
     "the normal `max_latency_ms`": lambda topic: topic.latency_budget(has_failure=False),
     "`max_hops`": lambda topic: topic.max_hops,
+    # A longer outage is the tighter budget, so it counts as a negative number.
+    _OUTAGE: lambda topic: None if topic.max_outage is None else -float(seconds_of(topic.max_outage)),
 }
 
 
@@ -245,8 +249,9 @@ class RouteComparison:
             if not looser or identity in reported:
                 continue
             reported.add(identity)
-            steps = listed([f"from {_number(low)} to {_number(high)}" for low, high in changes], plain=True)
-            message = phrase("budget-loosened", key=key, setting=setting, steps=steps, routes=self._describe(looser))
+            word, reason = (_outage, "outage-shortened") if setting == _OUTAGE else (_number, "budget-loosened")
+            steps = listed([f"from {word(low)} to {word(high)}" for low, high in changes], plain=True)
+            message = phrase(reason, key=key, setting=setting, steps=steps, routes=self._describe(looser))
             first = next(iter(changes.values()))
             location = location_of(first.loaded, first.topic.place)
             yield Weakening("looser-budget", message, location, f"{key} {setting}", _size(looser))
@@ -322,6 +327,10 @@ def _size(blocks: Iterable[_Block]) -> int:
 
 def _limit(budget: float | None) -> float:
     return math.inf if budget is None else budget
+
+
+def _outage(budget: float) -> str:
+    return "none" if budget == math.inf else duration_text(-budget, is_exact=True)
 
 
 def _number(limit: float) -> str:

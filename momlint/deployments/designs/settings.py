@@ -7,11 +7,14 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property, partial
 from typing import Final, NamedTuple, TypeAlias
 
-from momlint.base.phrasing import listed, phrase
+from momlint.base.phrasing import counted, listed, phrase
 from momlint.deployments.designs.context import DIFFERS, UNCONFIRMED, Sides
+from momlint.deployments.designs.limits import DeployedLimits
 from momlint.findings import Place
-from momlint.model.facts.durability import UNSTATED
+from momlint.model.facts.amounts import duration_text
+from momlint.model.facts.durability import UNSTATED, Durability, of_filter
 from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS
+from momlint.model.facts.queue_limits import LIMIT_KEYS, LimitKey
 from momlint.model.topology.resolved import Link
 
 #: The keys that are compared if the design gives them another value than their default.
@@ -60,6 +63,9 @@ class LinkSettings:
             yield self._cost
         if any(link.durable is not None for link in designed):
             yield self._durable
+        for key in LIMIT_KEYS:
+            if any(backlog.amount(key) for link in designed for backlog in link.backlogs):
+                yield partial(self._limit, key)
         if self._sides.topology.has_choices or any(link.choice for link in designed):
             yield self._choice
         for key in _OPTIONAL_KEYS:
@@ -111,8 +117,10 @@ class LinkSettings:
     def _durable(self, designed: Link, deployed: Link, position: int) -> Mismatch | None:
         if designed.durable is None:
             return None
-        known = self._sides.durability.get(deployed.id)
-        durability = UNSTATED if known is None else known.filters[min(position, len(known.filters) - 1)]
+        durability = self._durability(deployed, position)
+        # An expiry is then a limit, which `backlog` and the check of `max_outage` compare.
+        if designed.durable and self._has_max_outage:
+            durability = durability.until_expiry
         place = deployed.place.at_setting(durability.location)
         if durability.state == "unknown":
             advice = durability.advice or "remove `durable` from the designed link"
@@ -120,6 +128,48 @@ class LinkSettings:
         if designed.durable and durability.state == "lost":
             return Mismatch("durable", phrase("design-not-durable", why=durability.reason), place, durability.advice)
         return _other_value("durable", designed.durable, durability.state == "kept", place)
+
+    def _durability(self, deployed: Link, position: int) -> Durability:
+        known = self._sides.durability.get(deployed.id)
+        return UNSTATED if known is None else of_filter(known.filters, position)
+
+    @cached_property
+    def _has_max_outage(self) -> bool:
+        return any(topic.max_outage for topic in self._sides.topology.topics)
+
+    def _limit(self, key: LimitKey, designed: Link, deployed: Link, position: int) -> Mismatch | None:
+        """Compare one limit of ``backlog`` with the sender's files. A higher one is as good."""
+        backlog = designed.backlog_from(self._sides.topology.brokers[designed.tail].id)
+        wanted = None if backlog is None else backlog.amount(key)
+        if backlog is None or wanted is None:
+            return None
+        stores = self._deployed_limits.of(deployed, position)
+        if not stores:
+            advice = "check the real limit yourself, and remove it from `backlog`"
+            return Mismatch("backlog", phrase("design-limit-unknown", key=key), deployed.place, advice, UNCONFIRMED)
+        limits = [getattr(store, key) for store in stores]
+        if key == "max_age":
+            limits.append(self._durability(deployed, position).expiry)
+        for limit in filter(None, limits):
+            place = deployed.place.at_setting(limit.location)
+            if limit.amount is None or (limit.amount < wanted and limit.is_lower_bound):
+                advice = f"check `{limit.name}`, whose value does not show the limit"
+                return Mismatch("backlog", phrase("design-limit-unknown", key=key), place, advice, UNCONFIRMED)
+            if limit.amount < wanted:
+                amount = (
+                    counted(limit.amount, "message")
+                    if key == "max_messages"
+                    else duration_text(limit.amount, is_exact=True)
+                )
+                clause = phrase(
+                    "design-lower-limit", name=limit.name, found=amount, key=key, wanted=getattr(backlog, key)
+                )
+                return Mismatch("backlog", clause, place, f"raise `{limit.name}`, or lower `{key}` in the design")
+        return None
+
+    @cached_property
+    def _deployed_limits(self) -> DeployedLimits:
+        return DeployedLimits(self._sides.topology)
 
     @cached_property
     def _rivals(self) -> dict[tuple[int, str], set[int]]:

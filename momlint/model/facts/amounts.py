@@ -40,14 +40,14 @@ def per_second(rate: str) -> Fraction:
     return number / unit
 
 
-def duration_text(seconds: Fraction | int) -> str:
-    """Write a duration as a file may. A length that fits no unit exactly is rounded down."""
+def duration_text(seconds: Fraction | float, *, is_exact: bool = False) -> str:
+    """Write a duration as a file may. Unless it `is_exact`, three units or more are rounded down to whole ones."""
     for unit, size in UNITS.items():
         if seconds >= 2 * size or seconds == size:
             if seconds % size == 0 or unit == "s":
                 return f"{_decimal(seconds / size)}{unit}"
-            if seconds >= 3 * size:
-                return f"{seconds // size}{unit}"
+            if seconds >= 3 * size and not is_exact:
+                return f"{int(seconds // size)}{unit}"
     return f"{_decimal(seconds)}s"
 
 

@@ -48,6 +48,10 @@ class _NamedTopology:
         parts.append([self.names((row.location, row.via, *row.destinations)) for row in topology.table_rows])
         for interests in (topology.subscriptions, topology.publications):
             parts.append(interests and {(self._names[interest.broker], interest.filter) for interest in interests})
+        if any(topic.max_outage for topic in topology.topics):  # Any entry may fill the queues of another.
+            parts += (topology.product, {self._names[broker]: release for broker, release in topology.releases.items()})
+            for topic in topology.topics:
+                parts.append((topic.name, topic.filter, self.names(topic.publishers), topic.rate, topic.max_outage))
         return parts
 
 

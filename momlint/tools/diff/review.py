@@ -21,6 +21,7 @@ from momlint.base.phrasing import listed
 from momlint.findings import Report
 from momlint.findings.change_records import FLOW_KINDS, ClientChange, DeploymentChanges, FlowChange, Review
 from momlint.findings.verdict import State
+from momlint.tools.diff.backlog_changes import backlog_changes
 from momlint.tools.diff.client_review import ClientReview, WorkingLinks, in_order
 from momlint.tools.diff.content import content_changes, message_changes
 from momlint.tools.diff.entry_changes import entry_changes, entry_labels, promise_changes
@@ -197,6 +198,7 @@ def _compare_entries(
     for old in olds:
         successors = [new for earlier, new in pairs if earlier is old]
         section.promises += [promise for promise in promise_changes(old, successors) if promise not in section.promises]
+        section.backlogs += (change for new in successors for change in backlog_changes(old, new))
         if len(pairs) == len(successors) == 1 and not (old.bridged and old.loaded.configuration):
             section.entries += entry_changes(old, successors[0])
 

@@ -99,12 +99,16 @@ def case_of(finding: Finding, index: Index) -> FindingCase:
         ways, usual = [DrawnPath((destination,), (), (), "its publishers move here", arrives=True)], None
     if highlight.walks:
         ways = [_with_end(way, destination) for way in ways]
+    queue = index.brokers.get(str(finding.data.get("queue_at")))
+    if queue is not None and ways:
+        # The path ends with the link whose queue is full, or at the broker whose subscribers' queues are.
+        ways = [ways[0]._replace(arrives=False, refused=ways[0].stops[-1] != queue)]
     if usual is not None and not any(way.cables for way in ways) and _breaks(failure, usual):
         case = case._replace(usual=usual)
     case = case._replace(ways=tuple(ways), start=ways[0].stops[0] if ways else source)
     if ways and not ways[0].arrives and not _loops(ways[0]):
         stop = ways[0].stops[-2] if ways[0].refused else ways[0].stops[-1]
-        case = case._replace(stop=None if stop == destination else stop)
+        case = case._replace(stop=None if stop == destination and queue is None else stop)
     if not ways or not ways[0].arrives:
         case = case._replace(goal=destination)
     case = _with_links_in_use(case, finding, index, failure)
@@ -115,9 +119,18 @@ def case_of(finding: Finding, index: Index) -> FindingCase:
     alone = alone or _culprits(finding, highlight, index)
     focus = Focus(frozenset(alone), frozenset(failure.links), frozenset(failure.brokers))
     sentences = [*_sentences(case, picture)]
+    if queue is not None:
+        sentences.append(_full_queue(finding, picture.brokers[queue].id))
     if sentences and ways and _affects_others(failure, alone):
         sentences[-1] = f"For example, {sentences[-1][0].lower()}{sentences[-1][1:]}"
     return case._replace(says=mask(" ".join(sentences)), focus=focus)
+
+
+def _full_queue(finding: Finding, broker: str) -> str:
+    """Describe the queue at a broker that loses the messages of an outage."""
+    if "needed_messages" not in finding.data:
+        return f"The messages that wait at {broker} expire."
+    return f"The queue at {broker} overflows, because it must hold {finding.data['needed_messages']:,} messages."
 
 
 def _affects_others(failure: DrawnScenario, shown_brokers: set[int]) -> bool:

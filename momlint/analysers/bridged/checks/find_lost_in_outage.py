@@ -97,11 +97,11 @@ def _by_expiry(
     timed = [requirement for requirement in durable if requirement.topic.max_outage]
     if not (timed and any(stated.expiry for link in configured.values() for stated in link.filters)):
         return [(durable, configured)]
-    until_expiry = {}
-    for name, link in configured.items():
-        until_expiry[name] = link._replace(filters=tuple(stated.until_expiry for stated in link.filters))
+    from momlint.analysers.bridged.storage.backlogs import until_expiry
+
+    groups: list[tuple[Sequence[Requirement], Mapping[str, LinkDurability]]] = [(timed, until_expiry(configured))]
     untimed = [requirement for requirement in durable if not requirement.topic.max_outage]
-    return [(timed, until_expiry), (untimed, configured)] if untimed else [(timed, until_expiry)]
+    return [*groups, (untimed, configured)] if untimed else groups
 
 
 def check_standbys(context: BridgedContext) -> list[Draft]:

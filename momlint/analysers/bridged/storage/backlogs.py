@@ -25,6 +25,14 @@ def backlog_of(relay: Relay, arc: Arc, configured: Mapping[str, LinkDurability])
     return LinkDurability(arc.connection if known is None else known.connection, (written,) * len(arc.entries))
 
 
+def until_expiry(configured: Mapping[str, LinkDurability]) -> dict[str, LinkDurability]:
+    """Return what the configured links do for an entry with ``max_outage``. An expiry is then a limit, and no loss."""
+    links = {}
+    for name, link in configured.items():
+        links[name] = link._replace(filters=tuple(stated.until_expiry for stated in link.filters))
+    return links
+
+
 def standbys_of(relay: Relay, arc: Arc, end: int) -> Sequence[int]:
     """Return the standbys of one end of an arc that have other messages than it. The brokers of a pair do not."""
     standbys = dict(relay.topology.links[arc.link].alternatives).get(end, ())

@@ -22,7 +22,7 @@ from momlint.model.topology.takeover import targets_of
 from momlint.model.topology.written_entries import topic_label
 
 #: A finding names this many of the entries that fill a queue.
-_MAX_SENDERS = 3
+MAX_SENDERS = 3
 
 
 @dataclass
@@ -96,7 +96,7 @@ class OverflowFindings:
         senders: list[Sender] = []
         if room.is_short("max_messages"):
             senders = [sender for sender in senders_of(self._queues, room, self._origins) if sender.load]
-            del senders[_MAX_SENDERS:]
+            del senders[MAX_SENDERS:]
             data["needed_messages"] = room.need
             if unread := next((sender for sender in senders if not self._is_read_behind(room, sender)), None):
                 help_ = (
@@ -120,7 +120,8 @@ class OverflowFindings:
         queue, most, age = queue_name(self._relay, room), room.max_messages.amount, room.max_age.amount
         if not room.is_short("max_messages"):
             assert age is not None
-            return phrase("backlog-expires", topic=topic, outage=room.outage, queue=queue, age=duration_text(age))
+            kept_for = duration_text(age, is_exact=True)
+            return phrase("backlog-expires", topic=topic, outage=room.outage, queue=queue, age=kept_for)
         assert isinstance(most, int)
         need = f"{'at least ' if room.is_unrated else ''}{room.need:,}"
         if room.is_for_subscribers:
@@ -133,7 +134,8 @@ class OverflowFindings:
                 link=self._relay.topology.links[room.arc.link].id,
                 limit=f"{most:,}",
             )
-        lasts = duration_text(most / self._queues.loads.known(room.queue))
+        seconds = most / self._queues.loads.known(room.queue)
+        lasts = duration_text(int(seconds) or seconds)
         return phrase(
             "backlog-overflows", topic=topic, outage=room.outage, queue=queue, need=need, limit=f"{most:,}", lasts=lasts
         )
@@ -170,7 +172,7 @@ class OverflowFindings:
             return phrase("queue-short-beside-unknown-path", queue=queue), self._raising(room, keys), []
         unrated = [sender for sender in senders_of(self._queues, room, self._origins) if sender.load is None]
         first = unrated[0]
-        related = [RelatedDraft(sender.place.key, sender.describe(self._relay)) for sender in unrated[:_MAX_SENDERS]]
+        related = [RelatedDraft(sender.place.key, sender.describe(self._relay)) for sender in unrated[:MAX_SENDERS]]
         if first.is_publication:
             help_ = (
                 f"declare `{first.label}` under `topics`, with `publishers` and `rate`, or filter it out of the link"

@@ -66,6 +66,8 @@ class Overflows:
         self.relied_on: dict[int, tuple[Room, set[str]]] = {}
         #: The last queues of the routes whose subscribers have limits that the check does not know.
         self.arriving: dict[int, Room] = {}
+        #: For each requirement and subscriber, the bit set of the publishers whose route is not durable at all.
+        self._failing: dict[str, dict[int, int]] = defaultdict(dict)
         self._written = cache(written)
         self._rooms: dict[Hashable, Room] = {}
         self._subscribers: dict[int, Room | None] = {}
@@ -80,9 +82,19 @@ class Overflows:
     ) -> None:
         """Check one class of a requirement. `survivors` has the bit set of publishers to check for each subscriber.
 
-        `down` limits the outages to those of some connections.
+        With `down`, the links of these connections have moved to a standby, and only their outages count. The routes
+        that have failed at their usual addresses are skipped.
         """
-        if requirement.topic.max_outage is None or not any(survivors.values()):
+        if requirement.topic.max_outage is None:
+            return
+        failing = self._failing[requirement.topic.name]
+        if down is None:
+            for number in followed.accepted:
+                if lost := followed.publishers & ~survivors.get(number, 0):
+                    failing[number] = failing.get(number, 0) | lost
+        else:
+            survivors = {number: senders & ~failing.get(number, 0) for number, senders in survivors.items()}
+        if not any(survivors.values()):
             return
         try:
             _ClassCheck(self, check, requirement, followed, survivors, down).run()
@@ -103,6 +115,10 @@ class Overflows:
         if id(link) not in self._subscribers:
             self._subscribers[id(link)] = self.queues.of_subscribers(link)
         return self._subscribers[id(link)]
+
+    def rooms(self) -> list[Room]:
+        """Return the rooms that the check has looked at. For a single route, they are in the order of its path."""
+        return [*reversed(self._rooms.values()), *filter(None, self._subscribers.values())]
 
     def is_settled(self, key: str, room: Room) -> bool:
         """Return whether a loss in a queue would change neither the findings nor the state of a requirement."""

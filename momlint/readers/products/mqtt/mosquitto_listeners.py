@@ -18,7 +18,7 @@ from momlint.findings.verdict import Condition
 from momlint.model.facts.forwarding import MOSQUITTO_COPIES_SINCE
 from momlint.model.network.addresses import read_port
 from momlint.model.network.hop_facts import Prerequisite
-from momlint.model.network.locations import At, Token
+from momlint.model.network.locations import TOP, At, Token
 from momlint.model.network.model import Listener
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import may_change_files
@@ -29,6 +29,7 @@ from momlint.readers.products.mqtt.mosquitto_admission import CERTIFICATE_LOGINS
 from momlint.readers.products.mqtt.mosquitto_connections import size_limit
 from momlint.readers.products.mqtt.mosquitto_files import NeededFiles
 from momlint.readers.products.mqtt.mosquitto_syntax import MosquittoLine, flag_of, section_of
+from momlint.readers.products.mqtt.queue_limits import queue_limits
 from momlint.readers.products.mqtt.server import ListenerAccess, add_hosts, server_of
 from momlint.readers.products.mqtt.sessions import QUEUEING, per_listener_queue
 from momlint.readers.products.support import support_of
@@ -137,6 +138,9 @@ class Listeners:
             switch = self.general["per_listener_settings"].words[0]
             self.server.offline_queue = per_listener_queue(self.broker, switch, self.version)
         version = self.context.version
+        if self.broker.kind == "mosquitto":
+            values = {key: line.words[0] for key, line in self.general.items() if line.words}
+            self.server.limits = queue_limits(self.broker, values, version, TOP)
         self.server.duplicates = _flag(self.general, "allow_duplicate_messages")
         if self.server.duplicates is None and version.numbers:
             self.server.duplicates = version.at_least(*MOSQUITTO_COPIES_SINCE)

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 
 from momlint.model.facts.durability import KEPT, Durability
+from momlint.model.facts.queue_limits import QueueLimits
 from momlint.model.network.addresses import Address
 from momlint.model.network.broker import BrokerView, Settings
 from momlint.model.network.locations import At, Token
@@ -75,6 +76,8 @@ class MqttServer(Settings):
     duplicates: bool | None = False
     #: The values of the settings in `momlint.readers.products.mqtt.sessions.QUEUEING`.
     queueing: dict[str, Token] = field(default_factory=dict)
+    #: The limits of the queues of all Mosquitto's bridges and subscribers.
+    limits: QueueLimits | None = None
     #: Whether Mosquitto queues any message for a disconnected client.
     offline_queue: Durability = KEPT
     #: The nodes of an EMQX cluster with static discovery.

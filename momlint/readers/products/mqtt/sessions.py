@@ -19,6 +19,7 @@ from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Filter, Route
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.mqtt.filters import overlap
+from momlint.readers.products.mqtt.queue_limits import client_expiry, session_expiry
 from momlint.readers.products.mqtt.server import server_of
 
 #: The general settings of Mosquitto and VerneMQ that decide what a broker queues.
@@ -101,9 +102,8 @@ def bridge_durability(
             parts.append(lost_by(broker, version, ends, phrase("session-ends"), advice)._replace(is_absent=ends))
         else:
             reason = phrase("session-expires", key="bridge_session_expiry_interval")
-            parts.append(
-                lost_by(broker, expiry, expiry.text != _FOREVER, reason, "use `mqttv311`, which has no expiry")
-            )
+            kept = lost_by(broker, expiry, expiry.text != _FOREVER, reason, "use `mqttv311`, which has no expiry")
+            parts.append(kept if kept is KEPT else kept.expiring(session_expiry(broker, expiry)))
     return worst(*parts)
 
 
@@ -159,9 +159,12 @@ def session_durability(broker: BrokerView) -> Durability:
     expires = expiry is not None and expiry.text != "never"
     reason = phrase("session-expires", key="persistent_client_expiration")
     advice = "remove the setting if the broker has room for abandoned sessions, or let this broker push the topics"
+    kept = lost_by(broker, expiry, expires, reason, advice)
+    if expires and expiry is not None and broker.kind == "mosquitto":
+        kept = kept.expiring(client_expiry(broker, expiry))
     return worst(
         server_of(broker).offline_queue,
-        lost_by(broker, expiry, expires, reason, advice),
+        kept,
         lost_by(broker, size, size is not None and size.text == "0", phrase("no-offline-queue"), "raise the limit"),
         _max_qos(broker),
     )

@@ -166,9 +166,14 @@ def changed_defaults(requests: Iterable[ApiRequest]) -> dict[str, Scalar]:
     return {key: value for key, value in changed.items() if value.value}
 
 
+def unread_configs(placeholder: Scalar) -> dict[str, Scalar]:
+    """Return the configs that momlint models, for a topic whose own are unknown."""
+    return dict.fromkeys(("min.insync.replicas", "retention.ms"), placeholder)
+
+
 def _unknown(name: Scalar) -> DeclaredTopic:
     unknown = name.with_value(_UNKNOWN)
-    return DeclaredTopic(name, replication_factor=unknown, configs={"min.insync.replicas": unknown})
+    return DeclaredTopic(name, replication_factor=unknown, configs=unread_configs(unknown))
 
 
 def _topic_of(request: ApiRequest) -> DeclaredTopic:

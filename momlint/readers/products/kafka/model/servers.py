@@ -40,6 +40,11 @@ INTER_BROKER_MECHANISM: Final = "sasl.mechanism.inter.broker.protocol"
 CONTROLLER_MECHANISM: Final = "sasl.mechanism.controller.protocol"
 TRANSACTIONS_FACTOR: Final = "transaction.state.log.replication.factor"
 TRANSACTIONS_IN_SYNC: Final = "transaction.state.log.min.isr"
+RETENTION_MS: Final = "log.retention.ms"
+RETENTION_MINUTES: Final = "log.retention.minutes"
+RETENTION_HOURS: Final = "log.retention.hours"
+RETENTION_BYTES: Final = "log.retention.bytes"
+CLEANUP_POLICY: Final = "log.cleanup.policy"
 #: The user of a connection without a login.
 ANONYMOUS: Final = "ANONYMOUS"
 #: Kafka's defaults for the settings that momlint models.
@@ -55,6 +60,11 @@ DEFAULTS: Final = {
     ZOOKEEPER: "",
     TRANSACTIONS_FACTOR: "3",
     TRANSACTIONS_IN_SYNC: "2",
+    RETENTION_MS: "",
+    RETENTION_MINUTES: "",
+    RETENTION_HOURS: "168",
+    RETENTION_BYTES: "",
+    CLEANUP_POLICY: "delete",
     ROLES: "",
     RACK: "",
     "node.id": "",

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject, unknown
-from momlint.readers.products.kafka.model.declared import DeclaredTopic, topic_request
+from momlint.readers.products.kafka.model.declared import DeclaredTopic, topic_request, unread_configs
 from momlint.readers.products.kafka.packaging.strimzi_fields import annotation, settings_in, stated, table_at
 from momlint.source.values import Scalar
 
@@ -19,7 +19,7 @@ def topic_requests(resources: Sequence[KubernetesObject]) -> Iterator[ApiRequest
         spec, name = table_at(resource.body, "spec"), _topic_name(resource)
         configs = settings_in(spec)
         if configs is None:
-            configs = {"min.insync.replicas": unknown(spec.at["config"], "config")}
+            configs = unread_configs(unknown(spec.at["config"], "config"))
         topic = DeclaredTopic(
             name,
             stated(spec, "partitions"),

@@ -13,7 +13,7 @@ from momlint.readers.formats.strings import LocatedString
 from momlint.readers.formats.terraform.bodies import Body
 from momlint.readers.formats.terraform.modules import Module
 from momlint.readers.formats.terraform.resources import ResourceInstance, attributes_of
-from momlint.readers.products.kafka.model.declared import ACLS, DeclaredTopic, topic_request
+from momlint.readers.products.kafka.model.declared import ACLS, DeclaredTopic, topic_request, unread_configs
 from momlint.readers.products.kafka.packaging.managed_clusters import is_managed
 from momlint.readers.products.kafka.packaging.topic_api import UNNAMED, setup_for, unknown_topic
 from momlint.source.values import Scalar
@@ -105,7 +105,7 @@ def _configs(value: Attribute, at: Scalar) -> dict[str, Scalar]:
         value = value[0]  # Terraform 0.11 writes a map as a block.
     if isinstance(value, Attributes):
         return {key: setting for key in value if (setting := _scalar(value, key))}
-    return {} if value is None else {"min.insync.replicas": at.with_value("${config}")}
+    return {} if value is None else unread_configs(at.with_value("${config}"))
 
 
 def _scalar(attributes: Attributes, name: str) -> Scalar | None:

@@ -10,6 +10,7 @@ from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.kubernetes.model.mappings import build
 from momlint.readers.formats.setups import Setup
 from momlint.readers.products.kafka.model.declared import DeclaredTopic, topic_request
+from momlint.readers.products.kafka.model.servers import RETENTION_MS
 from momlint.readers.products.kafka.packaging.acl_options import ACL_SWITCHES, ACL_VALUED, acl_requests
 from momlint.readers.products.kafka.packaging.topic_api import setup_for
 from momlint.source.slicing import Slicer
@@ -123,7 +124,8 @@ def translate_configs(words: Sequence[Scalar], read: Callable[[Scalar], Scalar |
     entity = command.get("entity-name")
     if name := command.get("topic") or (entity if types == ["topics"] else None):
         return command.setup(topic_request(DeclaredTopic(name, configs=configs), "PATCH"))
-    if _MIN_IN_SYNC in configs and (types == ["brokers"] or {"broker", "broker-defaults"} & command.options.keys()):
+    is_modelled = _MIN_IN_SYNC in configs or RETENTION_MS in configs
+    if is_modelled and (types == ["brokers"] or {"broker", "broker-defaults"} & command.options.keys()):
         path_ = command.at.with_value("brokers"), command.get("broker") or entity or command.at.with_value("")
         body: Table = build(command.at, configs=table_of(**configs))
         return command.setup(ApiRequest("PATCH", path_, body, command.at))
@@ -163,4 +165,5 @@ def _configs(entries: Sequence[Scalar], command: _Command) -> dict[str, Scalar]:
         configs |= {key.strip(): word.with_value("") for key in word.value.split(",")}
     if unread:
         configs.setdefault(_MIN_IN_SYNC, unread.with_value("${min_insync_replicas}"))
+        configs.setdefault("retention.ms", unread.with_value("${retention_ms}"))
     return configs
