@@ -38,7 +38,8 @@ def check_outages(context: BridgedContext) -> list[Draft]:
 
     relay, durable, cross_check = context.outcomes.relay, context.outcomes.listed.durable, context.outcomes.cross_check
     overflows = None
-    if any(requirement.topic.max_outage for requirement in durable):
+    # A link with a mistake may have lost its limits. No requirement is proved then.
+    if any(requirement.topic.max_outage for requirement in durable) and "links" not in context.topology.incomplete:
         from momlint.analysers.bridged.storage.max_outage import start_overflows
 
         overflows = start_overflows(context)

@@ -41,7 +41,9 @@ def conclude_overflows(context: BridgedContext, overflows: Overflows) -> list[Dr
             why = f"it is unknown whether the link `{links[room.arc.link].id}` holds the messages of an outage"
             context.ledger.leave_unchecked(why, [key])
     findings = OverflowFindings(overflows.queues, context.loaded.origins)
-    drafts = [findings.draft(overflow) for overflow in overflows.worst.values()]
+    # A rate that looks unknown may only have a mistake, which has its own finding.
+    states = ("lost",) if "topics" in context.topology.incomplete else ("lost", "unknown")
+    drafts = [findings.draft(overflow) for overflow in overflows.worst.values() if overflow.room.state in states]
     if overflows.undecided:
         reason = phrase("search-too-large")
         context.ledger.leave_undecided(reason, sorted(overflows.undecided))

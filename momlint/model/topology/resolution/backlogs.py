@@ -44,7 +44,11 @@ def complete_backlogs(context: ResolutionContext, topology: Topology, *, has_fil
     """Report the mistakes of a bridged topology in the three keys, and record the releases that decide the defaults."""
     topics = [*_topic_entries(context)]
     has_outage = any(entry.max_outage for _, entry in topics)
-    drafts = [*_topic_mistakes(topics), *_limit_mistakes(topology)]
+    # A `backlog` may be empty only because its invalid keys were dropped.
+    drafts = [] if "links" in context.incomplete else [*_limit_mistakes(topology)]
+    if drafts:
+        context.incomplete.add("links")
+    drafts += _topic_mistakes(topics)
     if has_files and not context.is_design:
         drafts += _superseded(context, topology)
     # An entry that was dropped may have had `max_outage`.

@@ -30,7 +30,7 @@ def clusters(brokers: Sequence[Broker], network: Network) -> Iterator[Cluster]:
 def _cluster(broker: Broker, name: str, storage: Storage, stores: tuple[Store, ...]) -> Cluster:
     location = location_of(broker, broker.nodes[0].at)
     sessions = _store(name, "session store", location, storage.sessions)
-    sessions = sessions._replace(until_reconnected=server_of(broker).offline_queue)
+    sessions = sessions._replace(until_reconnected=server_of(broker).offline_queue, limits=server_of(broker).limits)
     container = server_of(broker).container
     if container is None or not broker.seeds or container.replicas == 1:
         member = ClusterMember(name, location, data=storage.data, runner=broker.id)

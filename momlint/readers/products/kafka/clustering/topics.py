@@ -7,6 +7,7 @@ from functools import cache
 from typing import Final
 
 from momlint.model.facts.stores import ClusterMember, Location, Racks, Store, StoreSetting
+from momlint.readers.products.kafka.clustering.retention import retention_of
 from momlint.readers.products.kafka.model.declared import DeclaredTopic, changed_defaults, declared_topics
 from momlint.readers.products.kafka.model.servers import (
     AUTO_CREATE,
@@ -15,6 +16,7 @@ from momlint.readers.products.kafka.model.servers import (
     MIN_IN_SYNC,
     OFFSETS_FACTOR,
     RACK,
+    RETENTION_MS,
     TRANSACTIONS_FACTOR,
     TRANSACTIONS_IN_SYNC,
     KafkaServer,
@@ -86,7 +88,7 @@ class ClusterReplication:
 
     def _setting(self, key: str) -> ServerSetting:
         """Return the value that all brokers have. It is unknown if they differ."""
-        if key in self._changed and key in (MIN_IN_SYNC, FLUSH_INTERVAL):
+        if key in self._changed and key in (MIN_IN_SYNC, FLUSH_INTERVAL, RETENTION_MS):
             return stated(self._changed[key].sourced(), key)
         values = [server.get(key) for server in self._brokers]
         return values[0] if len({value.text for value in values}) == 1 else values[0]._replace(text=None)
@@ -111,9 +113,12 @@ class ClusterReplication:
         """Return the store of an undeclared topic. Its copies are known only if a broker creates it."""
         factor = self.creation_default(DEFAULT_FACTOR)
         is_automatic = (self.setting(AUTO_CREATE).text or "").lower() == "true"
-        if not is_automatic or any(map(unknown_names, self._topics)):
+        is_known = is_automatic and not any(map(unknown_names, self._topics))
+        if not is_known:
             factor = factor._replace(text=None)
         store = self.store("", "automatically created topic", factor.location, factor)
+        if not is_known:  # Whoever creates the topic may give it its own retention.
+            store = store._replace(limits=None)
         if factor.number is not None and factor.number < 1:  # The server starts, but refuses each such topic.
             return store._replace(
                 copies=0,
@@ -203,6 +208,7 @@ class ClusterReplication:
             is_topic=True,
             zones=zones,
             racks=racks,
+            limits=retention_of(configs or {}, self.setting),
         )
 
     def _config(self, configs: Mapping[str, Scalar], topic_key: str, server_key: str) -> ServerSetting:
