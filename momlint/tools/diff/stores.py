@@ -13,6 +13,7 @@ from momlint.analysers.stores.declared import declared_outages
 from momlint.analysers.stores.domains import domain_outages, judge_store
 from momlint.analysers.stores.outages import placement_of, stopping_failure
 from momlint.analysers.stores.strength import Strength, product_stores, strength_of
+from momlint.comparison.promises.acknowledged import exposed_writes
 from momlint.findings.change_records import StoreChange
 from momlint.model.facts.stores import Cluster, Location, Store
 from momlint.model.topology.resolved import Tolerate, Topology
@@ -38,8 +39,16 @@ def weakened_stores(old: OpenedTopology, new: OpenedTopology, renamed: Mapping[s
 
 
 def strengthened_stores(old: OpenedTopology, new: OpenedTopology, renamed: Mapping[str, str]) -> list[StoreChange]:
-    """Return the stores that survive more failures than before, grouped as in `weakened_stores`."""
-    return _compared(old, new, renamed, _gains)
+    """Return the stores that survive more failures than before, grouped as in `weakened_stores`.
+
+    A lower minimum is no gain if it exposes acknowledged messages. It is a weaker promise then.
+    """
+    gains = _compared(old, new, renamed, _gains)
+    if not gains:
+        return []
+    exposing = (new.line_at(*weakening.location[:2]) for weakening in exposed_writes(old.loaded, new.loaded))
+    lines = {(line.file, line.span.start.line) for line in exposing}
+    return [gain for gain in gains if (gain.file, gain.line) not in lines]
 
 
 def _compared(

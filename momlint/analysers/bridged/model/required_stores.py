@@ -119,14 +119,17 @@ class RequiredStores:
                 pattern = requirement.arriving(relay, broker) or requirement.published(relay, broker)
                 yield from self.matching(broker, whole(pattern), topic.arrives_as or topic.filter)
 
-    def of_entry(self, requirement: Requirement, broker: int) -> Iterator[ClusterStore]:
-        """Yield a requirement's stores at a declared cluster. Raises `TooLarge`."""
+    def of_entry(self, requirement: Requirement, broker: int, prefix: str | None = None) -> Iterator[ClusterStore]:
+        """Yield a requirement's stores at a declared cluster. Raises `TooLarge`.
+
+        A `prefix` selects the Kafka topics whose names have got it from mirrors.
+        """
         number = self._cluster_at.get(broker)
         if number is None:
             return
         numbers = self._relay.topology.topic_numbers
         if numbers is not None:
-            entries = self._kafka_topics(numbers, requirement, broker)
+            entries = self._kafka_topics(numbers, requirement, broker, prefix)
         elif self.are_streams:
             entries = [held.entry for held in self._streams(requirement) if held.broker == broker]
         else:
@@ -163,7 +166,9 @@ class RequiredStores:
             if held.broker in self._cluster_at:
                 yield self._store_at(self._cluster_at[held.broker], held.entry)
 
-    def _kafka_topics(self, numbers: TopicNumbers, requirement: Requirement, broker: int) -> Sequence[EntryStore]:
+    def _kafka_topics(
+        self, numbers: TopicNumbers, requirement: Requirement, broker: int, only: str | None
+    ) -> Sequence[EntryStore]:
         """Return the topics that hold a requirement's records at a cluster, under each name that they have there."""
         if requirement.topic.incomplete:
             return ()
@@ -173,7 +178,9 @@ class RequiredStores:
         sharing = self._relay.topology.sharing.get(key or "")
         own = numbers.entry(key or WITHOUT_ENTRY) or numbers.entry((sharing and sharing.source) or WITHOUT_ENTRY)
         assert own is not None
-        prefixes = self._prefixes_of(requirement, text, broker) if numbers.names_mirrors else [""]
+        prefixes = [""]
+        if numbers.names_mirrors:
+            prefixes = self._prefixes_of(requirement, text, broker) if only is None else [only]
         if prefixes == [""] and publication is None and text == own.filter:
             return self._relay.topology.entry_stores.get(own.store.name, ())
         return [store for prefix in prefixes for store in numbers.stores_of(own, text, prefix)]

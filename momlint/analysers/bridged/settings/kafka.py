@@ -6,8 +6,9 @@ producers use after a failover, and the topics that Kafka and MirrorMaker create
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -15,9 +16,11 @@ from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.settings.paths import Hop, hops_of
 from momlint.analysers.bridged.storage.route_ends import RouteEnds, RouteFinder
 from momlint.analysers.stores.outages import Outage, placement_of, stopping_failure
+from momlint.base.regex import expression_in
 from momlint.findings.settings import Setting, SettingScope
 from momlint.model.facts import product_settings as facts
 from momlint.model.facts.product_settings import InternalTopic
+from momlint.model.facts.settings import ProductSetting
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.topology.resolved import Tolerate
 
@@ -41,6 +44,8 @@ class _ClusterUse:
     #: The numbers of the topics that the design does not state, by name: those of mirrors, and those of a failover.
     mirrored: dict[str, _Numbers] = field(default_factory=dict)
     taken_over: dict[str, _Numbers] = field(default_factory=dict)
+    #: The numbers that some of them would get from the settings of a wider filter.
+    wider: dict[str, _Numbers] = field(default_factory=dict)
 
 
 def kafka_settings(outcomes: Outcomes, finder: RouteFinder, routes: Sequence[RouteEnds]) -> Iterator[Setting]:
@@ -86,31 +91,43 @@ class _KafkaDesign:
     def add(self, ends: RouteEnds, hops: Iterable[Hop]) -> None:
         """Record what one requirement needs."""
         for broker in ends.publishers:
-            if numbers := self._use(ends, broker):
+            if topics := self._use(ends, broker, ""):
                 self._uses[broker].has_producers = True
                 if broker in ends.publisher_standbys:
-                    self._uses[broker].taken_over[ends.filter] = numbers
-        for broker in ends.subscribers:
-            if self._use(ends, broker):
-                self._uses[broker].has_consumers = True
+                    self._uses[broker].taken_over |= topics
         for hop in hops:
             target, rewrite = hop.end
-            name = self._relay.language.text(rewrite.add) + ends.filter
-            self._flows[hop.arc].add(name)
-            numbers = self._use(ends, target)
-            if numbers and (rewrite.add or target not in ends.requirement.publishers):
-                self._uses[target].mirrored[name] = numbers
+            topics = self._use(ends, target, self._relay.language.text(rewrite.add))
+            self._flows[hop.arc].update(topics)
+            if topics and (rewrite.add or target not in ends.requirement.publishers):
+                self._uses[target].mirrored |= topics
+        for broker in self._uses.keys() & ends.subscribers:
+            self._uses[broker].has_consumers = True
 
-    def _use(self, ends: RouteEnds, broker: int) -> _Numbers | None:
-        """Record the topics of a requirement at a broker. Return their highest numbers if it is a declared cluster."""
-        highest = None
-        for number, store, _ in self._finder.stores.of_entry(ends.requirement, broker):
+    def _use(self, ends: RouteEnds, broker: int, prefix: str) -> dict[str, _Numbers]:
+        """Record and return the topics of a requirement that have a prefix at a broker, if that is a cluster.
+
+        A filter has several if narrower entries state other numbers.
+        """
+        topics: dict[str, _Numbers] = {}
+        for held in self._finder.stores.of_entry(ends.requirement, broker, prefix):
             if broker not in self._uses:
-                self._uses[broker] = _ClusterUse(self._relay.topology.clusters[number])
-            numbers = _Numbers(store.copies or 1, store.needs or 1)
-            self._uses[broker].topics[numbers, ends.tolerate] = store
-            highest = max(numbers, highest or numbers)
-        return highest
+                self._uses[broker] = _ClusterUse(self._relay.topology.clusters[held.cluster])
+            numbers = _Numbers(held.store.copies or 1, held.store.needs or 1)
+            self._uses[broker].topics[numbers, ends.tolerate] = held.store
+            name = self._name(held.store, prefix, ends.filter)
+            topics[name] = max(numbers, topics.get(name, numbers))
+        if len(topics) > 1:
+            wider = _prefixed(prefix, ends.filter)
+            self._uses[broker].wider |= {name: topics[wider] for name in topics if name != wider and wider in topics}
+        return topics
+
+    def _name(self, store: Store, prefix: str, published: str) -> str:
+        """Return the name of a store's topics under a prefix. The store has it already if an entry states it."""
+        numbers = self._relay.topology.topic_numbers
+        entry = numbers.entry(store.name) if numbers else None
+        name = (store.name if entry is None else entry.filter) or published
+        return name if name != published and name.startswith(prefix) else _prefixed(prefix, name)
 
     def settings(self) -> Iterator[Setting]:
         """Yield the settings of all that was added."""
@@ -162,17 +179,22 @@ def _of_mirrored(flow: SettingScope, target: _ClusterUse, names: Iterable[str]) 
     yield from _of_topics(target, smaller, with_replicas=smaller)
 
 
-def _of_topics(use: _ClusterUse, topics: dict[str, _Numbers], with_replicas: dict[str, _Numbers]) -> Iterator[Setting]:
+def _of_topics(use: _ClusterUse, topics: dict[str, _Numbers], with_replicas: Collection[str]) -> Iterator[Setting]:
     """Yield the minimum of some topics, and the replicas of those that the user must create."""
-    for setting, values in (
-        (facts.KAFKA_TOPIC_MINIMUM, {name: own.minimum for name, own in topics.items()}),
-        (facts.KAFKA_TOPIC_REPLICAS, {name: own.replicas for name, own in with_replicas.items()}),
-    ):
-        names_of: dict[int, list[str]] = defaultdict(list)
-        for name, value in values.items():
-            names_of[value].append(name)
-        for value, names in names_of.items():
-            yield from setting.needed(SettingScope("topic", tuple(names), (use.cluster.name,)), value)
+    names_of: dict[tuple[ProductSetting, int, int | None], list[str]] = defaultdict(list)
+    for name, own in topics.items():
+        wider = use.wider.get(name)
+        names_of[facts.KAFKA_TOPIC_MINIMUM, own.minimum, wider.minimum if wider else None].append(name)
+        if name in with_replicas:
+            names_of[facts.KAFKA_TOPIC_REPLICAS, own.replicas, wider.replicas if wider else None].append(name)
+    for (setting, value, stated), names in names_of.items():
+        yield from setting.needed(SettingScope("topic", tuple(names), (use.cluster.name,)), value, stated)
+
+
+def _prefixed(prefix: str, name: str) -> str:
+    """Return the filter for the mirrors of some topics."""
+    expression = expression_in(name) if prefix else None
+    return prefix + name if expression is None else f"/{re.escape(prefix)}(?:{expression})/"
 
 
 def _of_brokers(
@@ -181,9 +203,9 @@ def _of_brokers(
     """Yield the settings of one of Kafka's own topics. `stated` has its numbers in the brokers' files."""
     brokers = SettingScope("broker", (use.cluster.name,))
     numbers = _internal_numbers(finder, use, topic, stated)
-    yield from topic.replicas.needed(brokers, numbers.replicas, stated and stated.replicas)
+    yield from topic.replicas.needed(brokers, numbers.replicas, stated.replicas if stated else None)
     if topic.minimum is not None:
-        yield from topic.minimum.needed(brokers, numbers.minimum, stated and stated.minimum)
+        yield from topic.minimum.needed(brokers, numbers.minimum, stated.minimum if stated else None)
 
 
 def _internal_numbers(
