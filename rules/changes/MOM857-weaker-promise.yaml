@@ -8,9 +8,9 @@ verdict:
   unaffected: The proofs cover what the topology requires now.
 why: >-
   A topology that requires less is still proved. A mistyped tag, a deleted row or a renamed include can therefore drop
-  routes unnoticed. The rule also reports a looser budget, a lower `tolerate`, a dropped scenario or check, a new exception, and
-  an `arrives_as` or a specification that may require less. The note is at the edited line or cell. Only `check --base`
-  runs this rule.
+  routes unnoticed. The rule also reports a looser budget, a lower `tolerate`, a dropped scenario or check, a new exception,
+  acknowledged messages that a failure can now take, and an `arrives_as` or a specification that may require less. The
+  note is at the edited line or cell. Only `check --base` runs this rule.
 remedy: >-
   Restore the requirement if the edit was a mistake. Otherwise do nothing. The note disappears once the base has the
   change. It fails the run only if the `severity` setting makes it an error.

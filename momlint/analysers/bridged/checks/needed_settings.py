@@ -44,6 +44,8 @@ def _record(context: BridgedContext) -> Literal[True]:
     context.settings.update(merged_settings(settings))
     if context.topology.clusters:
         context.acknowledgements.update(acknowledgements(acknowledged_writes(finder, routes)))
+        if finder.stores.are_designed and any(claim.lost_in for claim in context.acknowledgements):
+            context.assumed.add("copies-in-sync")
     return True
 
 

@@ -88,15 +88,11 @@ class StoreCheck:
         for number, (uses, situations) in enumerate(self._uses()):
             has_failures = any(situation.outage.brokers or situation.outage.groups for situation in situations)
             outages = [situation.outage for situation in situations]
-            # One store of each kind that a durable entry needs.
-            durable: dict[Hashable, ClusterStore] = {}
             for identity, use in uses.items():
                 held, key = use.held, (number, use.held.kind)
                 self._findings.require(held, outages)
                 if self._required.are_designed and held.store.is_topic:
                     self.designed.setdefault(held.numbers, held)
-                    if any(topic.durable for topic in use.topics.values()):
-                        durable[key] = held
                 if key not in decided:
                     decided[key] = self._decide(held, situations)
                     self.assumed.update(clusters[held.cluster].assumes)
@@ -107,8 +103,6 @@ class StoreCheck:
                     self._findings.doubt(held, self._judge.unknown(held), use.topics.values())
                 if has_failures and len(clusters[held.cluster].members) > 1 and not held.store.holds_nothing:
                     writable[identity] = result is _Writability.PROVED and writable.get(identity, True)
-            if any(self._judge.may_lose_acknowledged(held, outages) for held in durable.values()):
-                self.assumed.add("copies-in-sync")
         self.writable = writable
         if self._may_share_machines():
             self.assumed.add("separate-machines")

@@ -6,7 +6,7 @@ An outage is a set of possible failures of cluster members. A store is a replica
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterator
 from itertools import chain
 from typing import NamedTuple
 
@@ -163,14 +163,6 @@ class StoreAvailability(CrossCheck):
                 self._confirm(held, shape_of(placement, copies, needs, outage), stops=failure is not None)
             self._failures[key] = failure
         return self._failures[key]
-
-    def may_lose_acknowledged(self, held: ClusterStore, outages: Iterable[Outage]) -> bool:
-        """Return whether an outage can take as many copies as acknowledge a write, although the store has others."""
-        copies = held.store.copies or 0
-        needs = held.store.needs or 0
-        if held.store.is_majority or needs >= copies:
-            return False
-        return any(most_copies_lost(self.placement(held), copies, outage) >= needs for outage in outages)
 
     def exposure(self, held: ClusterStore, outages: list[Outage]) -> HolderCounts:
         """Count the holders of a store that the worst of some outages fails."""

@@ -109,7 +109,6 @@ class Stoppers:
 
     def _collect_designed(self, requirements: Sequence[Requirement], required: RequiredStores) -> None:
         relaying = RelayingClusters(self._relay)
-        durable: dict[Hashable, ClusterStore] = {}
         for requirement in requirements:
             for broker in relaying.of(requirement):
                 stores = [*required.of_entry(requirement, broker)]
@@ -120,15 +119,11 @@ class Stoppers:
                 self.assumed.update(cluster.assumes)
                 for held in stores:
                     self.passed.setdefault(held.numbers, held)
-                    if requirement.topic.durable:
-                        durable[held.numbers] = held
                 for held in (*stores, *(ClusterStore(number, store) for store in cluster.own_stores)):
                     if self._may_stop(held):
                         self._add(Stopper(held, key=requirement.topic.name, sender=broker))
                     else:
                         self.surviving[held.entry, number] = held
-        if any(self._judge.may_lose_acknowledged(held, self._outages) for held in durable.values()):
-            self.assumed.add("copies-in-sync")
 
     def _of_cluster(self, number: int, cluster: Cluster) -> Iterator[Stopper]:
         """Yield the stores of a cluster that can stop links, whatever topics those carry."""
