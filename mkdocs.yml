@@ -69,6 +69,7 @@ nav:
           - Hops: reference/hops.md
           - Clients: reference/clients.md
           - Placement rules: reference/placement.md
+          - Required settings: reference/required-settings.md
           - Restarts: reference/restarts.md
           - Changes: reference/changes.md
           - Renames: reference/renames.md
