@@ -149,10 +149,10 @@ failures: {{tolerate: {{sites: 1}}, takeover: {{east: [west]}}}}
 
 
 def test_a_standby_needs_only_the_topics_that_fail_over() -> None:
-    rest = f"""topics:
-  orders: {{publishers: [east], subscribers: [east], replicas: 2}}
-  local: {{publishers: [east], subscribers: [east], replicas: 2, tolerate: {{zones: 1}}}}
-failures: {{tolerate: {{sites: 1}}, takeover: {{east: [west]}}}}
+    rest = """topics:
+  orders: {publishers: [east], subscribers: [east], replicas: 2}
+  local: {publishers: [east], subscribers: [east], replicas: 2, tolerate: {zones: 1}}
+failures: {tolerate: {sites: 1}, takeover: {east: [west]}}
 """
     assert lines_of(kafka(("east", "abc"), ("west", "abc"), rest=rest), "topic") == {
         "topic orders at west: replication.factor=2"
