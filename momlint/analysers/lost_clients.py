@@ -156,8 +156,8 @@ class ClientLosses:
         spreading = f"spread the {server}s of `{name}` evenly over {counted(places, noun)}"
         if self._holds_only_origin(broker, standby):
             advice += (
-                f"; `takeover` moves no stream, so also add a cluster over {counted(places, noun)}, and name it in the "
-                "`placement` of each stream"
+                f", and set the `placement` of its streams to a cluster over {counted(places, noun)}, because "
+                "`takeover` moves no stream"
             )
             return f"{spreading}, or {advice}"
         # Clusters usually span zones, and fail over between sites.

@@ -7,6 +7,7 @@ from typing import Final
 
 from momlint.base.phrasing import LISTED
 from momlint.findings.settings import Setting
+from momlint.model.facts.nats_settings import SOURCES
 from momlint.report.entries import Names
 from momlint.report.worded import MAX_LABEL, Item, sentence
 
@@ -33,7 +34,10 @@ def _item(setting: Setting, names: Names) -> Item:
     text = f"`{setting.name}{separator}{setting.value}`" if setting.value else f"`{setting.name}`"
     if setting.is_minimum:
         text += " or more"
-    if kind in ("topic", "queue", "stream") and subjects:
+    if kind == "stream":
+        stream = "a separate stream that copies" if setting.condition == SOURCES else "the stream that listens to"
+        text += f" for {stream} {names.topics(subjects)}" if subjects else " for one stream"
+    elif kind in ("topic", "queue") and subjects:
         noun = f"the {kind}{'s' if len(subjects) > 1 else ''}" if kind == "topic" else f"each {kind} of"
         text += f" for {noun} {names.topics(subjects)}"
     elif kind in ("producer", "consumer") and subjects:

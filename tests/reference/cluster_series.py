@@ -21,7 +21,7 @@ CLUSTER_KINDS = KINDS | {
     ("MOM504", "error"): {"store"},
     ("MOM820", "error"): {"empty-standby", "not-durable"},
     ("MOM206", "error"): {"impossible-stream"},
-    ("MOM816", "warning"): {"undecided"},
+    ("MOM816", "note"): {"undecided"},
 }
 #: Warnings about a part of the file that has no effect. The reference does not define them.
 ADVICE = {("MOM205", "warning"), ("MOM503", "warning"), ("MOM805", "warning")}
@@ -56,7 +56,8 @@ def disagreements(design, report):
     for finding, kinds in CLUSTER_KINDS.items():
         # Neither side defines the other results of a design whose streams are impossible or undecided.
         if kinds & expected & {"impossible-stream", "undecided"}:
-            return lines if finding in findings else [*lines, f"missed {min(kinds)}"]
+            is_reported = any((each.code, each.severity.value) == finding for each in report.findings)
+            return lines if is_reported else [*lines, f"missed {min(kinds)}"]
     reported = set()
     for code, severity in sorted(findings - ADVICE):
         kinds = CLUSTER_KINDS.get((code, severity), set())

@@ -277,7 +277,7 @@ class RouteResults(StalledRouteSearch):
         yield "stalled", senders(violations.stalled)
         if self._required.are_streams and scenario.failed:
             for publisher in members_of(everyone):
-                fault = self._stream_fault(routes.route_from(publisher), scenario)
+                fault = self.stream_fault(routes.route_from(publisher), scenario)
                 if fault is not None and fault.is_accepted:
                     yield "exempt", 1 << publisher
         if key in results.stores:
@@ -304,7 +304,7 @@ class RouteResults(StalledRouteSearch):
 
     def stopped_store(self, requirement: Requirement, scenario: Scenario) -> Store | None:
         """Return a store at an end of a requirement that accepts no writes in a scenario, or is out of reach."""
-        fault = self._stream_fault(requirement, scenario) if self._required.are_streams else None
+        fault = self.stream_fault(requirement, scenario)
         if fault is not None and not fault.is_accepted:
             return fault.store
         outage = exactly(frozenset(scenario.members))
@@ -313,8 +313,10 @@ class RouteResults(StalledRouteSearch):
                 return held.store
         return self._lost_cluster(requirement, scenario)
 
-    def _stream_fault(self, requirement: Requirement, scenario: Scenario) -> StreamFault | None:
+    def stream_fault(self, requirement: Requirement, scenario: Scenario) -> StreamFault | None:
         """Return why a route of a requirement cannot use its JetStream streams. An accepted fault comes last."""
+        if not self._required.are_streams:
+            return None
         from momlint.analysers.bridged.storage.stream_check import ScenarioStreams, stored_routes
 
         if self._streams is None or self._streams.scenario is not scenario:

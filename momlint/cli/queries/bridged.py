@@ -44,6 +44,7 @@ from momlint.cli.queries.client_answers import (
 )
 from momlint.cli.queries.query import FlowQuery
 from momlint.cli.queries.replaying import requirement_report
+from momlint.cli.queries.streams import stream_lines
 from momlint.model.opened import located_gaps, real_location
 from momlint.model.topology.syntaxes import SEPARATORS, WILDCARDS
 from momlint.report.review import brokers_phrase, topics_phrase
@@ -376,6 +377,7 @@ def _why(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario) -> Bridg
             lines += ["Delivery depends on:", *rows(explanation.lines)]
         if explanation.alternatives:
             lines += ["It takes several paths, and needs at least one of these lines:", *rows(explanation.alternatives)]
+        lines += stream_lines(query, message.topic)
         if explanation.crossings and all(
             copy.subscribed is False for copy in message.deliveries if copy.broker == dest
         ):

@@ -106,7 +106,7 @@ def requirement_report(query: FlowQuery, routes: Sequence[ReplayedRoute]) -> tup
             continue
         record, (file, line) = entry.record, entry.cause
         status = route.answer.status
-        result = route.stop.reason if route.stop and route.is_stopped else status
+        result = route.stop.reason if route.stop and route.is_stopped and status != "exempt" else status
         facts = {"state": record.state, "reason": entry.reason, "result": _RESULTS.get(result, result)}
         entries.append({"topic": key, "file": record.file, "line": record.line, **facts})
         subject = f"The requirement `{key}`"

@@ -1,12 +1,14 @@
-"""Finds the clusters and entries of a design whose copies a new version no longer checks."""
+"""Finds the clusters and entries of a design whose replicas a new version no longer checks or protects."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
+from momlint.analysers.broker_losses import BrokerLosses
 from momlint.base.phrasing import listed, phrase
 from momlint.comparison.promises.records import Weakening, location_of
-from momlint.model.topology import LoadedTopology
+from momlint.model.facts.designed_stores import stored_subject
+from momlint.model.topology import LoadedTopology, Topology
 
 
 def dropped_stores(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weakening]:
@@ -28,3 +30,35 @@ def dropped_stores(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weakeni
     if unstored:
         message = phrase("replicas-dropped", keys=listed([topic.name for topic in unstored]))
         yield Weakening("dropped-requirement", message, location_of(new, unstored[0].place), "replicas", len(unstored))
+
+
+def exposed_streams(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weakening]:
+    """Yield the JetStream streams that move into a cluster whose loss ``unprotected`` has accepted already."""
+    assert old.topology is not None
+    assert new.topology is not None
+    accepted = _unprotected(old.topology) & _unprotected(new.topology)
+    if not accepted:
+        return
+    names = [broker.id for broker in new.topology.brokers]
+    losses = BrokerLosses(new.topology)
+    losable = {name for number, name in enumerate(names) if name in accepted and losses.may_lose(number)}
+    for topic in new.topology.topics:
+        before = _origins(old.topology, topic.name)
+        added = (_origins(new.topology, topic.name) - before) & losable
+        # If all publishers or all subscribers stay in such a cluster, its loss has exempted their routes before.
+        for side in (topic.publishers, topic.subscribers):
+            if len(side) == 1 and side[0] not in new.topology.takeover:
+                added.discard(names[side[0]])
+        if before and added:
+            message = phrase("stream-newly-unprotected", key=topic.name, clusters=listed(sorted(added)))
+            yield Weakening("new-exception", message, location_of(new, topic.place), f"stream {topic.name}")
+
+
+def _unprotected(topology: Topology) -> set[str]:
+    return {cluster.name for cluster in topology.clusters if cluster.is_unprotected}
+
+
+def _origins(topology: Topology, key: str) -> set[str]:
+    """Return the brokers at which the origins of an entry may lie."""
+    stored = stored_subject(topology.entry_stores.get(key, ()))
+    return set() if stored is None else {name for origin in stored.origins for name in origin.brokers}

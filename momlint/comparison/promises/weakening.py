@@ -12,7 +12,7 @@ from momlint.comparison.promises.failures import FailureComparison
 from momlint.comparison.promises.records import Location, LowerEntry, Weakening, location_of
 from momlint.comparison.promises.routes import RouteComparison
 from momlint.comparison.promises.specs import weaker_specs
-from momlint.comparison.promises.stores import dropped_stores
+from momlint.comparison.promises.stores import dropped_stores, exposed_streams
 from momlint.comparison.renames import Renames
 from momlint.model.topology import LoadedTopology
 from momlint.model.topology.covering import covers
@@ -50,6 +50,7 @@ def weaker_promises(old: LoadedTopology, successors: Sequence[LoadedTopology]) -
     if len(successors) == 1 and not unreadable:
         yield from weaker_specs(old, successors[0], renames)
         yield from dropped_stores(old, successors[0])
+        yield from exposed_streams(old, successors[0])
         yield from exposed_writes(old, successors[0])
         if old.configuration is None and successors[0].configuration is None:
             yield from _dropped_subscriptions(old, successors[0])

@@ -16,11 +16,11 @@ from momlint.base.phrasing import counted, phrase, reworded
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.findings.verdict import Limit
-from momlint.model.facts.stores import replica_count
+from momlint.model.facts.stores import StoreSetting, replica_count
 from momlint.model.topology.covering import TopicIndex, covers
 
 if TYPE_CHECKING:
-    from momlint.model.facts.stores import Cluster, Location, Store, StoreSetting
+    from momlint.model.facts.stores import Cluster, Location, Store
     from momlint.model.topology.resolved import Topic
     from momlint.model.topology.written_members import WrittenMember
 
@@ -48,6 +48,35 @@ class ClusterComparison:
             else:
                 yield from self._sizes(name, sides.loaded.origins.members[name], cluster)
         yield from self._stores()
+        for topic in self._topology.topics:
+            if topic.placement:
+                yield from self._placement(topic)
+
+    def _placement(self, topic: Topic) -> Iterator[Difference]:
+        """Report an entry whose subject has deployed origins, but none in the cluster of its ``placement``."""
+        index, by_subject = self._origins
+        origins = [origin for subject in index.overlapping(topic.filter) for origin in by_subject[subject]]
+        if not origins:
+            self.limits.add(Limit("unknown-copies", (topic.name,)))
+        elif all(cluster.name != topic.placement for cluster, _ in origins):
+            cluster, store = origins[0]
+            how = phrase("design-other-cluster", wanted=topic.placement)
+            setting = StoreSetting(store.location, f"set the stream's placement cluster to `{topic.placement}`")
+            yield self._other_number(topic.place.below("placement"), cluster, store, setting, how=how, wanted=0)
+
+    @cached_property
+    def _origins(self) -> tuple[TopicIndex, dict[str, list[tuple[Cluster, Store]]]]:
+        """Index the deployed streams by the subjects to which they listen. A source has a link from another stream."""
+        topology = self._topology
+        streams = {store.node: (cluster, store) for cluster in topology.clusters for store in cluster.stores}
+        by_subject: dict[str, list[tuple[Cluster, Store]]] = defaultdict(list)
+        for link in topology.links:
+            tail, head = (topology.brokers[end].id for end in (link.tail, link.head))
+            if head in streams and tail not in streams:
+                for entry in link.filters or ():
+                    if not entry.deny:
+                        by_subject[entry.filter].append(streams[head])
+        return TopicIndex(by_subject, "nats"), by_subject
 
     def _sizes(self, name: str, members: Sequence[WrittenMember], cluster: Cluster) -> Iterator[Difference]:
         designed_holders = sum("broker" in member.roles for member in members)

@@ -13,10 +13,11 @@ CLIENTS: Final = "jetstream-clients"
 
 
 def _nats(name: str, default: str | int | None, condition: str, reason: str) -> ProductSetting:
-    return ProductSetting("nats", name, default, condition, reason)
+    return ProductSetting("nats", name, default, condition, f"otherwise {reason}")
 
 
 JETSTREAM: Final = _nats("jetstream", "disabled", ORIGINS, "a server holds no replica, and has no vote")
+SYSTEM_ACCOUNT: Final = _nats("system_account", None, ORIGINS, "a server with gateways and leaf links does not start")
 UNIQUE_TAG: Final = _nats("jetstream.unique_tag", None, ORIGINS, "two replicas of a stream may share a rack")
 SERVER_TAGS: Final = _nats("server_tags", None, ORIGINS, "a server has no rack, and gets no replica")
 DOMAIN: Final = _nats("jetstream.domain", None, CLIENTS, "a request across a leaf link gets the error 503")

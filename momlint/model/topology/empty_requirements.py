@@ -111,7 +111,8 @@ def _empty_delivery(
             help_ = "add `subscribers`, or declare the messages under `publications`"
             return empty_requirement(place.key, name, phrase("without-subscribers"), help_)
         return None
-    if not all(map(_is_local, matches)):
+    # With `placement`, even the messages within one broker pass a stream in that cluster.
+    if first.placement or not all(map(_is_local, matches)):
         return None
     takeovers = [topology.takeover.get(topic.publishers[0]) for topic in matches]
     # The failover target of a durable entry needs a copy of its topic.

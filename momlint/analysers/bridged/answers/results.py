@@ -169,7 +169,7 @@ class ScenarioAnswers:
             stop = Stop("broker-failed", down[0], dest, clause=clause)
         walks = () if stop is None else (Walk(source, stop=stop),)
         answer = RouteAnswer(status, source, dest, walks, down=tuple(dict.fromkeys(down)))
-        return answer._replace(is_cut=result == "exempt" and not down, is_unbound=self._is_unbound(routes))
+        return answer._replace(is_cut=result == "exempt" and not (down or stop), is_unbound=self._is_unbound(routes))
 
     def _stop(self, routes: RouteSet, publisher: int, result: Result, dest: int) -> Stop | None:
         key, verdict = routes.requirement.topic.name, self.results.verdict
@@ -179,6 +179,10 @@ class ScenarioAnswers:
             client, fault = stopped.client, stopped.fault
             clause = f"the client `{client.name}` {fault.why}"
             return Stop("client", client.broker, dest, location=fault.location, clause=clause, client=client)
+        if result in ("stalled", "exempt"):
+            fault = self._checker.stream_fault(routes.route_from(publisher), self.scenario)
+            if fault is not None and fault.is_accepted == (result == "exempt"):
+                return Stop("store", dest, dest, location=fault.store.location, clause=fault.clause, store=fault.store)
         if result == "stalled":
             store = self._checker.stopped_store(routes.route_from(publisher), self.scenario) or self.results.stores[key]
             location = store.location if store.copies_setting is None else store.copies_setting.location

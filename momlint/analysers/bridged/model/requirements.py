@@ -231,7 +231,9 @@ class Requirement(NamedTuple):
             need.elsewhere and (self.publication is None or self.publication.elsewhere)
         )
         if moves_alike and sets.covers(own, other):
-            return self._replace(publication=need)
+            # The entry that publishes the topics still decides their stores.
+            entry = need.entry if self.publication is None else self.publication.entry
+            return self._replace(publication=need._replace(entry=entry))
         return self._replace(part=TopicPart(first, (Constrained((whole(own), whole(other)), ()),)))
 
     def arriving(self, relay: Relay, broker: int) -> Pattern | None:

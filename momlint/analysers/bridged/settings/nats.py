@@ -120,6 +120,7 @@ class _StreamPlan:
         for source, origins in self._sources.items():
             yield from self._of_source(source, origins, domains)
         yield from self._of_links()
+        yield from self._system_accounts()
         if self._durable:
             yield from facts.PUBLISH.needed(SettingScope("producer", tuple(self._durable)), "awaited")
         yield from self._of_consumers(domains)
@@ -214,6 +215,14 @@ class _StreamPlan:
             if any(overlap(text, stored.subject, "nats") for text, stored in product(allowed, self._subjects)):
                 where = self._link_scope(link)
                 yield from facts.LINK_PERMISSIONS.needed(where, _JETSTREAM_TRAFFIC)
+
+    def _system_accounts(self) -> Iterator[Setting]:
+        """Yield the setting for each supercluster with a leaf link. All its servers need the same account."""
+        superclusters, hops = self._routes.superclusters, self._routes.working.hops
+        with_gateways = {superclusters[hop.tail] for hop in hops if hop.mesh == "gateway"}
+        for number in with_gateways & {superclusters[hop.tail] for hop in hops if not hop.mesh}:
+            names = tuple(self._names[broker] for broker in self._routes.members[number])
+            yield from facts.SYSTEM_ACCOUNT.needed(SettingScope("broker", names), "SYS")
 
     def _link_scope(self, link: Link) -> SettingScope:
         """Name a link by its ends, which both its directions share."""

@@ -96,7 +96,20 @@ class StreamFault(NamedTuple):
         """Return the stream as the commands name it."""
         entry = self.route.entries[0] if self.held is None else self.held.entry
         node = "" if self.held is None else self.scenario.normal.names[self.held.broker]
-        return Store(entry.name, CLUSTERING["nats"].store_noun, entry.location, node, is_topic=True)
+        location = entry.placement_location or entry.location
+        return Store(entry.name, CLUSTERING["nats"].store_noun, location, node, is_topic=True)
+
+    @property
+    def clause(self) -> str:
+        """Say why the route fails, for ``trace`` and ``why``."""
+        names, subject = self.scenario.normal.names, self.route.subject
+        if self.held is None:
+            return f"no stream that `{names[self.route.publisher]}` reaches listens to `{subject}`"
+        lies = "lies" if len(self.held.origin.brokers) == 1 else "may lie"
+        stream = f"the stream `{subject}` {lies} in `{names[self.held.broker]}`"
+        if self.leg is None:
+            return f"{stream}, which is down"
+        return f"{stream}, which `{names[self.leg.start if self.leg.is_write else self.leg.goal]}` cannot reach"
 
 
 class ScenarioStreams:

@@ -74,7 +74,6 @@ _TOPIC = {
     **EXAMPLES["topics"],
     "replicas": "3",
     "min_insync_replicas": "2",
-    "placement": "east",
     "message": "{detail-type: OrderPlaced}",
     "topic": '"sales/#"',
     "except": "[shop-4]",

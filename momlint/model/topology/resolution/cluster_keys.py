@@ -116,7 +116,7 @@ def _of_placement(context: ResolutionContext, place: Place, entry: TopicEntry) -
     elif entry.placement not in clusters:
         why = phrase("placement-without-cluster", cluster=entry.placement)
         owners = [name for name, members in clusters.items() if any(each.name == entry.placement for each in members)]
-        choices = owners or get_close_matches(entry.placement or "", [*clusters], n=1) or [*clusters]
+        choices = owners or get_close_matches((entry.placement or "").lower(), [*clusters], n=1) or [*clusters]
         help_ = "list each server under `brokers`, as in `east-1: {cluster: east}`"
         if choices:
             help_ = f"name one of the clusters {listed(choices)}" if choices[1:] else f"write `placement: {choices[0]}`"

@@ -36,7 +36,7 @@ from momlint.model.topology.validation.validate import Path, changed
 if TYPE_CHECKING:
     from momlint.model.topology.model import TopicEntry
 
-_TEXTS = ("topic", "arrives_as", "tags")
+_TEXTS = ("topic", "arrives_as", "placement", "tags")
 #: The most publishers and subscribers in the expanded topics of one document.
 MAX_ENDS = 10_000_000
 
@@ -121,7 +121,7 @@ class FleetExpander:
         variables = set(variables_in([side.selector for side in sides]))
         # Queues and clients may have variables in their names.
         named = [item for role in LIST_ROLES for item in getattr(entry, role) or () if not isinstance(item, str)]
-        texts = [entry.topic or key, entry.arrives_as, named]
+        texts = [entry.topic or key, entry.arrives_as, entry.placement, named]
         for given in all_given:
             if variables <= given.keys() or self._expansion.has_finding(("topics", key)):
                 return

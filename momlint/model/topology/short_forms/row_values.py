@@ -59,8 +59,8 @@ _LIMITS = {"brokers": MAX_BROKERS, "links": MAX_ENTRIES, "topics": MAX_NAMED_ENT
 _ENDS = frozenset({"between", "from", "to", "neighbours"})
 #: An empty cell omits one of these keys. They have no word for their default, which is the stricter requirement.
 _WAIVERS = frozenset({"duplicates"})
-#: An empty cell omits ``arrives_as``, or its item of the other keys.
-_OPTIONAL = frozenset({"arrives_as", "never", "never_others"})
+#: An empty cell omits ``arrives_as`` and ``placement``, or its item of the other keys.
+_OPTIONAL = frozenset({"arrives_as", "placement", "never", "never_others"})
 _MAX_SHOWN_CHARACTERS = 40
 
 
@@ -203,7 +203,7 @@ class _RowReader:
         model = self._model(values)
         if isinstance(model, _Mistake):
             return model
-        return _without_labels(model, {use.path[0] for use in empty} & {*LABEL_KEYS, "arrives_as"}, values)
+        return _without_labels(model, {use.path[0] for use in empty} & {*LABEL_KEYS, "arrives_as", "placement"}, values)
 
     def _lacks_end(self, values: Mapping[str, str]) -> bool:
         if self._entry.place.section != "links":

@@ -64,6 +64,7 @@ EXAMPLES: Final[dict[str, dict[str, str]]] = {
         "durable": "true",
         "max_outage": "8h",
         "rate": "30/min",
+        "placement": "east",
         "duplicates": "allow",
         "for_each": '"shop-{n}"',
         "max_latency_ms": "100",

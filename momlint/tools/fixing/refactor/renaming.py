@@ -46,7 +46,7 @@ _NAMING_FIELDS: dict[type, tuple[str, ...]] = {
     Group: ("members",),
     Colour: ("failed_members",),
     Broker: ("id",),
-    Topic: ("name",),
+    Topic: ("name", "placement"),
     Link: ("id", "connection"),
 }
 
