@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import time
 import uuid
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
 
@@ -29,7 +29,7 @@ class Servers:
         self.names = [*tags]
         self._placement = f', unique_tag: "{unique_tag}"' if unique_tag else ""
         #: How long to wait for what takes a second on an idle machine.
-        self._second = stretched(1)
+        self.second = stretched(1)
         self.folder, self._tags, self._program = folder, tags, program("nats-server")
         ports = iter(free_ports(2 * len(tags)))
         self._client_ports = {name: next(ports) for name in tags}
@@ -67,6 +67,9 @@ class Servers:
         text = self._configuration(
             name, server_name, str(self.folder / name), lambda host: f"127.0.0.1:{self._route_ports[host]}"
         )
+        self._launch(name, text)
+
+    def _launch(self, name: str, text: str) -> None:
         path = self.folder / f"{name}.conf"
         path.write_text(f'listen: "127.0.0.1:{self._client_ports[name]}"\n{text}')
         with (self.folder / f"{name}.log").open("ab") as log:
@@ -96,8 +99,9 @@ class Servers:
         finally:
             await asyncio.gather(*map(self.kill, [*self._processes]))
 
-    async def _client(self) -> nats.NATS:
-        name = min(self._processes)
+    async def _client(self, at: Collection[str] = ()) -> nats.NATS:
+        """Return a connection to a running server, which is one of `at` if that names any."""
+        name = min(name for name in self._processes if name in at or not at)
         if name not in self._clients:
             port = self._client_ports[name]
             self._clients[name] = await nats.connect(
@@ -109,11 +113,13 @@ class Servers:
         """Connect to a running server. Call this before concurrent requests, so that they share the connection."""
         await self._client()
 
-    async def ask(self, subject: str, body: object = None) -> dict:
+    async def ask(
+        self, subject: str, body: object = None, at: Collection[str] = (), headers: dict | None = None
+    ) -> dict:
         """Send one request through a running server. Return its reply, or an ``error`` if there is none."""
-        client = await self._client()
+        client = await self._client(at)
         try:
-            reply = await client.request(subject, json.dumps(body or {}).encode(), timeout=self._second)
+            reply = await client.request(subject, json.dumps(body or {}).encode(), self.second, headers=headers)
         except (nats.errors.NoRespondersError, nats.errors.TimeoutError) as error:
             return {"error": {"description": type(error).__name__}}
         return json.loads(reply.data)
@@ -124,18 +130,19 @@ class Servers:
         body: object = None,
         is_final: Callable[[dict], bool] = lambda reply: "error" not in reply,
         seconds: float = PATIENCE_SECONDS,
+        **options: object,
     ) -> dict:
         """Repeat a request until its reply is final. Return the last reply, also if the time runs out."""
-        deadline = time.monotonic() + seconds * self._second
-        while not is_final(reply := await self.ask(subject, body)) and time.monotonic() < deadline:
+        deadline = time.monotonic() + seconds * self.second
+        while not is_final(reply := await self.ask(subject, body, **options)) and time.monotonic() < deadline:
             await asyncio.sleep(0.2)
         return reply
 
-    async def create(self, config: dict) -> None:
+    async def create(self, config: dict, at: Collection[str] = ()) -> None:
         """Create a stream, and wait until all its copies are current."""
-        reply = await self.ask_until(f"$JS.API.STREAM.CREATE.{config['name']}", config)
-        assert "error" not in reply, reply
-        await self.wait_until_current(config["name"])
+        reply = await self.ask_until(f"$JS.API.STREAM.CREATE.{config['name']}", config, at=at)
+        assert "error" not in reply, (config, reply)
+        await self.wait_until_current(config["name"], at)
 
     async def consume(self, stream: str, subject: str, seconds: float) -> dict:
         """Create a consumer with as many copies as its stream. Return its first message, or an ``error``."""
@@ -147,7 +154,7 @@ class Servers:
             return reply
         client = await self._client()
         inbox = await client.subscribe(client.new_inbox())
-        deadline = time.monotonic() + seconds * self._second
+        deadline = time.monotonic() + seconds * self.second
         while time.monotonic() < deadline:
             await client.publish(f"$JS.API.CONSUMER.MSG.NEXT.{stream}.{name}", b"1", reply=inbox.subject)
             await asyncio.sleep(0.5)
@@ -157,9 +164,9 @@ class Servers:
                     return json.loads(message.data)
         return {"error": {"description": "no message"}}
 
-    async def wait_until_current(self, stream: str) -> None:
+    async def wait_until_current(self, stream: str, at: Collection[str] = ()) -> None:
         """Wait until every copy of a stream has all its messages."""
-        state = await self.ask_until(f"$JS.API.STREAM.INFO.{stream}", is_final=_is_current)
+        state = await self.ask_until(f"$JS.API.STREAM.INFO.{stream}", is_final=_is_current, at=at)
         assert _is_current(state), state
 
 

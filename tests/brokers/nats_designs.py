@@ -1,0 +1,260 @@
+"""Deploys a NATS design on loopback, from its keys and the settings of its verdict alone.
+
+    deployed = DeployedDesign(folder, design, report.verdict.settings, doomed={"us-1", "us-2", "us-3"})
+    async with deployed.running():
+        await deployed.create_streams()
+        await deployed.publish("us", "stock.x", "first")
+        assert await deployed.receive("eu", "stock.>", "reader", {"first"}) == ["first"]
+
+The design has the long form of `tests.reference`. Where it leaves a choice, the origins and replicas lie on the
+`doomed` servers.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import re
+import time
+from collections.abc import Collection, Iterator, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from momlint.findings.settings import Setting
+from tests.brokers.nats_cluster import PATIENCE_SECONDS, Servers
+from tests.reference.cluster_stores import MAX_STREAM_COPIES, supercluster_of
+from tests.reference.jetstream import contains, overlaps
+from tests.support.ports import free_ports
+
+
+class Stream(NamedTuple):
+    """A stream at a `broker` with the messages of the origin at the broker `origin`. A source has an `upstream`."""
+
+    subject: str
+    broker: str
+    origin: str
+    upstream: str | None = None
+
+    @property
+    def name(self) -> str:
+        return self.name_at(self.broker)
+
+    def name_at(self, broker: str) -> str:
+        return re.sub(r"\W", "_", f"{self.subject}_of_{self.origin}_at_{broker}")
+
+
+class DeployedDesign(Servers):
+    """The servers of a design. A *broker* is a cluster or a plain server, as in the design's links and topics."""
+
+    def __init__(self, folder: Path, design: dict, settings: Sequence[Setting], doomed: Collection[str] = ()) -> None:
+        super().__init__(folder, dict.fromkeys(design["brokers"], ()))
+        self._design, self._settings, self._doomed = design, settings, doomed
+        self._links = design.get("links", [])
+        self._gateway_ports = dict(zip(self.names, free_ports(len(self.names)), strict=True))
+        self._leaf_ports = dict(zip(self.names, free_ports(len(self.names)), strict=True))
+        self._consumers: set[tuple[str, str]] = set()
+        self.origins = [*self._origins()]
+        self.streams = [*self.origins, *self._sources()]
+
+    def servers_of(self, broker: str) -> list[str]:
+        """Return the servers of a broker, the doomed ones first."""
+        servers = [name for name, server in self._design["brokers"].items() if server.get("cluster", name) == broker]
+        return sorted(servers, key=lambda name: name not in self._doomed)
+
+    def _records(self, kind: str, name: str) -> list[Setting]:
+        return [setting for setting in self._settings if (setting.where.kind, setting.name) == (kind, name)]
+
+    def _values(self, kind: str, name: str, subject: str, at: str | None = None) -> list[str]:
+        """Return the values of a setting for a broker, link or subject. A record without `at` applies everywhere."""
+        records = (setting for setting in self._records(kind, name) if subject in setting.where.names)
+        return [setting.value for setting in records if at in setting.where.at or not setting.where.at]
+
+    # Servers
+
+    def start(self, name: str, server_name: str) -> None:
+        server = self._design["brokers"][name]
+        broker = server.get("cluster", name)
+        lines = [f"server_name: {server_name}", f"server_tags: {json.dumps(self._tags_of(name, broker))}"]
+        for account in self._values("broker", "system_account", broker):
+            lines += [f"accounts: {json.dumps({account: {}})}", f"system_account: {account}"]
+        if self._values("broker", "jetstream", broker):
+            options = {"store_dir": str(self.folder / name)}
+            for tag in self._values("broker", "jetstream.unique_tag", broker):
+                options["unique_tag"] = tag
+            for domain in self._domain_of(broker):
+                options["domain"] = domain
+            lines.append(f"jetstream: {json.dumps(options)}")
+        if "cluster" in server:
+            routes = self._urls(broker, self._route_ports)
+            options = {"name": broker, "listen": f"127.0.0.1:{self._route_ports[name]}", "routes": routes}
+            lines.append(f"cluster: {json.dumps(options)}")
+        if len(joined := supercluster_of(broker, self._links)) > 1:
+            gateways = [{"name": other, "urls": self._urls(other, self._gateway_ports)} for other in joined]
+            options = {"name": broker, "listen": f"127.0.0.1:{self._gateway_ports[name]}", "gateways": gateways}
+            lines.append(f"gateway: {json.dumps(options)}")
+        if leafnodes := self._leafnodes(name, broker):
+            lines.append(f"leafnodes: {json.dumps(leafnodes)}")
+        self._launch(name, "\n".join(lines) + "\n")
+
+    def _urls(self, broker: str, ports: dict[str, int]) -> list[str]:
+        return [f"nats://127.0.0.1:{ports[server]}" for server in self.servers_of(broker)]
+
+    def _domain_of(self, broker: str) -> list[str]:
+        return [value.replace("<its name>", broker) for value in self._values("broker", "jetstream.domain", broker)]
+
+    def _tags_of(self, name: str, broker: str) -> list[str]:
+        """Return a server's rack, or else the tags with which a stream selects the doomed servers first."""
+        rack = self._design["brokers"][name].get("rack", "")
+        tags = self._values("broker", "server_tags", broker)
+        tags = [tag.replace("<its rack>", rack).replace("<its name>", name) for tag in tags]
+        position = self.servers_of(broker).index(name)
+        return tags + [f"first{count}" for count in range(position + 1, MAX_STREAM_COPIES + 1) if not rack]
+
+    def _leafnodes(self, name: str, broker: str) -> dict:
+        options: dict = {}
+        for link in self._links:
+            leaf, hub = link["between"]
+            if link["kind"] == "leaf" and hub == broker:
+                options["listen"] = f"127.0.0.1:{self._leaf_ports[name]}"
+            elif link["kind"] == "leaf" and leaf == broker:
+                remote = {"urls": self._urls(hub, self._leaf_ports)}
+                for key in ("deny_exports", "deny_imports"):
+                    if subjects := self._values("link", key, "--".join(sorted(link["between"]))):
+                        remote[key] = subjects
+                options.setdefault("remotes", []).append(remote)
+        return options
+
+    # Streams
+
+    def _origins(self) -> Iterator[Stream]:
+        for setting in self._records("stream", "subjects"):
+            yield from (Stream(setting.value, broker, broker) for broker in setting.where.at)
+        for setting in self._records("stream", "placement.cluster"):
+            worst = max(setting.value.split(" or "), key=self._doomed_share)
+            yield from (Stream(subject, worst, worst) for subject in setting.where.names)
+
+    def _doomed_share(self, broker: str) -> float:
+        servers = self.servers_of(broker)
+        return sum(server in self._doomed for server in servers) / len(servers)
+
+    def _sources(self) -> list[Stream]:
+        sources = {}
+        for setting in self._records("stream", "sources"):
+            places, _, via = setting.value.partition(" via ")
+            for origin in self.origins:
+                if origin.subject in setting.where.names and origin.broker in re.split(", | or ", places):
+                    copies = (origin._replace(broker=at, upstream=via or origin.broker) for at in setting.where.at)
+                    sources |= dict.fromkeys(copies)
+        return [*sources]
+
+    def config_of(self, stream: Stream) -> dict:
+        """Return the configuration of a stream. An origin has the replicas of its entry, unless a setting differs."""
+        condition = "jetstream-origin" if stream.upstream is None else "jetstream-source"
+        replicas = 1
+        if stream.upstream is None and self.servers_of(stream.broker) != [stream.broker]:
+            entries = self._design["topics"].items()
+            replicas = max(entry.get("replicas", 1) for key, entry in entries if contains(stream.subject, key))
+        for setting in self._records("stream", "num_replicas"):
+            where = setting.where
+            if setting.condition == condition and stream.subject in where.names and stream.broker in where.at:
+                replicas = int(setting.value)
+        config: dict = {"name": stream.name, "num_replicas": replicas}
+        first_server = self._design["brokers"][self.servers_of(stream.broker)[0]]
+        if "cluster" in first_server:
+            tags = [] if "rack" in first_server else [f"first{replicas}"]
+            config["placement"] = {"cluster": stream.broker, "tags": tags}
+        if stream.upstream is None:
+            return config | {"subjects": [stream.subject]}
+        source: dict = {"name": stream.name_at(stream.upstream)}
+        offered = self._values("stream", "external.api", stream.subject, stream.broker)
+        for api in (f"$JS.{domain}.API" for domain in self._domain_of(stream.upstream)):
+            if api in (value.replace("<name of the origin's broker>", stream.upstream) for value in offered):
+                source["external"] = {"api": api}
+        return config | {"sources": [source]}
+
+    async def create_streams(self) -> None:
+        """Create the origins, and then each source after the stream that it copies."""
+        pending, created = [*self.streams], set()
+        while pending:
+            ready = [stream for stream in pending if not stream.upstream or stream.name_at(stream.upstream) in created]
+            assert ready, f"no setting declares what these streams copy: {pending}"
+            for stream in ready:
+                await self.create(self.config_of(stream), self.servers_of(stream.broker))
+                created.add(stream.name)
+                pending.remove(stream)
+
+    # Clients
+
+    async def publish(self, broker: str, subject: str, text: str, seconds: float = PATIENCE_SECONDS) -> bool:
+        """Publish at a broker until a stream acknowledges the message, and return whether one has."""
+        options = {"at": self.servers_of(broker), "headers": {"Nats-Msg-Id": text}}
+        return "error" not in await self.ask_until(subject, {"text": text}, seconds=seconds, **options)
+
+    def streams_read_at(self, broker: str, subject: str) -> list[Stream]:
+        """Return the streams that the subscribers of a subject read at a broker."""
+        stored = [stream for stream in self.streams if overlaps(stream.subject, subject)]
+        values = self._values("consumer", "stream", subject, broker)
+        if not values:
+            return stored
+        named = {part for value in values for part in re.split(", | and | or ", value)}
+        read = []
+        for stream in stored:
+            noun = "origin" if stream.upstream is None else "sources"
+            if (f"local {noun}" if stream.broker == broker else f"{noun} in {stream.broker}") in named:
+                read.append(stream)
+        return read
+
+    async def receive(
+        self, broker: str, subject: str, consumer: str, expected: Collection[str], seconds: float = PATIENCE_SECONDS
+    ) -> list[str]:
+        """Read with a consumer of each stream until the `expected` texts have come, or the time is over.
+
+        Return all new texts. One occurs twice only if the streams hold it twice.
+        """
+        client = await self._client(self.servers_of(broker))
+        deadline = time.monotonic() + seconds * self.second
+        requests = []
+        for stream in self.streams_read_at(broker, subject):
+            offered = self._values("consumer", "domain", subject, broker)
+            offered = [value.replace("<its name>", stream.broker) for value in offered]
+            api = next((f"$JS.{name}.API" for name in self._domain_of(stream.broker) if name in offered), "$JS.API")
+            if not await self._has_consumer(broker, api, stream, subject, consumer, seconds):
+                return []
+            requests.append(f"{api}.CONSUMER.MSG.NEXT.{stream.name}.{consumer}")
+        inbox = await client.subscribe(client.new_inbox())
+        texts: dict[tuple[str, int], str] = {}
+        is_complete = False
+        # A further round after the last expected message shows its duplicates.
+        while not is_complete and time.monotonic() < deadline:
+            is_complete = {*expected} <= {*texts.values()}
+            for request in requests:
+                await client.publish(request, b'{"batch": 100, "no_wait": true}', reply=inbox.subject)
+            await asyncio.sleep(0.5)
+            while inbox.pending_msgs:
+                message = await inbox.next_msg(timeout=None)
+                if message.data:  # A status, such as a change of leader, has none.
+                    texts[message.metadata.stream, message.metadata.sequence.stream] = json.loads(message.data)["text"]
+                    await message.ack()
+        await inbox.unsubscribe()
+        return [*texts.values()]
+
+    async def _has_consumer(
+        self, broker: str, api: str, stream: Stream, subject: str, name: str, seconds: float
+    ) -> bool:
+        """Create a consumer with the listed settings, unless it exists already."""
+        if (stream.name, name) in self._consumers:
+            return True
+        assert self._values("consumer", "durable_name", subject)
+        (ack_policy,) = self._values("consumer", "ack_policy", subject)
+        config = {"durable_name": name, "ack_policy": ack_policy, "ack_wait": 2 * 10**9}
+        for replicas in self._values("consumer", "num_replicas", subject):
+            config["num_replicas"] = int(replicas)
+        reply = await self.ask_until(
+            f"{api}.CONSUMER.DURABLE.CREATE.{stream.name}.{name}",
+            {"stream_name": stream.name, "config": config},
+            seconds=seconds,
+            at=self.servers_of(broker),
+        )
+        if "error" not in reply:
+            self._consumers.add((stream.name, name))
+        return "error" not in reply
