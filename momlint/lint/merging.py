@@ -22,7 +22,7 @@ from momlint.findings import (
 from momlint.findings.census import in_order
 from momlint.findings.masking import mask, mask_report
 from momlint.findings.meaning import FindingRole
-from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, Assumption, Property, Status, Verdict
+from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, AssumedDetail, Assumption, Property, Status, Verdict
 from momlint.lint.consequences import with_merged_evidence
 from momlint.lint.environments import (
     count_services_once,
@@ -101,6 +101,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     accepted = _accepted(checked, report.findings)
     exemptions = (finding for finding in accepted if finding.meaning.accepted_as == ACCEPTED_EXEMPTIONS)
     report.proof.accepted = tuple(sorted({mask(finding.message) for finding in exemptions}))
+    report.proof.assumed_details |= {*_accepted_labels(accepted)}
     verdicts = [_verdict_of(result, accepted, has_links=bool(report.summary.links)) for result in checked]
     named = named_results(checked, verdicts, report.findings)
     verdicts.append(Verdict(assumptions=_assumed_for_run(report.proof, report.summary)))
@@ -166,6 +167,14 @@ def _accepted(results: Iterable[FileResult], reported: Iterable[Finding]) -> set
             if finding.meaning.is_acceptable and (rank is None or rank > finding.severity.rank):
                 accepted.add(finding)
     return accepted
+
+
+def _accepted_labels(accepted: Iterable[Finding]) -> Iterator[AssumedDetail]:
+    """Yield the zones, sites, racks and clusters of the accepted findings, for the verdict to name."""
+    for finding in accepted:
+        if "label" in finding.data:
+            subject = mask(f"the {finding.data['key']} `{finding.data['label']}`")
+            yield AssumedDetail(finding.meaning.accepted_as, subject)
 
 
 def _verdict_of(result: FileResult, accepted: set[Finding], *, has_links: bool) -> Verdict:

@@ -22,6 +22,7 @@ LIMITS: Final = {
         "their topic is `durable`"
     ),
     "lost-broker": "A broker that is lost takes with it the messages that it has not yet passed on",
+    "lost-sessions": ("If a node of {subjects} is lost, so are its sessions and the messages that wait in them"),
     "empty-standby": "After a failover, subscribers get only the new messages of {subjects}. Nothing copies the rest",
     "deployed-standby": "A failover target may lack the messages from before the failover",
     "failed-targets": "If a broker fails together with all its `takeover` targets, its clients have no broker",
@@ -42,6 +43,10 @@ LIMITS: Final = {
         "broker, or cuts off an unprotected one"
     ),
     "specifications-in-failures": "A specification may fail in a tolerated failure. That search exceeded its limit",
+    "specifications-in-stopped-clusters": (
+        "A specification may fail while a cluster or topic accepts no write. The files do not show all replicas, or "
+        "that search exceeded its limit"
+    ),
     "specifications-in-domains": "A specification may fail in the failures of {subjects}",
     "deduplication-in-specifications": "Specifications were checked as if no link removed duplicates",
     "picks-in-specifications": "A specification may fail if a broker picks another link for each copy of a message",

@@ -68,6 +68,7 @@ DESIGNS = {
     "supercluster": SUPERCLUSTER,
     "uncounted-zones": ROUTERS.replace("zones: 1", "links: 1"),
     "only-zones": REGIONS.replace(", {sites: 1}", ""),
+    "clusters": REGIONS.replace("{sites: 1}", "{clusters: 1}"),
     "among": REGIONS.replace("[{zones: 1}, {sites: 1}]", "{brokers: 3, among: [east, west]}"),
 }
 
@@ -81,6 +82,8 @@ DESIGNS = {
         ("regions", "east east orders", "east-az1 east-2", 1),
         ("regions", "east east orders", "site:dc-east", 0),
         ("regions", "east east orders", "dc-east west-1 west-2", 1),
+        ("clusters", "east east orders", "east", 0),
+        ("clusters", "east east orders", "east west", 1),
         ("regions", "east west orders", "west-1", 0),
         ("regions", "east west orders", "west-1 west-2", 1),
         ("regions", "east east undeclared", "east-1", 1),
@@ -106,6 +109,11 @@ def test_fail_takes_a_member_a_zone_or_a_site(run, command, design, route, faile
         ("regions", "{zones: 1}, ", "", "the loss of any zone"),
         ("regions", ", {sites: 1}", "", "the loss of any site"),
         ("only-zones", "zones: 1", "sites: 1", "the loss of any zone"),
+        ("clusters", ", {clusters: 1}", "", "the loss of any cluster"),
+        ("clusters", "clusters: 1", "clusters: 1, among: [east]", "the loss of any cluster among `west`"),
+        ("clusters", "clusters: 1", "sites: 1", None),
+        ("clusters", "1..3", "1..5", None),
+        ("regions", "sites: 1", "clusters: 1", None),
         ("among", "brokers: 3", "brokers: 2", "the loss of any 3 brokers"),
         ("routers", "{zone: b}", "{}", "former members of `b`"),
         ("listed", ", replicas: 3", "", "no stream is checked for `scans`"),
@@ -127,7 +135,7 @@ def test_diff_names_the_members_of_a_cluster_that_becomes_a_plain_broker(run):
     plain = "momlint: 1\nrouting: {product: nats}\nbrokers: [core, van]\nlinks: [[van, core]]\n"
     write({"old.yaml": LISTED, "new.yaml": plain})
     output = run("diff", "old.yaml", "new.yaml").out
-    assert "the members of `core` are no longer declared" in output
+    assert "the brokers of `core` are no longer declared" in output
     assert "removed 3 members of `core`" in output
 
 
@@ -146,7 +154,7 @@ def test_base_fails_a_change_that_loses_the_proof(old, new, code):
     assert {finding.code for finding in compared().findings if finding.severity == "error"} == {code}
 
 
-@pytest.mark.parametrize("design", ["regions", "listed", "routers", "supercluster"])
+@pytest.mark.parametrize("design", ["regions", "clusters", "listed", "routers", "supercluster"])
 def test_the_long_form_keeps_the_members(run, design):
     write({"topology.yaml": DESIGNS[design]})
     before = verdict(check("topology.yaml"))
@@ -156,7 +164,12 @@ def test_the_long_form_keeps_the_members(run, design):
 
 
 @pytest.mark.parametrize(
-    ("design", "counts"), [("regions", [[3, 2, 1], [3, 2, 1]]), ("supercluster", [[3, 2, 1], [9, 5, 3]])]
+    ("design", "counts"),
+    [
+        ("regions", [[3, 2, 1], [3, 2, 1]]),
+        ("clusters", [[3, 2, 1], [3, 2, 1]]),
+        ("supercluster", [[3, 2, 1], [9, 5, 3]]),
+    ],
 )
 def test_a_certificate_counts_the_copies_and_voters_that_a_zone_takes(run, design, counts):
     write({"topology.yaml": DESIGNS[design]})

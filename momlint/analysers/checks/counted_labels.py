@@ -77,7 +77,9 @@ class CountedLabels:
                 holder = holders[label][0]
                 message = phrase("label-is-placeholder", kind=kind, label=label, broker=holder.name)
                 help_ = f"write its real {kind}; if `{label}` is one, suppress this finding"
-                yield Draft("MOM113", self._place(holder, kind, label), message, help_)
+                yield Draft(
+                    "MOM113", self._place(holder, kind, label), message, help_, data={"key": kind, "label": label}
+                )
         for labels in spellings_of_one_label(holders):
             # The commonest spelling is probably the right one, and otherwise the plainest.
             usual = max(labels, key=lambda label: (len(holders[label]), label == folded(label)))
@@ -95,6 +97,7 @@ class CountedLabels:
             phrase("label-typed-twice", kind=kind, label=shown, broker=holder.name, usual=usual),
             f"write `{usual}`; if these are two {kind}s, rename one, or suppress this finding",
             related=[RelatedDraft(self._place(other, kind, usual), f"`{other.name}` has the {kind} `{usual}`")],
+            data={"key": kind, "label": shown},
         )
 
     def _place(self, holder: _Holder, kind: str, label: str) -> Place:

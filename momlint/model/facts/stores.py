@@ -307,8 +307,8 @@ class Cluster(NamedTuple):
     is_unprotected: bool = False
     #: What its product calls a member.
     server_noun: str = "broker"
-    #: Whether a subscriber's session, with its waiting messages, lies on one member alone.
-    has_local_sessions: bool = False
+    #: Whether an MQTT cluster keeps a session, with its waiting messages, on one member or on several.
+    sessions: Literal["local", "replicated"] | None = None
 
     @property
     def is_designed(self) -> bool:

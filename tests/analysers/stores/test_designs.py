@@ -121,12 +121,12 @@ GATEWAYS = {
 ADVICE = {
     "racks": (
         design(cluster("main", "aabbcc"), keys=SAFE),
-        "set `rack` to the zone of each member of `main`",
+        "set `rack` to the zone of each broker of `main`",
         design(cluster("main", "aabbcc", RACKS), keys=SAFE),
     ),
     "racks and copies": (
         design(cluster("main", "aaabbbccc"), product="nats", keys="replicas: 1"),
-        "set `rack` to the zone of each member of `main`, and set `replicas: 3`",
+        "set `rack` to the zone of each server of `main`, and set `replicas: 3`",
         design(cluster("main", "aaabbbccc", RACKS), product="nats"),
     ),
     "copies": (
@@ -147,7 +147,7 @@ ADVICE = {
     ),
     "fewer copies would stop the hub": (
         design(cluster("src", "q"), cluster("hub1"), "dst:", **HUBS, failures="colours: {down: [hub1-1]}"),
-        "add 1 member to `src`, and set `replicas: 2`",
+        "add 1 broker to `src`, and set `replicas: 2`",
         design(
             cluster("src", "qq"),
             cluster("hub1"),
@@ -158,7 +158,7 @@ ADVICE = {
     ),
     "two zones": (
         design(cluster("main", "aab")),
-        "add 2 members in a third zone to `main`",
+        "add 2 brokers in a third zone to `main`",
         design(cluster("main", "aabcc")),
     ),
     "two regions": (
@@ -166,7 +166,7 @@ ADVICE = {
         "add 1 server in a third site, as a new cluster",
         design(*TWO_REGIONS, cluster("vote", "g", "site: north"), **GATEWAYS),
     ),
-    "one zone": (design(cluster("main", "aaa")), "spread the members of `main` evenly over 3 zones", design(MAIN)),
+    "one zone": (design(cluster("main", "aaa")), "spread the brokers of `main` evenly over 3 zones", design(MAIN)),
     "a zone in several sites": (
         design('"m-{s}": {for_each: {s: [ams, fra, lux]}, cluster: main, site: "{s}", zone: a}'),
         "give the zones of each site their own names, such as `ams-a`",
@@ -186,7 +186,7 @@ def test_the_first_help_repairs_the_design(name: str) -> None:
 def test_a_finding_names_the_zone_and_the_copies() -> None:
     (finding,) = faults(check(design(cluster("main", "aabbcc"), keys=SAFE)))
     assert finding.message == (
-        "if zone `a` fails, the topic `orders` of `main` may keep 1 of its 3 copies (`main-3`), and a write needs 2"
+        "if zone `a` fails, the topic `orders` of `main` may keep 1 of its 3 replicas (`main-3`), and a write needs 2"
     )
     assert [*finding.data["placement"]] == ["main-1", "main-2", "main-3"]
 

@@ -175,7 +175,7 @@ def test_fix_adds_no_hard_rule():
     [
         (spread(OWN), "zones: 1", "", "incomplete", "number of zones"),
         (spread(OWN), "zones: 1", "zones: 2", "failed", "more zones"),
-        (spread(OWN), "zones: 2", "zones: 3", "failed", "more members"),
+        (spread(OWN), "zones: 2", "zones: 3", "failed", "more nodes"),
         (spread(OWN), "machines: 1", "zones: 3", "proved", "still spread evenly"),
         (spread(OWN, maxSkew=2), "zones: 1", "", "failed", "maxSkew: 1"),
         (spread(OWN, HOST), "machines: 1", "", "proved", "at least as many machines"),
@@ -184,7 +184,7 @@ def test_fix_adds_no_hard_rule():
         (apart(term(OWN)), "zones: 1", "zones: 3", "failed", "may share a zone"),
         (apart(term(OWN)), "drains: 1", "", "proved", "`preStop` hook"),
         (apart(term(OWN, "example.com/rack")), "zones: 1", "", "incomplete", "example.com/rack"),
-        ({"nodeSelector": {ZONE: "a"}} | spread(OWN), "zones: 1", "zones: 3", "failed", "no working member"),
+        ({"nodeSelector": {ZONE: "a"}} | spread(OWN), "zones: 1", "zones: 3", "failed", "no working broker"),
         (TOGETHER | spread(OWN), "zones: 1", "zones: 3", "incomplete", "remove the `podAffinity`"),
         (None, "brokers: 1", "", "proved", "run on the same machine"),
         (None, "nodes: 1", "", "failed", "`machines`?"),
@@ -217,12 +217,12 @@ def test_a_store_with_one_copy_gets_one_finding_for_all_keys():
 def test_the_last_finding_counts_the_remaining_stores(monkeypatch):
     monkeypatch.setattr("momlint.analysers.bridged.storage.domain_findings.MAX_FINDINGS", 2)
     write_cluster(Path(), topics=6, members=6, rack=RACK, replicas=2)
-    assert [finding.label for finding in faults(check())] == ["", "", "also applies to 3 other stores"]
+    assert [finding.label for finding in faults(check())] == ["", "", "also applies to 3 other topics"]
 
 
 def test_a_single_broker_is_not_exempt():
     (finding,) = faults(checked(broker(replicas=1), "machines: 1, zones: 1, drains: 1"))
-    assert "`pottery` has no working member" in finding.message
+    assert "`pottery` has no working broker" in finding.message
 
 
 @pytest.mark.parametrize(

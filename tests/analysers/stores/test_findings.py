@@ -36,8 +36,8 @@ def test_the_finding_names_the_members_and_points_to_the_setting() -> None:
     queue = store("q", 3)
     (draft,), outcome = alone(cluster("a", 5, queue), TWO).check()
     assert draft.message == (
-        "if members `a-0` and `a-1` fail, the queue `q` of `a` may not be writable: "
-        "it has 3 copies, and a write needs 2"
+        "if brokers `a-0` and `a-1` fail, the queue `q` of `a` may not be writable: "
+        "it has 3 replicas, and a write needs 2"
     )
     assert draft.witness.cut == draft.data["failed"] == ("a-0", "a-1")
     assert (draft.place.setting, draft.help) == (queue.copies_setting.location, "set the copies to 5")
@@ -64,9 +64,9 @@ def test_a_single_broker_is_exempt_and_adds_no_claim() -> None:
 @pytest.mark.parametrize(
     ("queue", "why"),
     [
-        (topic("q", 1, 2), "it has 1 copy, and a write needs 2"),
-        (store("q", 5), "it asks for 5 copies, and 3 members can hold one"),
-        (store("q", 0, requested_copies=4), "it asks for 4 copies, and 3 members can hold one"),
+        (topic("q", 1, 2), "it has 1 replica, and a write needs 2"),
+        (store("q", 5), "it asks for 5 replicas, and 3 brokers can hold one"),
+        (store("q", 0, requested_copies=4), "it asks for 4 replicas, and 3 brokers can hold one"),
     ],
 )
 def test_a_store_can_fail_in_normal_operation(queue, why) -> None:
@@ -82,9 +82,14 @@ def test_a_store_can_fail_in_normal_operation(queue, why) -> None:
         (3, topic("q", 2, 2), ONE, "set the copies to 3"),
         (4, topic("q", 3, 3), TWO, "set the copies to 4; set the minimum to 2"),
         (3, topic("q", 1, 1, requested_needs=2), ONE, "set the copies to 3"),
-        (2, store("q", 2), ONE, "the cluster needs more members: 3 must be able to hold a copy, and only 2 can; add"),
+        (
+            2,
+            store("q", 2),
+            ONE,
+            "the cluster needs more brokers: 3 must be able to hold a replica, and only 2 can; add",
+        ),
         (2, topic("q", 2, 2), ONE, "set the minimum to 1, but acknowledged messages can then be lost"),
-        (9, store("q", 5, max_copies=5), Tolerate(brokers=3), "these need 7 copies, and at most 5 are allowed"),
+        (9, store("q", 5, max_copies=5), Tolerate(brokers=3), "these need 7 replicas, and at most 5 are allowed"),
         (
             3,
             store("q", 1, copies_setting=StoreSetting(location(), "use {count}", "it needs a new queue")),
@@ -102,7 +107,7 @@ def test_a_shared_setting_has_one_finding_whose_number_suits_every_store() -> No
     default = StoreSetting(location(), "set the default to {count}")
     topics = [topic(f"t{number}", 1, 1, requested_needs=1 + number % 2, copies_setting=default) for number in range(99)]
     (draft,), outcome = alone(cluster("a", 5, *topics), queue=None, key="t*").check()
-    assert (draft.help, draft.label) == ("set the default to 3", "also applies to 98 other stores")
+    assert (draft.help, draft.label) == ("set the default to 3", "also applies to 98 other topics")
     assert outcome.proof.questions == outcome.proof.decided_twice < 10
 
 
@@ -120,7 +125,7 @@ def test_a_colour_and_a_group_name_their_members() -> None:
     (in_colour,) = findings(alone(own, None, colours=rack))
     assert (in_colour.witness.colour, in_colour.witness.cut) == ("rack", ("a-1", "a-2"))
     (in_group,) = findings(alone(own, Tolerate(groups=1), groups=rack))
-    assert in_group.message.startswith("if members `a-1` and `a-2` (with group `rack`) fail")
+    assert in_group.message.startswith("if brokers `a-1` and `a-2` (with group `rack`) fail")
     assert not findings(alone(own, None, colours={"all": ["a"]}))
 
 
@@ -176,7 +181,7 @@ def test_an_address_that_names_one_member_stops_its_link() -> None:
     setting = StoreSetting(location(), "list every member")
     address = store("a-1", 1, holders=("a-1",), links=("a>s",), holds_nothing=True, copies_setting=setting)
     (draft,) = findings(replace(relayed(), clusters=[cluster("a", 3, address._replace(noun="address"))]))
-    assert draft.message.startswith("if member `a-1` fails, the link `a>s` stops: the address `a-1` of `a`")
+    assert draft.message.startswith("if broker `a-1` fails, the link `a>s` stops: the address `a-1` of `a`")
     assert draft.help == "list every member"
 
 

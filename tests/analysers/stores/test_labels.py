@@ -4,6 +4,7 @@ import pytest
 
 from momlint.model.topology.label_slips import is_placeholder, spellings_of_one_label
 from tests.analysers.stores.designs import SAFE, check, design, faults, outcome
+from tests.support.verdicts import items_under, verdict_text
 
 
 def members(key: str, *labels: str, name: str = "main", more: str = "") -> list[str]:
@@ -139,3 +140,16 @@ def test_the_finding_is_at_the_rarer_spelling() -> None:
     (finding,) = faults(report)
     assert (finding.span.start.line, finding.help[:12]) == (3, "write `eu-a`")
     assert report.verdict.status.value == "not-proved"
+
+
+def test_a_suppression_accepts_a_spelling_and_the_verdict_names_it() -> None:
+    *others, last = members("zone", "a", "b", "A")
+    report = check(design(*others, f"{last}  # momlint: ignore[MOM113]"))
+    assert report.verdict.status.value == "proved"
+    assert "the zone `A`" in " ".join(items_under("Assumed", verdict_text(report)))
+
+
+def test_an_ignore_entry_may_quote_the_wording_of_an_earlier_release() -> None:
+    text = design(*members("zone", "a", "b", "c"), keys="", more='ignore: [{code: MOM504, about: "may keep no copy"}]')
+    assert not faults(check(text))
+    assert faults(check(text.replace("no copy", "one copy")))

@@ -135,7 +135,7 @@ def test_random_racks_agree_with_an_enumeration(seed, lists_partitions):
     assert bool(proved_stores(relay_of(network.load().topology), [TOPIC])) == bool(failures and not drafts)
     for draft in drafts:
         assert stops(held, [frozenset(draft.data["failed"])])
-        if held.racks and "more members" not in draft.help:
+        if held.racks and "more brokers" not in draft.help:
             advised = {noun: int(count) for noun, count in re.findall(r"(copies|minimum) to (\d+)", draft.help)}
             changed = held._replace(copies=advised.get("copies", copies), needs=advised.get("minimum", held.needs))
             assert not stops(changed, failures)

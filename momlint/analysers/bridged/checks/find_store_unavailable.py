@@ -8,6 +8,7 @@ from functools import partial
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
+from momlint.findings.verdict import Limit
 from momlint.model.facts.stores import Store
 
 
@@ -24,6 +25,7 @@ def check_stores(context: BridgedContext) -> list[Draft]:
     if not (is_designed or ((context.topology.clusters or has_domains) and context.topology.topics)):
         return []
     from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
+    from momlint.analysers.bridged.storage.sessions import exposed_sessions
     from momlint.analysers.bridged.storage.store_check import StoreCheck
     from momlint.analysers.stores.design_assumptions import assumed_of_stores
 
@@ -52,6 +54,9 @@ def check_stores(context: BridgedContext) -> list[Draft]:
     drafts = context.in_levels(in_level)
     context.assumed_details.update(assumed_of_stores(context.topology, designed))
     context.assumed.update(detail.condition for detail in context.assumed_details)
+    for cluster in exposed_sessions(context.topology):
+        if cluster.sessions == "local":
+            context.not_covered.add(Limit("lost-sessions", (cluster.name,)))
     context.writable_stores = sum(writable.values())
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
     return drafts

@@ -226,7 +226,7 @@ class RequiredStores:
         cluster = self._clusters[number]
         if cluster.advertises_to == hop.protocol or client.broker in self._relay.membership.namesakes:
             return None
-        advice = "give the client the address of every member, or one address that leads to all of them"
+        advice = "give the client the address of every broker, or one address that leads to all of them"
         store = Store(
             hop.client,
             "client",

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
+from itertools import chain
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
 from momlint.analysers.bridged.deliveries.leaks import steps_of, witness_of
@@ -13,6 +14,7 @@ from momlint.analysers.bridged.lowering.ends import Ends
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Need, Relay, relay_of
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
+from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, Scenario
 from momlint.analysers.bridged.policies.publishing import (
     EVERY_TOPIC,
     UNNAMED,
@@ -38,7 +40,8 @@ def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
     measured = _at_each_server(outcomes)
     for _ in range(MAX_ROUNDS):
         search = RuleSearch(measured, routes)
-        state = next((state for state in search.verdicts() if state[1].late), None)
+        states = chain(search.verdicts(), _with_stopped_stores(search))
+        state = next((state for state in states if state[1].late), None)
         if state is None:
             break
         scenario, verdict = state
@@ -49,6 +52,32 @@ def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
         routes = [route for route in routes if route.label not in trips]
     if outcomes.listed.is_partial:
         raise TooLarge
+
+
+def _with_stopped_stores(search: RuleSearch) -> Iterator[tuple[Scenario, DeliveryVerdict]]:
+    """Like `RuleSearch.verdicts`, for the failures in which a cluster or topic on the way forwards nothing."""
+    outcomes, relay = search.outcomes, search.outcomes.relay
+    if not (relay.topology.clusters and search.requirements):
+        return
+    from momlint.analysers.bridged.model.required_stores import RequiredStores
+    from momlint.analysers.bridged.storage.stalling import failure_of
+    from momlint.analysers.bridged.storage.store_detours import StalledRouteSearch
+    from momlint.analysers.bridged.storage.store_outages import StoreAvailability, situations_of
+    from momlint.analysers.bridged.storage.store_trials import Stoppers, trials_of
+
+    judge = StoreAvailability(relay.topology, outcomes.cross_check.engines, outcomes.queries)
+    stoppers = Stoppers(relay, judge, situations_of(relay))
+    stoppers.collect(search.requirements, RequiredStores(relay))
+    if not stoppers.may_stop:
+        return
+    routes = StalledRouteSearch(outcomes)
+    for number, trial in enumerate(trials_of(outcomes, stoppers)):
+        for stalled, requirements in routes.stalled_batches(trial.scenario, trial.stopped):
+            verdict = routes.after_tolerated(stalled, requirements)
+            is_unknown = verdict.late and any(stopper.unknown for stopper in trial.stopped)
+            if is_unknown or routes.undecided or number >= MAX_FAILURES:
+                raise TooLarge
+            yield failure_of(trial), verdict
 
 
 def _at_each_server(outcomes: Outcomes) -> Outcomes:

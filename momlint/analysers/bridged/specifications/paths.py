@@ -141,6 +141,10 @@ class PathModel:
         conditions = (atom for atom in atoms(formula) if isinstance(atom, VariableIn) and atom.variable == "colour")
         return any(not atom.values <= self.names.intact for atom in conditions)
 
+    def in_colour(self, formula: Formula, colour: int) -> Formula:
+        """Return what a formula requires in one of the `scenarios`."""
+        return fold(formula, partial(_in_colour, colour=colour, down=self.scenarios[colour].down))
+
     def in_scenario(self, scenario: Scenario) -> PathModel:
         """Return a model with one other scenario, for formulas without a condition on `colour`."""
         model = copying.copy(self)
@@ -193,7 +197,7 @@ class PathModel:
         with_stand_ins &= self.is_large
         homes = range(len(self.relay.outs)) if homes is None else homes
         for colour, scenario in enumerate(self.scenarios):
-            in_colour = fold(formula, partial(_in_colour, colour=colour, down=scenario.down))
+            in_colour = self.in_colour(formula, colour)
             if in_colour == TRUE:
                 continue
             scope = shortcut = None

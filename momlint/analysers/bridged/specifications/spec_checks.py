@@ -88,11 +88,14 @@ class SpecificationChecks:
 
     def _warnings(self, outcomes: Outcomes, first: PathModel, spec: Spec) -> list[Draft]:
         """Check a specification that holds in each colour for a violation in a failure, and for an unmet premise."""
+        stopped = self._with_stopped_stores(outcomes, first, spec)
+        if stopped is not None and not stopped.warned:
+            return [stopped]
         if formula_when_tolerated(first.relay.topology, first.names, spec) != TRUE:
             violations = self._first_violation(_tolerated_violations(outcomes, first, spec, drops_goals=True))
             if violations is None:
                 self.not_covered.add(Limit("specifications-in-failures"))
-                return []
+                return [stopped] if stopped else []
             # No solver repeats this search.
             outcomes.queries.asked += 1
             add_credit(outcomes.queries.credits, [Property.SPECIFICATIONS], Credit(("ctl",)))
@@ -100,7 +103,28 @@ class SpecificationChecks:
                 outcomes.queries.left_out.append(phrase("whether-holds-when-tolerated", title=title(spec)))
             if violations:
                 return [specs.finding(model, spec, violation) for model, violation in violations]
-        return [*unmet_premise(spec, partial(self._holds, outcomes, first))]
+        return [stopped] if stopped else [*unmet_premise(spec, partial(self._holds, outcomes, first))]
+
+    def _with_stopped_stores(self, outcomes: Outcomes, first: PathModel, spec: Spec) -> Draft | None:
+        """Return the finding for a specification that is false while a cluster or topic accepts no write."""
+        if all(len(cluster.members) == 1 and cluster.is_size_known for cluster in first.relay.topology.clusters):
+            return None
+        from momlint.analysers.bridged.specifications.stopped_stores import StoppedStoreSearch
+
+        search = StoppedStoreSearch(outcomes, first, spec)
+        try:
+            drafts = limited(self._seconds * WIDER_SEARCH_SHARE, lambda: [search.first_violation()])
+        except TooLarge:
+            drafts = None
+        if drafts is None:
+            self.not_covered.add(Limit("specifications-in-stopped-clusters"))
+            return None
+        if search.has_searched:
+            outcomes.queries.asked += 1
+            add_credit(outcomes.queries.credits, [Property.SPECIFICATIONS], Credit(("ctl",)))
+            if self._request.engine != "graph":
+                outcomes.queries.left_out.append(phrase("whether-holds-when-tolerated", title=title(spec)))
+        return drafts[0]
 
     def _first_violation(self, violations: Iterator[ToleratedViolation]) -> list[ToleratedViolation] | None:
         """Return at most one violation in a tolerated failure, or None if the search exceeds its limit."""

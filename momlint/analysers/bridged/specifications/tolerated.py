@@ -134,7 +134,7 @@ class ToleratedSearch:
         if not footprints:
             return
         model = self._model.in_scenario(scenario)
-        excuses = _Excuses(scenario)
+        excuses = Excuses(scenario)
         violating = set()
         for case in model.cases(self._formula, declared=self._declared, homes=[*footprints]):
             violation = self._violation(model, case, excuses, footprints[case.home])
@@ -146,7 +146,7 @@ class ToleratedSearch:
                 self._holding[source].append(_Holding(scenario.units, footprints[source]))
 
     def _violation(
-        self, model: PathModel, case: SpecCase, excuses: _Excuses, footprint: set[str | int]
+        self, model: PathModel, case: SpecCase, excuses: Excuses, footprint: set[str | int]
     ) -> SpecViolation | None:
         """Decide one case, and add to the `footprint` of its source."""
         messages = []
@@ -231,7 +231,7 @@ def _sufficient_path(message: SpecMessage, formula: Formula) -> list[Arc] | None
     return None
 
 
-class _Excuses:
+class Excuses:
     """The brokers that a message need not reach in one failure."""
 
     def __init__(self, scenario: Scenario) -> None:

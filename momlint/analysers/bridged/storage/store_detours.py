@@ -11,7 +11,7 @@ import time
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cached_property, partial
+from functools import partial
 from itertools import islice
 from typing import Protocol
 
@@ -20,11 +20,11 @@ from momlint.analysers.bridged.fault_tolerance.previews import counting_apart
 from momlint.analysers.bridged.fault_tolerance.required_publishers import RequiredPublishers
 from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.form import Arc
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, FailureUnit, Scenario, is_tolerated
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import Queries
+from momlint.analysers.bridged.storage.stalling import Stalled
 from momlint.analysers.bridged.storage.store_findings import StoppedStore, StoreFindings
 from momlint.analysers.bridged.storage.store_trials import Stopper, Stoppers, StoreTrial
 from momlint.analysers.ledger import Ledger
@@ -36,23 +36,6 @@ from momlint.base.errors import ReplayError
 MAX_BLAMED = 100
 #: After this many declared clusters, the advice covers the others on the way without a proof that a route needs them.
 _MAX_BLAMED_CLUSTERS = 8
-
-
-@dataclass(frozen=True, eq=False)
-class _Stalled(Scenario):
-    """A scenario in which some more `links` forward nothing, and neither do the brokers in `senders`."""
-
-    links: frozenset[int] = frozenset()
-    senders: frozenset[int] = frozenset()
-
-    @cached_property
-    def changed(self) -> dict[int, Arc | None]:
-        """Return each arc that moves, and None for each arc that stops working."""
-        changed = dict(super().changed)
-        for number, arc in enumerate(self.normal.arcs):
-            if arc.link in self.links or (changed.get(number) or arc).tail in self.senders:
-                changed[number] = None
-        return changed
 
 
 class StalledRouteSearch(Survival):
@@ -96,7 +79,7 @@ class StalledRouteSearch(Survival):
                 batches[stalled, frozenset(senders_by_key[key])].append(requirement)
         failed = *scenario.failed, FailureUnit("store", "", scenario.normal.topology.place, (), brokers)
         for (links, senders), requirements in batches.items():
-            yield _Stalled(scenario.normal, failed, scenario.colour, links=links, senders=senders), requirements
+            yield Stalled(scenario.normal, failed, scenario.colour, links=links, senders=senders), requirements
 
     def connected_in(self, scenario: Scenario) -> RequiredPublishers | None:
         """Return `DeliveryQuery.connected` for a scenario. None requires every route."""

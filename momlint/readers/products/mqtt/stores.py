@@ -58,9 +58,8 @@ def _cluster(broker: Broker, name: str, storage: Storage, stores: tuple[Store, .
         subscriber_store=sessions,
         is_size_known=len(names) == container.replicas,
         has_shared_address=container.has_shared_address,
-        assumes=("sessions-replicated",) if storage.replicates_sessions else (),
         server_noun="node",
-        has_local_sessions=not storage.replicates_sessions,
+        sessions="replicated" if storage.replicates_sessions else "local",
     )
 
 

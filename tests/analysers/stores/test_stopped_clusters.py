@@ -1,0 +1,112 @@
+"""Specifications and custom rules see a cluster or topic that a failure has stopped."""
+
+import pytest
+
+from tests.analysers.custom_rules.making import policy
+from tests.analysers.custom_rules.test_bridged import checked
+from tests.analysers.stores.designs import SAFE, check, cluster, design, faults
+from tests.deployments.designs.test_members import FILES
+from tests.support import repositories
+
+MAIN = cluster("main")
+ZONE = "tolerate: {zones: 1}"
+ARCHIVED = 'src = main & topic = "orders" -> EF loc = vault'
+TO_VAULT = "{from: main, to: vault, kind: identity}"
+SCRATCH = "scratch: {publishers: [main], subscribers: [main], tolerate: none}"
+WIDE = '"*": {publishers: [main], subscribers: [main], tolerate: none}'
+
+
+def specified(formula: str, *brokers: str, links: str = TO_VAULT, **keys: str) -> str:
+    return design(MAIN, *brokers, links=links, keys=SAFE, more=f"specs: [{{ctl: '{formula}'}}]", **keys)
+
+
+SMALL, LARGE = cluster("vault", "ab"), cluster("vault")
+COLOURS = "colours: {normal: [], half: [vault-1]}"
+#: A design, and the severity of its MOM701 if it has one.
+SPECIFICATIONS = {
+    "a lost quorum": (specified(ARCHIVED, SMALL), "warning"),
+    "a quorum that stays": (specified(ARCHIVED, LARGE), None),
+    "single brokers": (specified(ARCHIVED, SMALL, failures="tolerate: {brokers: 1}"), "warning"),
+    "a scenario": (specified(ARCHIVED, SMALL, failures=COLOURS), "error"),
+    "a scenario that it exempts": (specified(f"colour = normal & {ARCHIVED}", SMALL, failures=COLOURS), None),
+    "a broker that it forbids": (specified("src = vault -> AG loc != main", SMALL), None),
+    "a stopped topic": (specified(ARCHIVED.replace("orders", "scratch"), LARGE, topics=SCRATCH), "warning"),
+    "another stopped topic": (specified(ARCHIVED, LARGE, topics=SCRATCH), None),
+    "a topic inside a stopped filter": (specified(ARCHIVED, LARGE, topics=WIDE), None),
+    "a stopped mirror": (
+        specified(
+            ARCHIVED,
+            LARGE,
+            links="{from: main, to: vault}",
+            topics="main.orders: {subscribers: [vault], replicas: 1, tolerate: none}",
+        ),
+        "warning",
+    ),
+    "a second path": (
+        specified(
+            ARCHIVED,
+            "vault:",
+            cluster("hub", "ab"),
+            links=f"{TO_VAULT}, {{from: main, to: hub}}, {{from: hub, to: vault}}",
+        ),
+        None,
+    ),
+    "the only path": (
+        specified(ARCHIVED, "vault:", cluster("hub", "ab"), links="{from: main, to: hub}, {from: hub, to: vault}"),
+        "warning",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", SPECIFICATIONS)
+def test_a_specification(name: str) -> None:
+    text, severity = SPECIFICATIONS[name]
+    report = check(text)
+    found = [(finding.code, finding.severity) for finding in faults(report)]
+    assert found == ([("MOM701", severity)] if severity else [])
+    assert (report.verdict.status.value == "proved") == (severity is None)
+
+
+def test_rabbitmq_needs_its_majority_too() -> None:
+    text = design(MAIN, SMALL, product="rabbitmq", links="{from: main, to: vault, kind: shovel}")
+    (finding,) = faults(check(text + f"specs: [{{ctl: '{ARCHIVED}'}}]\n"))
+    assert finding.label == "false while the metadata store of `vault` accepts no write"
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("repository")
+@pytest.mark.parametrize(("factor", "codes"), [(3, []), (2, ["MOM701 warning"])])
+def test_a_specification_sees_a_deployed_mirror(factor: int, codes: list[str]) -> None:
+    topology = """\
+momlint: 1
+deployment: .
+topics:
+  orders: {publishers: [east], subscribers: [east]}
+specs: [{ctl: 'src = east & topic = "orders" -> EF loc = west'}]
+failures: {tolerate: {brokers: 1}}
+"""
+    west = FILES["west.yaml"].replace("factor: 3", f"factor: {factor}")
+    mirror = FILES["mirror.yaml"].replace("factor: 3", f"factor: {factor}")
+    repositories.write(FILES | {"topology.yaml": topology, "mirror.yaml": mirror, "west.yaml": west})
+    assert [code for code in repositories.codes(repositories.check()) if code.startswith("MOM7")] == codes
+
+
+def with_detour(zones: str) -> str:
+    """Return a design whose path over ``hub`` has two links, and whose other path has three."""
+    pairs = ("src", "hub"), ("hub", "dst"), ("src", "far"), ("far", "farther"), ("farther", "dst")
+    links = ", ".join(f"{{from: {tail}, to: {head}, kind: identity}}" for tail, head in pairs)
+    brokers = "src:", "dst:", "far:", "farther:", cluster("hub", zones)
+    return design(*brokers, links=links, ends="src dst", keys=f"{SAFE}, duplicates: allow")
+
+
+@pytest.mark.parametrize(("zones", "hops"), [("abc", []), ("aab", [3])])
+def test_hops_within_counts_the_detour_around_a_stopped_cluster(zones: str, hops: list[int]) -> None:
+    report = checked(with_detour(zones), policy("hops-within", at_most=2))
+    assert [finding.data["takes_hops"] for finding in report.findings] == hops
+
+
+@pytest.mark.parametrize(("zones", "count"), [("abc", 0), ("ab", 1)])
+def test_survives_counts_the_brokers_of_a_cluster_on_the_way(zones: str, count: int) -> None:
+    links = "{from: src, to: hub, kind: identity}, {from: hub, to: dst, kind: identity}"
+    text = design("src:", "dst:", cluster("hub", zones), links=links, ends="src dst", failures="")
+    assert len(checked(text, policy("survives", brokers_fail=1)).findings) == count
