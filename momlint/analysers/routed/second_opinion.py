@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.routed.accounting import needed_rules
+from momlint.analysers.routed.overlay.entries_used import may_omit_entries
 from momlint.analysers.routed.query_runner import Disagreement
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.analysers.routed.recovery.implied import selects_failures
@@ -53,6 +54,8 @@ def _work_in_overlay(context: CheckContext) -> Iterator[Trusted]:
     topology = context.topology
     if _computes_next_hops(context) or topology.takeover or topology.unprotected or context.is_hub_routed.any():
         yield Trusted.PATHS
+    if may_omit_entries(context.overlay):
+        yield Trusted.REDUCED_NETWORK
     if topology.tolerate is not None and (context.keeps or context.has_failover_cuts):
         yield Trusted.SELECTED_FAILURES
 

@@ -30,6 +30,7 @@ from momlint.analysers.bridged.matching.patterns import (
     whole,
 )
 from momlint.analysers.bridged.model.form import ArcFilter, Need, Relay
+from momlint.analysers.bridged.model.needs import FEW_NEEDS
 from momlint.analysers.bridged.model.prefixes import is_subtree, prefix_of
 from momlint.analysers.bridged.search.demand import (
     SubscriptionCounter,
@@ -159,13 +160,20 @@ class Classes:
                 if example is None:
                     continue
                 topic_class = TopicClass(origin, shape, example, known=known)
+                omissions = self.scope.omissions
                 self._follow(topic_class, origins)
+                topic_class.is_indexed = self.scope.omissions > omissions or self._indexes_demand
                 count += 1
                 self.looped += any(
                     topic.cut > limits.straight and topic_class.can_shrink(topic) for _, topic in topic_class.steps
                 )
                 self.require_few(count, self.looped)
                 yield topic_class
+
+    @cached_property
+    def _indexes_demand(self) -> bool:
+        """Return whether an index finds the subscriptions on which some links depend."""
+        return self.relay.asks and any(len(needs) > FEW_NEEDS for needs in self.relay.wanted_at.values())
 
     def _is_empty_topic(self, topic_class: TopicClass) -> bool:
         """Return whether a class has only its broker's prefix, which a client would have to publish as an empty topic.

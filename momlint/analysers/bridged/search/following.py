@@ -124,6 +124,7 @@ class Follower:
                         accepted.setdefault(number, []).append(spot)
             readable = self._readable(topic_class, readers) if readers else {}
             sending = senders(topic_class.topics.beginning)
+            topic_class.is_indexed |= len(sending) < len(publishers)
             silent = everyone ^ bit_set(sending) if len(sending) < len(publishers) else 0
             for arrivals in self._arrivals(topic_class, sending):
                 shared = everyone if len(arrivals.senders) == len(sending) else bit_set(arrivals.senders) | silent

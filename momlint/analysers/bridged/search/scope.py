@@ -22,13 +22,15 @@ class FilterIndex:
     """The arcs and filters of a topology, or of some of its channels.
 
     `brokers` bounds the length of a path that repeats no port. `blocked` holds the (arc, filter) pairs that lead out of
-    the scope. `shortened` holds the arcs whose dead ends were skipped (see `skip_dead_ends`).
+    the scope. `shortened` holds the arcs whose dead ends were skipped (see `skip_dead_ends`). `omissions` counts the
+    look-ups in which an index has left out an arc or a filter.
     """
 
     def __init__(self, relay: Relay) -> None:
         self.brokers = len(relay.outs)
         self.blocked: set[tuple[int, int]] = set()
         self.shortened: set[int] = set()
+        self.omissions = 0
         self._skippable: Container[int] = ()
         self._relay = relay
         self._outs: dict[int, list[int]] | None = None
@@ -76,7 +78,9 @@ class FilterIndex:
                 for forwarded in prefixes:
                     index.add(forwarded, arc)
             self._arc_index[broker] = index
-        return self._arc_index[broker].along(prefix)
+        candidates = self._arc_index[broker].along(prefix)
+        self.omissions += len(candidates) < len(outs)
+        return candidates
 
     def publications(self, broker: int) -> Sequence[Need]:
         """Return the publications of a broker. A scope of channels omits those that none of its filters can forward."""
@@ -123,6 +127,7 @@ class FilterIndex:
         """Return the filter of an arc that applies to a topic, or None if none matches."""
         entries = self._relay.arcs[arc].entries
         if arc not in self._filters:
+            self.omissions += len(entries) > FEW
             return self._relay.filter_lists.first_match(entries, topic, sets)
         for index in self.filters(arc, topic):
             if sets.selects(entries[index].pattern, topic):
@@ -134,6 +139,7 @@ class FilterIndex:
         filters = self._all_filters(arc)
         if len(filters) <= FEW:
             return filters
+        self.omissions += 1
         if arc not in self._filters:
             return self._relay.filter_lists.along(self._relay.arcs[arc].entries, prefix)
         if arc not in self._filter_index:

@@ -147,6 +147,8 @@ class TopicClass:
     is_isolated: bool = False
     #: If the search stopped at a loop that renames the topic in every round, one such round.
     loop: tuple[Passed, ...] = ()
+    #: Whether an index has left out some links, filters or clients. The solver cannot notice a mistake in that.
+    is_indexed: bool = False
 
     def can_shrink(self, topic: Rewritten) -> bool:
         """Return whether a loop could strip ever more tokens from the topics after this rewrite."""

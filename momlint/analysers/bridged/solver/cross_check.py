@@ -192,10 +192,12 @@ class CrossCheck:
     def outcome(self, relay: Relay, found: TopicClass, claim: ClassOutcome, topic: Rewritten = _UNCHANGED) -> None:
         """Confirm the loops, growth, deliveries and duplicates of a class that its origin calls `topic`."""
         subject = f"on `{relay.language.text(found.example)}` " if found.example else ""
+        properties = (*_NO_FAULTS, Property.DELIVERY)
+        self._note_index(found, properties)
         self._ask(
             phrase("from-broker", subject=subject, name=relay.names[found.origin]),
             lambda: self._agrees(relay, found, claim, topic),
-            (*_NO_FAULTS, Property.DELIVERY),
+            properties,
             _fingerprint(relay, found, [(found.origin, topic)], "outcome"),
         )
 
@@ -255,6 +257,7 @@ class CrossCheck:
         starts = [(origin, _UNCHANGED) for claim in claims for origin in claim.origins]
         stated = hops, has_budget, every_choice, [(len(claim.targets), claim.arrives) for claim in claims]
         subject = phrase("on-topic", example=relay.language.text(found.example))
+        self._note_index(found, properties)
         self._ask(subject, agrees, properties, _fingerprint(relay, found, starts, stated))
 
     def filters(self, relay: Relay, found: TopicClass, borders: Sequence[Border]) -> None:
@@ -314,6 +317,7 @@ class CrossCheck:
                 self._outages[key] = (not arriving or session.find(Some(arriving)) is None) and all(are_lost)
             return self._outages[key]
 
+        self._note_index(found, [Property.DURABILITY])
         self._ask(phrase("on-topic", example=relay.language.text(found.example)), agrees, [Property.DURABILITY])
 
     def specification(self, relay: Relay, found: TopicClass, formula: Formula, *, is_ltl: bool, holds: bool) -> None:
@@ -332,11 +336,19 @@ class CrossCheck:
 
         subject = phrase("on-topic", example=relay.language.text(found.example))
         subject = phrase("from-broker", subject=f"{subject} ", name=relay.names[found.origin])
+        self._note_index(found, [Property.SPECIFICATIONS])
         self._ask(subject, agrees, [Property.SPECIFICATIONS])
 
     def relies_on(self, work: Trusted, properties: Iterable[Property] = _OF_MESSAGES) -> None:
         """Record that the solver takes some of the graph engine's work on some properties as given."""
         self.queries.trusted.update((name, work) for name in properties)
+
+    def _note_index(self, found: TopicClass, properties: Sequence[Property]) -> None:
+        """Record that the solver sees only what an index has left of a class. Each failure repeats a delivery."""
+        if found.is_indexed:
+            self.relies_on(Trusted.REDUCED_NETWORK, properties)
+            if Property.DELIVERY in properties:
+                self.relies_on(Trusted.REDUCED_NETWORK, [Property.FAULT_TOLERANCE])
 
     def graph_alone(self, name: Property) -> None:
         """Record that the graph engine has decided a part of a property without a query."""

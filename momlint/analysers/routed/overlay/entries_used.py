@@ -16,9 +16,14 @@ from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 MANY_DELTAS = 100_000
 
 
+def may_omit_entries(overlay: Overlay) -> bool:
+    """Return whether `for_pairs` may give the engines only a part of an overlay."""
+    return overlay.transit is not None and overlay.delta_key.size >= MANY_DELTAS
+
+
 def for_pairs(overlay: Overlay, sources: NDArray[np.int32], dests: NDArray[np.int32]) -> Overlay:
     """Return an overlay that forwards the messages of some pairs like a complete `overlay`, but may be smaller."""
-    if overlay.transit is None or overlay.delta_key.size < MANY_DELTAS or 2 * sources.size > overlay.keys.cells:
+    if not may_omit_entries(overlay) or 2 * sources.size > overlay.keys.cells:
         return overlay
     return only_entries(overlay, used_entries(overlay, sources, dests))
 
