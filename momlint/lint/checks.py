@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import selector_of
 from momlint.analysers.checks import empty_promises
-from momlint.analysers.interface import Acceptance, Analysis, FleetServices, Outcome, Request
+from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.registry import analysers_of
 from momlint.base.clock import listening
 from momlint.base.errors import InternalError, ReplayError
@@ -30,6 +30,7 @@ from momlint.findings import (
 )
 from momlint.findings.citations import citation
 from momlint.findings.verdict import Limit, Property
+from momlint.lint.accepted_loops import accepted_loops
 from momlint.lint.errors import ReportedErrors
 from momlint.lint.options import Options
 from momlint.lint.precedence import CandidateFinding, settle
@@ -41,8 +42,6 @@ if TYPE_CHECKING:
     from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
-
-_LOOP_RULES = ("MOM801", "MOM807")
 
 
 def run_checks(
@@ -88,7 +87,7 @@ def run_checks(
                 options.request(services.spread, only_delivery),
                 has_input_error=errors.first_of_input([*of_source, *result.findings[first_finding:]]) is not None,
                 fails_run=errors.includes_draft,
-                accepted_loops=_accepted_loops(result, options),
+                accepted_loops=accepted_loops(result, loaded, options),
             )
             checked = _check_topology(result, loaded, options, request)
             # The analysers find further input errors, in specifications and in the network of a product.
@@ -100,17 +99,6 @@ def run_checks(
         result.by_topology.append(TopologyFindings(findings, requirements, only_delivery is not None, checked))
         del result.findings[first_finding:]
     return result
-
-
-def _accepted_loops(result: FileResult, options: Options) -> Acceptance | None:
-    """Return the comments and the entries of the baseline that may hide a loop, or None if there are none."""
-    lines = set()
-    for file, comments in result.suppressions.items():
-        for line, selectors, _ in comments:
-            if any(code.startswith(selector.partition("/")[0]) for selector in selectors for code in _LOOP_RULES):
-                lines.add((file, line))
-    recorded = [faults for (_, code, _), faults in options.baseline.faults.items() if code in _LOOP_RULES]
-    return Acceptance(frozenset(lines), recorded) if lines or recorded else None
 
 
 def _of_description(opened: Opened, options: Options) -> list[Finding]:

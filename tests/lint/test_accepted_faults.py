@@ -169,6 +169,11 @@ def test_the_search_goes_on_after_a_loop_in_the_baseline(second: str) -> None:
     record(both)
 
 
+def test_the_search_goes_on_after_an_ignored_loop() -> None:
+    text = LOOP.format(comment="", further=BACK, entries='ignore: [{code: MOM801, about: "debug/#"}]')
+    assert looping_topics(momlint.check_text(text).findings) == ["orders"]
+
+
 def test_a_suppressed_loop_of_undeclared_topics_still_allows_the_proof() -> None:
     text = LOOP.format(comment="  # momlint: ignore[MOM801]", further="", entries="")
     assert momlint.check_text(text).verdict.status == "proved"

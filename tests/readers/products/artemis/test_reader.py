@@ -472,7 +472,9 @@ def test_a_comment_suppresses_a_finding(tmp_path: Path) -> None:
     lines = files[name].split("\n")
     lines[line - 1] += " <!-- momlint: ignore[MOM801] agreed -->"
     files[name] = "\n".join(lines)
-    assert verdict(files, tmp_path) == []
+    # The mesh has further loops, which that line does not close.
+    assert [outcome[:2] for outcome in verdict(files, tmp_path)] == [("MOM801", "c.xml")]
+    assert name != "c.xml"
 
 
 def test_a_closed_manifest_reports_unknown_peers(tmp_path: Path) -> None:

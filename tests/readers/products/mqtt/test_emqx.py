@@ -275,9 +275,11 @@ def test_equivalent_files_give_the_same_findings(tmp_path: Path) -> None:
 def test_an_ignore_comment_suppresses_a_finding(sign: str, tmp_path: Path) -> None:
     east = star(4)["east.conf"]
     above = east.replace("  subscription", f"  {sign} momlint: ignore[MOM801]\n  subscription")
-    assert verdict({**star(4), "east.conf": above}, tmp_path) == []
+    # The bridge of `west` has a loop of its own.
+    of_west = [("MOM801", "west.conf", 5)]
+    assert verdict({**star(4), "east.conf": above}, tmp_path) == of_west
     behind = east.replace('"#"}]', f'"#"}}] {sign} momlint: ignore[MOM8]')
-    assert verdict({**star(4), "east.conf": behind}, tmp_path) == []
+    assert verdict({**star(4), "east.conf": behind}, tmp_path) == of_west
 
 
 @pytest.mark.slow
