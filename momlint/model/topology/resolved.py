@@ -538,6 +538,8 @@ class Topology:
     uplinks: Uplinks = "best"
     #: What a proof assumes about the return of the links that a checked failure can move.
     assumed_returns: frozenset[str] = frozenset()
+    #: What the count of copies assumes about the versions of the brokers.
+    assumed_versions: frozenset[str] = frozenset()
     #: The links with a pick for each server, if `links` treats some servers as interchangeable.
     links_without_pools: Sequence[Link] | None = None
     #: The links, the takeovers and the number of written documents that `resolution.failover` got, and its result.

@@ -146,3 +146,12 @@ def test_zenoh_refuses_some_keys(key, is_refused):
     """The rules are those of ``keyexpr::try_from`` in Zenoh's source."""
     report = checked("zenoh", f"'{key}': {{publishers: [a], subscribers: [b]}}")
     assert ("MOM102 error" in codes(report)) == is_refused
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(("version", "is_assumed"), [("", True), ("version: '2.0'", False)])
+@pytest.mark.parametrize("filters", ['["f/#", f/rye]', '[{filter: f/rye, add: x/}, "f/#"]'])
+def test_a_filter_inside_another_assumes_a_version_with_one_copy(filters, version, is_assumed):
+    topics = "f/oats: {publishers: [a], subscribers: [b]}"
+    report = checked("mosquitto", topics, f"{{a: {{{version}}}, b: }}", f"[{{from: a, to: b, topics: {filters}}}]")
+    assert ("one-copy-per-link" in dict(report.verdict.assumptions)) == is_assumed

@@ -17,6 +17,7 @@ def find(context: BridgedContext) -> Iterator[Draft]:
     deduplicated = (link for link in context.topology.links if link.deduplicated)
     if any(loaded.source_of(link.place).file not in loaded.kinds for link in deduplicated):
         context.assumed.add("deduplication")
+    context.assumed |= context.topology.assumed_versions
     drafts, context.duplicating = duplicates(context.outcomes, context.adviser, context.looping)
     return context.selected([*drafts, *_replays(context)])
 

@@ -1,7 +1,7 @@
 """Splits the links of a design whose sender forwards a copy for each matching filter, as its files would be split.
 
-The sender's ``version`` decides. Without one, overlapping filters are a gap. The parts of a link share its connection,
-so they fail together.
+The sender's ``version`` decides. Without one, overlapping filters are a gap. If one of them only lies inside the
+other, the proof assumes an earlier version instead. The parts of a link share its connection, so they fail together.
 """
 
 from __future__ import annotations
@@ -43,6 +43,8 @@ def add_copies(context: ResolutionContext, topology: Topology, since: tuple[int,
             links += others
         elif is_unknown:
             gap = _version_gap(subscriptions)
+            if gap is None and len(layers_of(([entry] for entry in subscriptions), lambda entry: entry.filter)) > 1:
+                topology.assumed_versions |= {"one-copy-per-link"}
         if gap is not None:
             gaps.setdefault(context.origins.written(gap.place), gap)
     topology.links = links

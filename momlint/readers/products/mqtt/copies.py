@@ -37,9 +37,10 @@ def split_copies(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | No
     if len(layers) == 1:
         return [route]
     if duplicates is None:
-        if remote is not None:  # Duplicates at an external broker are not reported in any version.
-            _report_version(broker, route.filters)
-        return [route]
+        if remote is None:  # Duplicates at an external broker are not reported in any version.
+            return [route]
+        _report_version(broker, route.filters)
+        return [route._replace(assumes=(*route.assumes, "one-copy-per-link"))]
     if is_mosquitto:
         if any(map(has_sample, route.filters)):
             broker.settings = replace(server_of(broker), has_split_samples=True)
