@@ -139,10 +139,6 @@ _OF_LINKS: Final = {
         "A link leaves its standby address once its first address works again",
         "If yours stay, set `returns: false` on them",
     ),
-    "one-copy-per-link": Wording(
-        "A Mosquitto broker that sends over a link with overlapping filters has a version before 2.1",
-        "Later ones send a copy for each filter. State the broker's `version`, or remove the overlap",
-    ),
     "links-are-returned": Wording(
         "After a repair, someone moves each link back to its first address, for example by restarting it",
         "Its broker leaves it at the standby",
