@@ -106,6 +106,15 @@ _OF_LINKS: Final = {
         "The brokers' loop prevention stops messages on each cycle whose finding you have suppressed",
         "No filter stops them",
     ),
+    "accepted-labels": Wording(
+        "Each label whose finding you have suppressed names a real place of its own",
+        "It looks like a placeholder, or like another spelling of a label",
+        lists="phrases",
+    ),
+    "sessions-replicated": Wording(
+        "EMQX keeps each durable session on enough nodes to outlast the covered failures",
+        "The number of replicas depends on its edition, and on the nodes that ran when the cluster first started",
+    ),
     ACCEPTED_EXEMPTIONS: Wording(
         "The routes of each suppressed MOM506 need not deliver in its scenario", "The scenario leaves them no path"
     ),

@@ -12,18 +12,18 @@ verdict:
     store-never-writable:
       refutes: [delivery]
 why: >-
-  A queue, stream or Kafka topic accepts a message only while enough of its copies work. A requirement needs the stores
-  at its ends, the stores that their cluster needs for itself, and those of the links on its way. They must stay
+  A queue, stream or Kafka topic accepts a message only while enough of its replicas work. A requirement needs those
+  at its ends, those that their cluster needs for itself, and those of the links on its way. They must stay
   writable in normal operation, in each scenario and after each tolerated failure, as long as their cluster has a working
-  member. The copies may lie on any members that the racks permit, so the check assumes the worst placement.
-  Two copies with a majority
-  survive no failure. In a deployment with `machines`, `zones` or `drains`, the members may also lie wherever the hard rules of Kubernetes
-  permit, and a cluster without a working member fails too.
+  broker. The replicas may lie on any brokers that the racks permit, so the check assumes the worst placement.
+  Two replicas with a majority
+  survive no failure. In a deployment with `machines`, `zones` or `drains`, the brokers may also lie wherever the hard rules of Kubernetes
+  permit, and a cluster without a working broker fails too.
 remedy: >-
-  Set the number that the finding gives. A majority survives one failure with three copies, and two with five. A Kafka
-  topic needs `min.insync.replicas` plus one replica for each failure. If the cluster is too small for that, add members.
+  Set the number that the finding gives. A majority survives one failure with three replicas, and two with five. A Kafka
+  topic needs `min.insync.replicas` plus one replica for each failure. If the cluster is too small for that, add brokers.
   Two sites cannot both leave a majority, so add a third.
-  If members may share a machine or a zone, or may be evicted together, add the rule or the budget that the finding gives.
+  If brokers may share a machine or a zone, or may be evicted together, add the rule or the budget that the finding gives.
 mend: >-
   No automatic fix: more copies cost disk space and bandwidth, and an existing store may need a migration. A hard
   placement rule can leave pods pending.

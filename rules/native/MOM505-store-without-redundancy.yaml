@@ -1,23 +1,24 @@
 code: MOM505
 id: store-without-redundancy
-title: A store stops with one member of its cluster
+title: A queue, stream or topic stops with one broker of its cluster
 severity: note
 since: "0.3.0"
 file: kafka.yaml
 yields_to:
   MOM504: [setting]
+  MOM855: [setting]
 verdict:
   fault: fault-tolerance violation
   unaffected: No requirement covers the failure.
 why: >-
-  A cluster keeps a queue, stream or topic writable only if enough of its copies remain. One copy survives no failure,
-  and nor do two copies of which a write needs a majority. This may be intended, so momlint gives one note for each cluster
-  of several members. If a requirement needs the store and `tolerate` covers the failure, momlint reports the error
+  A cluster keeps a queue, stream or topic writable only if enough of its replicas remain. One replica survives no failure,
+  and nor do two replicas of which a write needs a majority. This may be intended, so momlint gives one note for each cluster
+  of several brokers. If a requirement needs it and `tolerate` covers the failure, momlint reports the error
   MOM504 instead.
 remedy: >-
-  Give the store three copies if its messages matter. To accept the risk, add `# momlint: ignore[MOM505]` to the line.
+  Give it three replicas if its messages matter. To accept the risk, add `# momlint: ignore[MOM505]` to the line.
 mend: >-
-  No automatic fix: more copies cost space, and an existing store may need a migration.
+  No automatic fix: more replicas cost space, and existing data may need a migration.
 bad: |
   apiVersion: kafka.strimzi.io/v1beta2
   kind: Kafka

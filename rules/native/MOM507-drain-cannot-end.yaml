@@ -1,6 +1,6 @@
 code: MOM507
 id: drain-cannot-end
-title: Disruption budgets keep a member from ever being evicted
+title: Disruption budgets keep a broker from ever being evicted
 severity: error
 since: "0.3.0"
 verdict:
@@ -11,7 +11,7 @@ why: >-
   pod's budget allows none, or if two budgets select the pod. Node upgrades then hang, or delete the pod after a timeout.
   Strimzi and the NATS chart create a budget of their own. The rule applies only with `tolerate: {drains: 1}`.
 remedy: >-
-  Keep one budget for the members of a cluster, and let it allow one eviction.
+  Keep one budget for the brokers of a cluster, and let it allow one eviction.
 mend: >-
   No automatic fix: a budget may block evictions on purpose, so that an operator moves the pods.
 bad: |

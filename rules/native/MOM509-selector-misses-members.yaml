@@ -8,8 +8,8 @@ verdict:
   fault: configuration error
   unaffected: The proof for machines, zones and drains already leaves out a rule that selects no pod.
 why: >-
-  Kubernetes accepts a selector that matches no pod, and the rule then does nothing. All members may run on one machine,
-  or be evicted together. momlint checks the members' spread constraints. It also checks their anti-affinity terms and the
+  Kubernetes accepts a selector that matches no pod, and the rule then does nothing. All brokers may run on one machine,
+  or be evicted together. momlint checks the brokers' spread constraints. It also checks their anti-affinity terms and the
   PodDisruptionBudgets in their namespace, if the name or a value contains the cluster's name.
 remedy: >-
   Select labels that the pods have. The finding lists them. If the selector is for pods that another repository deploys,

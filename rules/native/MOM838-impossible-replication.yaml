@@ -1,6 +1,6 @@
 code: MOM838
 id: impossible-replication
-title: A store needs more copies than it can have
+title: A queue, stream or topic needs more replicas than it can have
 severity: warning
 since: "0.3.0"
 file: kafka.yaml
@@ -13,16 +13,16 @@ verdict:
     transactions-fail:
       doubts: [client-access, delivery]
 why: >-
-  Each copy of a queue, stream or topic needs a member of its own. Kafka and JetStream refuse to create a store with more
-  copies than members, and RabbitMQ creates fewer copies. Before Kafka 3.7, a topic with fewer replicas than
+  Each replica of a queue, stream or topic needs a broker of its own. Kafka and JetStream refuse to create one with more
+  replicas than brokers, and RabbitMQ creates fewer. Before Kafka 3.7, a topic with fewer replicas than
   `min.insync.replicas` refuses every write with `acks=all`. If that is the offsets topic, no consumer group works.
   The finding is an error if a stock broker refuses to create a declared topic or stream, or an internal topic that a
   client's group or transactions need.
 remedy: >-
-  Add members, or ask for no more copies than the cluster has members. Give a topic more replicas than
+  Add brokers, or ask for no more replicas than the cluster has brokers. Give a topic more replicas than
   `min.insync.replicas`. An existing Kafka topic gets more replicas only through a partition reassignment.
 mend: >-
-  No automatic fix: the number of copies decides which failures the store survives, and a change may need a migration.
+  No automatic fix: the number of replicas decides which failures it survives, and a change may need a migration.
 bad: |
   apiVersion: kafka.strimzi.io/v1beta2
   kind: Kafka

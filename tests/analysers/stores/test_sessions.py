@@ -45,7 +45,7 @@ LOST_NODE = "failures: {tolerate: {brokers: 1}}"
     [
         ("false", "true", LOST_NODE, {"lost-sessions"}),
         ("false", "true", "failures: {colours: {normal: [], down: [mq-1]}}", {"lost-sessions"}),
-        ("true", "true", LOST_NODE, set()),
+        ("true", "true", LOST_NODE, {"sessions-replicated"}),
         ("false", "false", LOST_NODE, set()),
         ("false", "true", "", set()),
     ],

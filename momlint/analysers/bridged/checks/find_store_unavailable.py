@@ -57,6 +57,8 @@ def check_stores(context: BridgedContext) -> list[Draft]:
     for cluster in exposed_sessions(context.topology):
         if cluster.sessions == "local":
             context.not_covered.add(Limit("lost-sessions", (cluster.name,)))
+        else:
+            context.assumed.add("sessions-replicated")
     context.writable_stores = sum(writable.values())
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
     return drafts
