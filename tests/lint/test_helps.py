@@ -221,3 +221,20 @@ def test_a_gateway_that_no_line_declares_is_called_discovered():
         "topics:\n  orders: {publishers: [ap, eu], subscribers: [us, eu], replicas: 3, durable: true}\n"
     )
     assert "the servers discover the link `ap.to.eu`" in first_help(check(text))
+
+
+def test_a_repeated_entry_gets_a_name_on_arrival_with_its_variable():
+    text = (
+        "momlint: 1\nrouting: {product: mosquitto}\nbrokers: [hub, shop-1, shop-2]\n"
+        'links: [{from: "shop-{n}", to: hub, topics: [{filter: "sales/#", add: "shops/{n}/"}]}]\n'
+        'topics:\n  "sales/#": {for_each: "shop-{n}", publishers: ["shop-{n}"], subscribers: [hub]}\n'
+    )
+    report = check(text)
+    assert 'add `arrives_as: "shops/{n}/sales/#"`' in first_help(report)
+    assert follow(only_cause(report)).verdict.status == "proved"
+
+
+@pytest.mark.slow
+def test_a_link_that_keeps_the_regions_apart_gets_a_wildcard():
+    break_file(REGIONS, 'from: "*-in", to: "*-all"', 'from: "{r}-in", to: "{r}-all"')
+    assert follow(only_cause(momlint.check("topology.yaml"))).verdict.status == "proved"

@@ -73,7 +73,7 @@ class LeakFindings:
         label = trip.requirement.label
         steps = steps_of(relay, trip)
         related = [RelatedDraft(trip.requirement.topic.never_place(trip.broker), "forbidden here")]
-        help_ = _advice(relay, trip, blamed, needed.get(blamed.arc))
+        help_ = _advice(relay, blamed, needed.get(blamed.arc))
         publication = unnamed_publisher(relay, trip)
         if publication is not None:
             related.append(publication)
@@ -123,15 +123,15 @@ def _blamed_position(relay: Relay, trip: Trip, needed: dict[int, str]) -> int:
     return (editable or spare or [len(trip.path) - 1])[-1]
 
 
-def _advice(relay: Relay, trip: Trip, step: Passed, needed_by: str | None) -> str:
+def _advice(relay: Relay, step: Passed, needed_by: str | None) -> str:
     """Return the help for the blamed step. `needed_by` is an entry that needs its link for the forbidden topics."""
     arc = relay.arcs[step.arc]
     link = relay.topology.links[arc.link]
     kind = kind_of(link.kind, relay.topology.product)
     if kind is not None and not _has_filters(relay, step):
         return (
-            f"{kind.noun} has no filter, so a design cannot stop the topic there; remove `{relay.names[trip.broker]}` "
-            "from `never`, or restrict the topic in the servers' files and check those with `deployment`"
+            f"{kind.noun} has no filter, so a design cannot stop the topic there; remove `never` from the design, "
+            "restrict the topic in the servers' files, and state `never` in a file that names them with `deployment`"
         )
     if needed_by is not None:
         return (

@@ -25,7 +25,18 @@ def renaming_help(relay: Relay, messages: Sequence[UndeliveredMessage]) -> str:
     own = [message for message in messages if message.need.entry == entry]
     arriving = _common_filter(relay, own, topic.filter or topic.name)
     key = "`arrives_as`" if arriving is None else f'`arrives_as: "{arriving}"`'
+    if arriving is not None and _has_siblings(relay, topic.name):
+        key += ", with variables in place of the words that differ between its matches"
     return f"if the subscribers read the new name, state it in this entry with {key}; otherwise remove the remapping"
+
+
+def _has_siblings(relay: Relay, key: str) -> bool:
+    """Return whether the written entry behind a key has other matches, which share its ``arrives_as``."""
+    sharing = relay.topology.sharing
+    if key not in sharing:
+        return False
+    others = (shared for other, shared in sharing.items() if other != key and shared.source is None)
+    return any(shared.written == sharing[key].written for shared in others)
 
 
 def _common_filter(relay: Relay, messages: Sequence[UndeliveredMessage], published: str) -> str | None:

@@ -50,6 +50,7 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
         if lost:
             yield from _wider(rated, lost, levels, symptoms)
             yield from _prefixes(rated, lost, levels)
+            yield from _names_on_arrival(rated, levels, symptoms)
         if Fault.EXCESS in symptoms.faults:
             yield from _narrower(rated, levels, symptoms)
 
@@ -89,15 +90,40 @@ def _wanted(entry: WrittenNode) -> _Wanted:
     return _Wanted(topic, arrival.text if isinstance(arrival, ScalarNode) else topic)
 
 
-def _lost_topics(symptoms: Symptoms) -> list[_Wanted]:
+def _lost_names(symptoms: Symptoms) -> list[str]:
+    return [name for sample in symptoms.samples if sample.affected for name in sample.affected.topics[:1]]
+
+
+def _lost_entries(symptoms: Symptoms) -> list[WrittenNode]:
     topology = symptoms.estate.topology
-    names = [name for sample in symptoms.samples if sample.affected for name in sample.affected.topics[:1]]
+    names = _lost_names(symptoms)
     lost = []
     for entry in symptoms.estate.topics:
         if any(topology.topics[topic].name in names for topic in entry.members):
-            lost.append(_wanted(entry))
+            lost.append(entry)
+    return lost[:_MAX_TOPICS]
+
+
+def _lost_topics(symptoms: Symptoms) -> list[_Wanted]:
     # A subscription of the lists has no entry.
-    return lost[:_MAX_TOPICS] or [_Wanted(name, name) for name in names[:1]]
+    return [*map(_wanted, _lost_entries(symptoms))] or [_Wanted(name, name) for name in _lost_names(symptoms)[:1]]
+
+
+def _names_on_arrival(link: Rated, levels: _Levels, symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Give a repeated entry the name to which a filter renames its topic, with the variables of that filter."""
+    for entry in _lost_entries(symptoms):
+        if entry.value("arrives_as") is not None:
+            continue
+        topic = _wanted(entry).topic
+        for each in filters_in(link.entry)[:_MAX_FILTERS]:
+            for added in _prefix(each, "add"):
+                if "{" not in added or not (levels.shared(each.text.text, topic) or each.text.text == levels.rest):
+                    continue
+                name = added + topic.removeprefix("".join(_prefix(each, "strip")))
+                rated = link._replace(entry=entry)
+                proviso = "the subscribers read the new name"
+                for relaxation in rated.setting(Tier.ADDITION, entry.node, "arrives_as", as_yaml(name), proviso):
+                    yield relaxation._replace(changes_requirement=True)
 
 
 def _wider(rated: Rated, lost: Sequence[_Wanted], levels: _Levels, symptoms: Symptoms) -> Iterator[Relaxation]:

@@ -40,6 +40,8 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
     for rated in entries:
         for end in ends_of(rated.entry):
             yield from variants.of(rated, end)
+        if rated.rating and any(sample.code == "MOM803" for sample in symptoms.samples) and symptoms.is_cut:
+            yield from _untied(rated, symptoms)
         standbys = rated.entry.value("alternatives")
         if isinstance(standbys, MappingNode) and rated.rating:
             for _, targets in standbys.pairs():
@@ -50,6 +52,18 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
                 for _, targets in takeover.node.pairs():
                     for relaxation in variants.of(Rated(estate.files, takeover, 0.5), targets, are_targets=True):
                         yield relaxation._replace(changes_requirement=True)
+
+
+def _untied(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
+    """Join all brokers of two ends that share a variable, as ``"{r}-in"`` and ``"{r}-all"`` do, if they are few."""
+    ends = [end for end in ends_of(rated.entry) if isinstance(end, ScalarNode)]
+    if len(ends) != 2 or rated.entry.rows or len(rated.entry.members) > _MAX_SIBLINGS:
+        return
+    tail, head = ends
+    for variable in VARIABLE.finditer(tail.text):
+        if variable[0] in head.text and symptoms.estate.is_bridged:
+            proviso = f"the link may join brokers that differ in `{variable[0]}`"
+            yield rated.replacing(Tier.CONCESSION, tail, as_yaml(tail.text.replace(variable[0], "*")), proviso)
 
 
 class _Variants:
