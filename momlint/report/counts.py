@@ -27,16 +27,16 @@ _PRODUCTS: Final = {
 def checked_line(report: Report, *, verbose: bool) -> str:
     """Count the topology files and then the deployments of a run. Return an empty string if it has no brokers."""
     summary, sizes = report.summary, report.proof.topology_sizes
-    sentences = []
+    counts = []
     brokers = summary.brokers - sum(size.brokers for size in sizes)
     if sizes and summary.brokers:
         has_only_topologies = brokers <= 0
-        sentences.append(_of_topologies(sizes, report.proof if has_only_topologies else Proof(), verbose=verbose))
+        counts.append(_of_topologies(sizes, report.proof if has_only_topologies else Proof(), verbose=verbose))
     if brokers > 0:
         links = summary.links - sum(size.arcs for size in sizes)
         deployments = max(summary.deployments - len(sizes), 1)
-        sentences.append(_of_deployments(report.proof, brokers, links, deployments, verbose=verbose))
-    return " ".join(sentences)
+        counts.append(_of_deployments(report.proof, brokers, links, deployments, verbose=verbose))
+    return f"Checked {'. Also checked '.join(counts)}." if counts else ""
 
 
 def _of_topologies(sizes: Sequence[TopologySize], proof: Proof, *, verbose: bool) -> str:
@@ -58,7 +58,7 @@ def _of_topologies(sizes: Sequence[TopologySize], proof: Proof, *, verbose: bool
     if links := sum(size.links for size in sizes):
         parts.append(counted(links, "link"))
     scope = f" in {len(sizes):,} topologies" if len(sizes) > 1 else ""
-    return f"Checked {joined(parts) or 'no broker'}{scope}."
+    return f"{joined(parts) or 'no broker'}{scope}"
 
 
 def _of_deployments(proof: Proof, brokers: int, links: int, deployments: int, *, verbose: bool) -> str:
@@ -81,11 +81,11 @@ def _of_deployments(proof: Proof, brokers: int, links: int, deployments: int, *,
             del counts["topic"], counts["queue"]
         others = [counted(number, noun) for noun, number in counts.items() if number > 0]
         scope = f" in {counted(deployments, 'deployment')}" if deployments > 1 else ""
-        return f"Checked {joined([*products, *parts, *_external(proof, verbose=verbose), *others])}{scope}."
+        return joined([*products, *parts, *_external(proof, verbose=verbose), *others]) + scope
     if brokers > resources:
         parts.insert(0, counted(brokers - resources - len(proof.external), "broker"))
     parts += [counted(links, "link"), *_external(proof, verbose=verbose)]
-    return f"Checked {counted(deployments, 'deployment')}: {', '.join(parts)}."
+    return f"{counted(deployments, 'deployment')}: {', '.join(parts)}"
 
 
 def _external(proof: Proof, *, verbose: bool) -> Iterator[str]:

@@ -136,7 +136,7 @@ def test_the_whole_repository(tmp_path: Path, hooks: tuple[Path, str]) -> None:
     assert "error[MOM801]" in failed.stdout
     # The sound file has no finding, and keeps its own line in the verdict.
     assert "good.mom.yaml:" not in failed.stdout
-    assert re.search(r"good\.mom\.yaml +2 publisher-to-subscriber routes", failed.stdout)
+    assert re.search(r"good\.mom\.yaml +1 topic is delivered", failed.stdout)
 
 
 def test_a_changed_file_checks_its_whole_deployment(tmp_path: Path, hooks: tuple[Path, str]) -> None:
@@ -149,7 +149,8 @@ def test_a_changed_file_checks_its_whole_deployment(tmp_path: Path, hooks: tuple
         ran = pre_commit(project, ok=False)
         assert ran.returncode == 1, file
         assert set(re.findall(r"error\[(MOM\d+)", ran.stdout)) == {code}, ran.stdout
-        assert "Checked 1 deployment" in ran.stdout
+        assert "\nChecked " in ran.stdout
+        assert not re.search(r"Also checked|\d+ (deployments|topologies)", ran.stdout), ran.stdout
 
     # Unrelated files pass without output, although every deployment in the repository has an error.
     commit(project)

@@ -192,7 +192,7 @@ def test_the_helps_lead_from_a_first_file_to_a_proof_about_zones_and_regions():
 
     report = report_of(text)
     assert "\nProved: 2 topics are delivered in normal operation, and if any one zone" in report
-    assert "the loss of any one zone, or any one site" in report
+    assert "if any one zone or any one site is lost" in report
 
 
 def test_queues_without_an_effect_fail_nothing():

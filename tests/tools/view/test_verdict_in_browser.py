@@ -305,9 +305,9 @@ def test_a_shared_fault_shows_each_environment_and_the_wrong_value(
     (tmp_path / "deploy").mkdir()
     monkeypatch.chdir(tmp_path / "deploy")
     show(browser, tmp_path, journey("bikes", ("deploy/rabbitmq/definitions.json", "ride.finished", "ride.ended")))
-    assert texts(browser, "#verdict p.small")[:2] == [
-        "compose.yaml: Fails with 1 undelivered subscription.",
-        "deploy: Fails with 1 undelivered subscription.",
+    assert texts(browser, "#verdict li")[:2] == [
+        "compose.yaml Fails with 1 undelivered subscription.",
+        "deploy Fails with 1 undelivered subscription.",
     ]
     environments = [location.partition(" in ")[2] for location in texts(browser, "#requirements .fails .at")]
     assert texts(browser, "#estate option") == [f"{environments[0]} (compose.yaml)", environments[1]]
