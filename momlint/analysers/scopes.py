@@ -44,13 +44,15 @@ def _described_limit(topology: Topology, limit: FailureLimit) -> str:
     """Describe the elements that may fail. ``brokers`` counts the single servers of a cluster, so say that."""
     if limit.noun != "broker":
         return limit.describe(single="one ")
-    in_clusters = set()
+    in_clusters: set[str] = set()
     for cluster in topology.clusters:
         if len(cluster.members) > 1 and not any(member.broker for member in cluster.members):
             in_clusters.update(cluster.nodes)
     brokers = [broker.id for broker in topology.brokers]
     named = limit.names or [broker.id for broker in topology.brokers if broker.host in (None, broker.id)]
     clusters = [name for name in named if name in in_clusters]
+    if not clusters and len(limit.names) == limit.most == 1:
+        return f"`{limit.names[0]}`"
     if not clusters:
         return limit._replace(names=_as_patterns(limit.names, brokers)).describe(single="one ")
     noun = _SERVER_NOUNS.get(topology.syntax, "server")

@@ -30,7 +30,7 @@ def outside_sites(topology: Topology) -> list[str]:
         return []
     inside = set(topology.with_hosted(broker for site in sites for broker in site.brokers))
     members = declared_members(topology)
-    names = []
+    names: list[str] = []
     for number, broker in enumerate(topology.brokers):
         if number in members:
             names += (member.name for member in members[number] if member.site is None)

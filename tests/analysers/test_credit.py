@@ -24,6 +24,7 @@ from momlint.analysers.routed.smt import witnessed
 from momlint.analysers.temporal.result import SpecTrue
 from momlint.findings.verdict import Credit, SolverCheck
 from momlint.report.text import render
+from tests.support.verdicts import verdict_text
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
 
@@ -153,8 +154,8 @@ def test_the_verdict_says_whether_z3_searched(monkeypatch):
     assert "z3 confirmed the result." in render(report)
     assert set(solver_checks(check(SOUND, engine="graph")).values()) == {"none"}
     monkeypatch.setattr(witnessed, "expected_run_seconds", lambda overlay: 0)
-    assert "result, but relied on the graph engine's paths and a selection of failures for budgets." in render(
-        check(SOUND), verbose=True
+    assert "result, but relied on the graph engine's paths and a selection of failures for budgets." in verdict_text(
+        check(SOUND)
     )
 
 

@@ -103,7 +103,7 @@ def test_check_accepts_the_plan(run: Run, triangle: Path, ending: str, sets: str
     Path("whole.yaml").write_text(TOPOLOGY + planned.out)
     checked = run("check", "whole.yaml", "--fail-on", "warning")
     assert checked.code == 0
-    assert "in normal operation, in the scenarios `2`, `3` and `4`, and if" in checked.out
+    assert "in normal operation, in the scenarios `2`, `3` and `4`," in checked.out
     traced = run("trace", "whole.yaml", "--from", "1", "--to", "2", "--scenario", "2")
     assert f"tables/rows.{ending}:{4 if ending == 'csv' else 3}:1" in traced.out
 

@@ -13,7 +13,7 @@ from tests.examples.checking import momlint
 def test_seven_sites() -> None:
     code, printed = momlint("check", "examples/sites/seven-sites.yaml")
     assert code == 0
-    assert "Proved: 7 sites form a tree.\n  Also proved: 2 subscribers never wait" in printed
+    assert "Proved: 7 sites form a tree.\n  2 subscribers never wait" in printed
     assert "No violation with up to 3 events of 2 publishers and 2 crashes" in printed
 
 

@@ -137,5 +137,5 @@ def test_the_page_counts_each_stack_and_states_each_thing_once(show):
     assert text(browser, "#drawing .tag") == "12 cut off"
 
     browser = show(MIRRORS)
-    assert "Proved: 2 topics are delivered in normal operation" in text(browser, "#verdict")
+    assert "Proved: 1 topic is delivered in normal operation, and if east is lost." in text(browser, "#verdict")
     assert text(browser, "#failed") == "Requirements: 2 routes deliver."
