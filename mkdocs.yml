@@ -43,7 +43,8 @@ nav:
       - Topology keys: reference/topology-keys.md
       - Products and uplinks: reference/products-in-designs.md
       - NATS and Kafka designs: reference/nats-and-kafka-designs.md
-      - Rows and CSV files: reference/rows.md
+      - Rows and tables: reference/rows.md
+      - Large tables: reference/large-tables.md
       - Plan recovery tables: routed/plan-recovery-tables.md
       - Compare with a deployment: guides/compare-with-a-design.md
       - Write specifications: guides/write-specifications.md

@@ -402,6 +402,7 @@ class CheckedRequirement(NamedTuple):
     stated_filter: str | None = None
     #: The code, file and line of the input error that is the reason for `unchecked`.
     input_error: tuple[str, str, int] | None = None
+    alike: int = 1
 
     @property
     def id(self) -> RequirementId:
@@ -537,6 +538,8 @@ class Proof:
     guarantees: tuple[Guarantees, ...] = ()
     #: The size of each topology that has no broker configuration.
     topology_sizes: tuple[TopologySize, ...] = ()
+    #: Says of each file with a large table of topics why it was not checked by class.
+    without_classes: tuple[str, ...] = ()
     #: What the claims do not cover.
     limits: frozenset[Limit] = frozenset()
     #: The brokers and settings that some conditions in `assumed` concern.

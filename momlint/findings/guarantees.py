@@ -57,6 +57,8 @@ class EntryGuarantee(NamedTuple):
     failover: str = ""
     #: Whether a link may filter out some of its messages, so that only the delivery of one is proved.
     is_filtered: bool = False
+    #: The number of its requirements, if `matches` has only one of each class of topics.
+    match_count: int = 0
 
 
 class LevelGuarantee(NamedTuple):

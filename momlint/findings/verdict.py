@@ -119,6 +119,8 @@ class Trusted(enum.StrEnum):
     REDUCED_NETWORK = "reduced-network"
     #: A selection of the tolerated failures.
     SELECTED_FAILURES = "selected-failures"
+    #: One topic of each class in a large table.
+    ALIKE_TOPICS = "alike-topics"
 
 
 class Credit(NamedTuple):
@@ -217,6 +219,8 @@ class RequirementState(NamedTuple):
     forbidden: int = 0
     exempt: int = 0
     clients: tuple[RequiredClient, ...] = ()
+    #: The number of requirements that it stands for, which is more than 1 for a class of topics. The counts cover all.
+    alike: int = 1
 
 
 #: Why a route is exempt: one of its ends is down without a failover target, no path joins its ends, or a failure that

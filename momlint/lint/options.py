@@ -94,6 +94,9 @@ class Options:
     named: tuple[str, ...] = ()
     #: As in `Request`.
     only_keys: frozenset[str] | None = None
+    #: A table of topics or filters with this many rows is checked by class, in slices; see `momlint.lint.classes`.
+    rows_for_classes: int | None = 20_000
+    units_per_slice: int = 2_000
 
     def workspace(self, contents: Mapping[str, bytes] | None = None) -> Workspace:
         """Return the settings for reading. `contents` replaces the named files on disk."""

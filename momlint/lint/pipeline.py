@@ -6,6 +6,8 @@
 4. Adjust: it then accounts for incomplete input. The later passes move findings to the lines that need the edit.
 5. Decide: `merge` applies suppressions and the baseline, and decides one verdict for all units.
 
+A file with a large table of topics passes them in slices (`momlint.lint.classes`).
+
 Error handling and the cache (`momlint.lint.units`) and the workers (`momlint.run.workers`) wrap these stages.
 """
 
@@ -26,6 +28,7 @@ from momlint.lint.results import FileResult, with_understanding
 from momlint.lint.searches import find_root_causes, lead_to_conflict_markers, lead_to_corrections
 from momlint.lint.undeployed import as_undeployed, is_undeployed
 from momlint.model.opened import Opened
+from momlint.model.topology.table_limit import LargeTables, stopping_at
 from momlint.model.units import Unit
 
 #: The services of a check that runs without workers.
@@ -34,9 +37,29 @@ ALONE: Final = FleetServices()
 
 def check_unit(unit: Unit, options: Options, services: FleetServices = ALONE) -> FileResult:
     """Read, validate, analyse and adjust one unit."""
-    opened = open_input(unit, options, services)
-    result = check_opened(opened, options, services)
+    try:
+        with stopping_at(options.rows_for_classes if isinstance(unit, str) else None):
+            opened = open_input(unit, options, services)
+    except LargeTables:
+        opened = None  # Leave the handler, whose traceback keeps the table in memory.
+    if opened is None:
+        assert isinstance(unit, str)
+        result = _check_large_tables(unit, options, services)
+    else:
+        result = check_opened(opened, options, services)
     return as_undeployed(result) if is_undeployed(unit, options.workspace()) else result
+
+
+def _check_large_tables(file: str, options: Options, services: FleetServices) -> FileResult:
+    """Check one topic of each class. If the topics may depend on each other, check the file as a whole."""
+    from momlint.lint.classes.check import check_by_class
+    from momlint.lint.classes.conditions import Dependent, with_reason
+
+    try:
+        return check_by_class(file, options, services, check_opened)
+    except Dependent as error:
+        reason = str(error)
+    return with_reason(check_opened(open_input(file, options, services), options, services), reason)
 
 
 def check_opened(opened: Opened, options: Options, services: FleetServices = ALONE) -> FileResult:

@@ -242,6 +242,7 @@ def add_proof(total: Proof, part: Proof) -> None:
     total.requirements += part.requirements
     total.guarantees += part.guarantees
     total.topology_sizes += part.topology_sizes
+    total.without_classes += part.without_classes
     total.exemptions += part.exemptions
     total.service_levels += part.service_levels
     total.unprotected += part.unprotected

@@ -200,6 +200,7 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
             forbidden=entry.forbidden,
             exempt=entry.exempt,
             clients=entry.clients,
+            alike=entry.alike,
         )
 
 

@@ -77,6 +77,7 @@ def worded_verdict(report: Report, *, verbose: bool) -> WordedVerdict:
     if verbose or verdict.status is not Status.FAILED:
         remarks += assumptions.covered_values(verdict, verbose=verbose)
     remarks += unchecked_lines(verdict.census) if verbose else unchecked_summary(verdict.census)
+    remarks += _class_remarks(report, verbose=verbose)
     remarks += _run_remarks(report)
     most = len(verdict.deployments) if verbose else DEPLOYMENTS_SHOWN
     return worded._replace(
@@ -175,6 +176,16 @@ def _claims_something(report: Report) -> bool:
     """Return whether a run that is no proof still reports a requirement or a deployment as proved."""
     verdict = report.verdict
     return any(entry.state is State.HOLDS for entry in verdict.requirements) or bool(proved_share(report))
+
+
+def _class_remarks(report: Report, *, verbose: bool) -> Iterator[str]:
+    """Say that alike topics were checked once, or why a large table was not checked in that way."""
+    requirements = report.verdict.requirements
+    total = sum(entry.alike for entry in requirements)
+    if total > len(requirements) and any(entry.state is State.HOLDS for entry in requirements):
+        yield f"Alike topics were checked once: {counted(len(requirements), 'requirement')} stood for {total:,}."
+    if verbose:
+        yield from (f"{clause}." for clause in report.proof.without_classes)
 
 
 def _run_remarks(report: Report) -> Iterator[str]:

@@ -16,6 +16,7 @@ _TRUSTED: Final = {
     Trusted.PATHS: "the graph engine's paths",
     Trusted.REDUCED_NETWORK: "a reduced network",
     Trusted.SELECTED_FAILURES: "a selection of failures",
+    Trusted.ALIKE_TOPICS: "one topic of each class",
 }
 _TRUSTED_BRIEFLY: Final = _TRUSTED | {Trusted.PATHS: "precomputed paths", Trusted.SELECTED_FAILURES: "some failures"}
 #: The verdict names this many queries that a second engine did not confirm.

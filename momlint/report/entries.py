@@ -278,9 +278,10 @@ def _has_limits(entry: EntryGuarantee) -> bool:
 def _count(entry: EntryGuarantee) -> str:
     if len(entry.matches) == 1:
         return ""
-    if entry.topics >= len(entry.matches):
+    matches = entry.match_count or len(entry.matches)
+    if entry.topics >= matches:
         return f"({counted(entry.topics, 'topic')}) "
-    return f"({len(entry.matches):,} matches) "
+    return f"({matches:,} matches) "
 
 
 def _route(topology: Guarantees, entry: EntryGuarantee) -> str:

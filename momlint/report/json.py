@@ -163,6 +163,7 @@ def requirement_object(requirement: RequirementState) -> dict[str, Any]:
         "forbidden": requirement.forbidden,
         "exempt": requirement.exempt,
         **({"clients": clients} if clients else {}),
+        **({"alike": requirement.alike} if requirement.alike > 1 else {}),
     }
 
 

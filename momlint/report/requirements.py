@@ -28,7 +28,9 @@ def worst_first(requirements: Iterable[RequirementState]) -> list[RequirementSta
 
 def count_by_state(requirements: Iterable[RequirementState]) -> dict[State, int]:
     """Count the requirements in every state, worst first. A state without a requirement counts 0."""
-    counts = Counter(requirement.state for requirement in requirements)
+    counts: Counter[State] = Counter()
+    for requirement in requirements:
+        counts[requirement.state] += requirement.alike
     return {state: counts[state] for state in State}
 
 
@@ -67,7 +69,9 @@ def _with_reason(alike: Sequence[RequirementState]) -> str:
     singular, plural = _PREDICATES[first.state]
     named = f"`{first.topic}` ({first.file}:{first.line})"
     reason = f": {first.reason}" if first.reason else ""
-    if len(alike) == 1:
+    count = sum(requirement.alike for requirement in alike)
+    if count == 1:
         return f"Requirement {named} {singular}{reason}."
     topics = listed([*dict.fromkeys(requirement.topic for requirement in alike)])
-    return f"{len(alike):,} requirements {plural}, namely {topics} ({first.file}:{first.line}){reason}."
+    introduction = "namely" if count == len(alike) else "among them"
+    return f"{count:,} requirements {plural}, {introduction} {topics} ({first.file}:{first.line}){reason}."

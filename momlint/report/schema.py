@@ -130,7 +130,8 @@ def _verdict() -> dict[str, Any]:
     checked = {"name": name, "state": state, "findings": findings, "engines": TEXTS}
     wording = {**TEXT, "description": "The wording can change."}
     limit = object_of({"name": TEXT, "subjects": TEXTS, "description": wording})
-    entry = object_of(requirement, {"clients": list_of(client)})
+    alike = {**POSITIVE, "description": "The requirements of a class of topics that it stands for, if more than 1."}
+    entry = object_of(requirement, {"clients": list_of(client), "alike": alike})
     return object_of(
         {
             "status": {"enum": [status.value for status in Status]},

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Iterator
 from functools import cached_property
-from itertools import chain, islice
+from itertools import islice
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
@@ -27,6 +27,8 @@ from momlint.source.doubtful_rows import (
 from momlint.source.tables import Table
 
 _LINE = re.compile(r"[^\r\n]*(?:\r\n?|\n)|[^\r\n]+")
+#: A part of a large table has millions of empty lines, so the reader takes each run of them at once.
+_LINE_OR_GAP = re.compile(r"\n+|" + _LINE.pattern)
 _DECIMAL = re.compile(r"[+-]?[0-9]*([.,])[0-9]+(?:[eE][+-]?[0-9]+)?")
 #: A number whose only mark may separate either decimals or thousands.
 _MAYBE_THOUSANDS = re.compile(r"[+-]?[1-9][0-9]{0,2}[.,][0-9]{3}")
@@ -62,6 +64,7 @@ class CsvTable(Table):
         self._text = text
         self._wanted = wanted
         self.headings, self.rows = [], []
+        self.delimiter, self.header_line = ",", 1
         self.used = UsedColumns((), (), ())
         self.skipped: list[SkippedRow] = []
         self.error: InvalidCsv | None = None
@@ -75,19 +78,17 @@ class CsvTable(Table):
         except InvalidCsv as error:
             self.error = error
         if self.used.all and not self.is_too_large:
-            self._skip(SwallowedRows(self.rows, self._multiline, self.used, self._delimiter).find())
+            self._skip(SwallowedRows(self.rows, self._multiline, self.used, self.delimiter).find())
             self._drop_rows_without_data()
             self._skip(commented_rows(self.rows, self.used))
             self._skip(total_rows(self.rows, self.used))
             self.skipped.sort(key=lambda row: row.line)
 
     def _read(self, max_rows: int) -> None:
-        lines = (line[0] for line in _LINE.finditer(self._text.text))
-        top = list(islice(lines, HEADER_LINES))
-        above, self._delimiter = find_header(top, set(map(column_key, self._wanted.all)))
-        self._header_line = above + 1
-        rest = chain(top[above:], lines)
-        numbered = records(rest, self._delimiter, above, is_padded=True, is_remark=doubt_about_line)
+        top = [line[0] for line in islice(_LINE.finditer(self._text.text), HEADER_LINES)]
+        above, self.delimiter = find_header(top, set(map(column_key, self._wanted.all)))
+        self.header_line = above + 1
+        numbered = self._records(top, above)
         _, header = next(numbered)
         self.headings = [heading.strip() for heading in header]
         if len(header) == 1 and above and top[above - 1].strip('" \r\n') and not top[0].startswith("sep="):
@@ -107,6 +108,25 @@ class CsvTable(Table):
             self.rows.append(list(map(str.strip, padded)))
             self._lines.append(line)
             self._record_lines.append(line)
+
+    def _records(self, top: list[str], above: int) -> Iterator[tuple[int, list[str]]]:
+        """Yield the first line and the cells of the header and of each row. The text starts with the lines `top`."""
+        # The line of each piece that the reader takes for one line, by its 1-based number.
+        lines = list(range(len(top) + 2))
+
+        def pieces() -> Iterator[str]:
+            yield from top[above:]
+            for match in _LINE_OR_GAP.finditer(self._text.text, sum(map(len, top))):
+                piece = match[0]
+                lines.append(lines[-1] + (len(piece) if piece[0] == "\n" else 1))
+                yield piece
+
+        try:
+            for number, cells in records(pieces(), self.delimiter, above, is_padded=True, is_remark=doubt_about_line):
+                yield lines[number], cells
+        except InvalidCsv as error:
+            error.line = lines[error.line]
+            raise
 
     def _positions(self, names: Iterable[str]) -> list[int]:
         return sorted({column for name in names for column in self.columns_named(name)})
@@ -153,11 +173,11 @@ class CsvTable(Table):
 
     def header_span(self) -> Span:
         """Return the location of the header."""
-        return self.span_at(self._header_line, None)
+        return self.span_at(self.header_line, None)
 
     def span_at(self, line: int, column: int | None) -> Span:
         """Return the location of the row that starts on a line, or of one of its cells."""
-        ranges = cell_ranges(self._text.text, self._text.starts[line - 1], self._delimiter)
+        ranges = cell_ranges(self._text.text, self._text.starts[line - 1], self.delimiter)
         start, end = (ranges[0][0], ranges[-1][1]) if column is None else ranges[column]
         return self._text.span(start, end)
 
@@ -169,7 +189,7 @@ class CsvTable(Table):
             if REPLACEMENT in heading and column not in self.used.all:
                 intact = re.compile(".".join(map(re.escape, heading.split(REPLACEMENT))), re.IGNORECASE)
                 if any(map(intact.fullmatch, self._wanted.all)):
-                    return self._undecoded_in(self._header_line, column)
+                    return self._undecoded_in(self.header_line, column)
         for row, line in zip(self.rows, self._lines, strict=True):
             for column in self.used.all:
                 if REPLACEMENT in row[column]:
@@ -177,7 +197,7 @@ class CsvTable(Table):
         return None
 
     def _undecoded_in(self, line: int, column: int) -> int:
-        start, _ = cell_ranges(self._text.text, self._text.starts[line - 1], self._delimiter)[column]
+        start, _ = cell_ranges(self._text.text, self._text.starts[line - 1], self.delimiter)[column]
         return self._text.text.index(REPLACEMENT, start)
 
     def mark_hidden(self) -> None:
@@ -192,16 +212,16 @@ class CsvTable(Table):
         if not self.used.all:
             yield 0, len(plain.text)
             return
-        yield 0, plain.starts[self._header_line - 1]
+        yield 0, plain.starts[self.header_line - 1]
         shown = [
             column for column in self.used.all if not find_secrets(f"{column_key(self.headings[column])}=s3cr3t-1")
         ]
         hidden = set(range(len(self.headings))).difference(shown)
         if hidden:
-            pattern = row_pattern(self._delimiter, len(self.headings), hidden)
+            pattern = row_pattern(self.delimiter, len(self.headings), hidden)
             lines = {*self._record_lines}.difference(row.line for row in self.skipped)
             if not self.has_header:
-                lines.add(self._header_line)
+                lines.add(self.header_line)
             for line in lines:
                 cells = pattern.match(plain.text, plain.starts[line - 1])
                 assert cells is not None
@@ -211,13 +231,13 @@ class CsvTable(Table):
             # The columns are unknown from here on. The delimiters and quotes of the first line show the mistake.
             start = plain.starts[self.error.line - 1]
             end = start + len(plain.line(self.error.line - 1))
-            texts = re.compile(f'[^{self._delimiter}"]+').finditer(plain.text, start, end)
+            texts = re.compile(f'[^{self.delimiter}"]+').finditer(plain.text, start, end)
             yield from (text.span() for text in texts)
             yield end, len(plain.text)
 
     def _hidden_in_skipped_rows(self, plain: Text, hidden: Collection[int]) -> Iterator[tuple[int, int]]:
         for row in self.skipped:
-            ranges = cell_ranges(plain.text, plain.starts[row.line - 1], self._delimiter)
+            ranges = cell_ranges(plain.text, plain.starts[row.line - 1], self.delimiter)
             for column, (start, end) in enumerate(ranges):
                 is_cause = column == row.column
                 if is_cause and row.doubt is Doubt.COMMENTED:
@@ -251,4 +271,4 @@ class CsvTable(Table):
             decimal = _DECIMAL.fullmatch(cell)
             if decimal and not _MAYBE_THOUSANDS.fullmatch(cell):
                 marks.add(decimal[1])
-        return marks or set(_USUAL_DECIMAL_MARK.get(self._delimiter, ""))
+        return marks or set(_USUAL_DECIMAL_MARK.get(self.delimiter, ""))

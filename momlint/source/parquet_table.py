@@ -47,7 +47,7 @@ def is_parquet(name: str) -> bool:
 class ParquetReader:
     """Reads the `wanted` columns. A folder such as ``level=gold`` gives its rows a column, as in Spark.
 
-    `headings` are the used columns, and `all_headings` has the others too. Raise `OSError` or `InvalidParquet`.
+    `headings` are the used columns. Raise `OSError` or `InvalidParquet`.
     """
 
     def __init__(self, path: str, wanted: Collection[str], access: Access) -> None:
@@ -57,9 +57,9 @@ class ParquetReader:
         if not self.files:
             raise InvalidParquet(phrase("folder-without-parquet", file=path), "name a folder with `.parquet` files")
         first = self.files[0]
-        self.all_headings = [*dict.fromkeys([*self._open(first).schema_arrow.names, *self._partition(first)])]
+        self._all_headings = [*dict.fromkeys([*self._open(first).schema_arrow.names, *self._partition(first)])]
         keys = set(map(column_key, wanted))
-        self.headings = [heading for heading in self.all_headings if column_key(heading) in keys]
+        self.headings = [heading for heading in self._all_headings if column_key(heading) in keys]
 
     def count(self) -> int:
         """Return the number of rows, without reading them."""
@@ -71,6 +71,11 @@ class ParquetReader:
             for number, cells in enumerate(self._cells(file), 1):
                 if any(cells):
                     yield ParquetRow(file, number, cells)
+
+    def table(self, path: str, rows: Sequence[ParquetRow]) -> ParquetTable:
+        """Return a table with some of the rows."""
+        unused = [heading for heading in self._all_headings if heading not in self.headings]
+        return ParquetTable(path, self.headings, unused, rows)
 
     def _cells(self, file: str) -> Iterator[tuple[str, ...]]:
         import pyarrow
@@ -158,27 +163,30 @@ class ParquetTable(Table):
         self.headings = headings
         self.unused_headings = unused
         self.rows = [row.cells for row in rows]
-        self._rows = rows
+        self.located_rows = rows
         self._is_secret = [bool(find_secrets(f"{column_key(heading)}=s3cr3t-1")) for heading in headings]
 
     def locate(self, row: int, column: int | None = None) -> tuple[str, Span]:
         """Return the file of a row, which is a part of the table if that is a folder, and the span in it."""
-        return self._rows[row].file, self.span(row, column)
+        return self.located_rows[row].file, self.span(row, column)
 
     def span(self, row: int, column: int | None = None) -> Span:
-        """Return the location of a row or cell in the `lines` of its file."""
-        shown, line = self._shown(row), self._rows[row].number
+        """Return the location of a row or cell in the text of its file."""
+        shown, line = self._shown(row), self.located_rows[row].number
         if column is None:
             return Span(Position(line, 1), Position(line, 1 + len(_SEPARATOR.join(shown))))
         start = 1 + sum(len(text) + len(_SEPARATOR) for text in shown[:column])
         return Span(Position(line, start), Position(line, start + len(shown[column])))
 
-    def lines(self) -> dict[str, dict[int, str]]:
-        """Return the text of each row, by file and line."""
-        lines: dict[str, dict[int, str]] = {}
-        for number, row in enumerate(self._rows):
-            lines.setdefault(row.file, {})[row.number] = _SEPARATOR.join(self._shown(number))
-        return lines
+    def texts(self) -> dict[str, str]:
+        """Return the text of each file. The rows that the table lacks are empty lines."""
+        pieces: dict[str, list[str]] = {}
+        last_lines: dict[str, int] = {}
+        for number, row in enumerate(self.located_rows):
+            line_breaks = "\n" * (row.number - last_lines.get(row.file, 1))
+            pieces.setdefault(row.file, []).append(line_breaks + _SEPARATOR.join(self._shown(number)))
+            last_lines[row.file] = row.number
+        return {file: "".join(own) for file, own in pieces.items()}
 
     def _shown(self, row: int) -> list[str]:
         shown = []

@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from momlint.base.access import Access
 from momlint.model.topology.files import IncludedFiles, directory, is_address, join
-from momlint.model.topology.includes import filled_documents
+from momlint.model.topology.includes import DocumentReader, filled_documents
 from momlint.model.topology.load import Loader
 from momlint.model.topology.sections.failures_model import RecoveryFileEntry
 from momlint.model.topology.short_forms.detecting import entries_with_tables
@@ -24,7 +24,7 @@ def read_named_files(source: Source, access: Access) -> bool:
     for number, document in enumerate(filled_documents(source)):
         loader = Loader(source, number, document, files)
         with collector_paused():
-            loader.add(source, document)
+            DocumentReader(loader.loaded, files).add(source, document)
         is_complete &= not loader.is_manifest()
         for (part, _), checked in zip(loader.loaded.documents, loader.checked, strict=True):
             folder = directory(part.file)

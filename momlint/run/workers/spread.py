@@ -60,6 +60,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.questions.failures import Branch, BranchSearch, CutAnswer, FailureEngine, Survey
     from momlint.analysers.routed.questions.question import Verdict
     from momlint.analysers.solving.limits import SolverLimits
+    from momlint.lint.classes.slices import Check, Slice, SliceResult
     from momlint.model.topology.resolved import Topology
 
 R = TypeVar("R")
@@ -123,6 +124,14 @@ class Parts:
             return None
         blocks = [positions[begin:end] for begin, end in pairwise(self._bounds(len(positions), seconds))]
         return [*zip(blocks, self._run(CheckTopics(task, blocks), seconds), strict=True)]
+
+    def slices(self, slices: Sequence[Slice], check: Check, seconds: Sequence[float]) -> Sequence[SliceResult] | None:
+        """Check the slices of a topology with large tables in parallel."""
+        from momlint.run.workers.slices import CheckSlices
+
+        if self._least and (len(slices) < 2 or sum(seconds) < self._least):
+            return None
+        return [*self._runner.run(CheckSlices(slices, check), seconds)]
 
     def _repays_sending(self, relay: Relay, seconds: float) -> bool:
         """Return whether workers save more of a query's `seconds` than it costs to send them a bridged topology."""

@@ -9,13 +9,14 @@ from typing import Any, NamedTuple, TypeVar
 
 from momlint.base.access import Access, Refused
 from momlint.base.name_patterns import VARIABLE
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import phrase, reason_of
 from momlint.findings import Draft, Place, Problem
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.rows import Use
 from momlint.model.topology.short_forms.detecting import entries_with_tables
 from momlint.model.topology.short_forms.ranges import as_cell, missing_commas, range_mistakes
 from momlint.model.topology.short_forms.row_doubts import listed_topics, remove_error_values, skipped_rows
+from momlint.model.topology.table_limit import KEPT_ROWS, STOP_AT_ROWS, LargeTables
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode, Source
 from momlint.source.conflict_markers import CONFLICT_HELP, conflict_markers
@@ -70,9 +71,20 @@ class TableFiles:
         self.problems: list[Problem] = []
 
     def open(self, documents: Sequence[ValidatedDocument]) -> list[tuple[WrittenEntry, Table | None]]:
-        """Return each entry with its table, or with None after a mistake. Entries share a file or an anchor."""
-        entries: list[tuple[WrittenEntry, str | int]] = []
+        """Return each entry with its table, or with None after a mistake. See `stopping_at` for `LargeTables`."""
+        tables: dict[str | int, Table | None] = {}
+        for key, sharing in self.users(documents).items():
+            tables[key] = self._from_file(sharing) if isinstance(key, str) else self._inline(sharing)
+        return [(entry, tables[key]) for entry, key in self._entries(documents)]
+
+    def users(self, documents: Sequence[ValidatedDocument]) -> dict[str | int, list[WrittenEntry]]:
+        """Return the entries that share each file, by its real path, and each YAML anchor, by a number."""
         users: dict[str | int, list[WrittenEntry]] = {}
+        for entry, key in self._entries(documents):
+            users.setdefault(key, []).append(entry)
+        return users
+
+    def _entries(self, documents: Sequence[ValidatedDocument]) -> Iterator[tuple[WrittenEntry, str | int]]:
         for number, checked in enumerate(documents):
             source, tree = self._documents[number]
             for path, model in entries_with_tables(checked):
@@ -80,12 +92,7 @@ class TableFiles:
                 key: str | int = id(tree.find((*path, "for_each")))
                 if isinstance(model.for_each, str):
                     key = self._identity(join(directory(source.file), model.for_each))
-                entries.append((entry, key))
-                users.setdefault(key, []).append(entry)
-        tables: dict[str | int, Table | None] = {}
-        for key, sharing in users.items():
-            tables[key] = self._from_file(sharing) if isinstance(key, str) else self._inline(sharing)
-        return [(entry, tables[key]) for entry, key in entries]
+                yield entry, key
 
     def _identity(self, file: str) -> str:
         try:
@@ -125,11 +132,12 @@ class TableFiles:
         file = join(directory(self._documents[entry.place.document][0].file), entry.model.for_each)
         if is_parquet(entry.model.for_each):
             return self._from_parquet(file, entries)
-        data = self._read(file, entry, self._access.read)
+        data = self._read(file, entries, self._access.read)
         if data is None:
             return None
+        _stop_if_large(entries, max(data.count(b"\n"), data.count(b"\r")))
         text, problems, is_text = decode(data)
-        table = CsvTable(file, text, _wanted_columns(entries), MAX_ROWS)
+        table = CsvTable(file, text, wanted_columns(entries), MAX_ROWS)
         if table.is_too_large:
             self._refuse_size(file, entry)
             return None
@@ -153,11 +161,11 @@ class TableFiles:
 
     def _from_parquet(self, file: str, entries: Sequence[WrittenEntry]) -> Table | None:
         entry = entries[0]
-        table = self._read(file, entry, partial(self._parquet_table, entries=entries))
+        table = self._read(file, entries, partial(self._parquet_table, entries=entries))
         if table is None:
             return None
-        for name, lines in table.lines().items():
-            self._add_source(name, Text("\n".join(lines.get(line, "") for line in range(1, max(lines) + 1))))
+        for name, text in table.texts().items():
+            self._add_source(name, Text(text))
         if table.headings and not table.rows:
             _refuse(entry, phrase("table-without-rows", file=entry.model.for_each), "export the table again")
             return None
@@ -165,21 +173,25 @@ class TableFiles:
         return table
 
     def _parquet_table(self, file: str, entries: Sequence[WrittenEntry]) -> ParquetTable | None:
-        reader = ParquetReader(file, _wanted_columns(entries).all, self._access)
+        part = self._access.kept.get((KEPT_ROWS, file))
+        if isinstance(part, ParquetTable):
+            return part
+        reader = ParquetReader(file, wanted_columns(entries).all, self._access)
+        _stop_if_large(entries, reader.count())
         if reader.count() > MAX_ROWS:
             self._refuse_size(file, entries[0])
             return None
         if reader.files != [file]:
             self._add_source(file.rstrip("/"), Text(""))  # A new file in the folder changes the table.
-        unused = [heading for heading in reader.all_headings if heading not in reader.headings]
-        return ParquetTable(file, reader.headings, unused, list(reader.rows()))
+        return reader.table(file, list(reader.rows()))
 
     def _refuse_size(self, file: str, entry: WrittenEntry) -> None:
         self._add_source(file, Text(""))
         entry.checked.is_too_large = True
         _refuse(entry, phrase("too-many-table-rows", file=entry.model.for_each, limit=MAX_ROWS), "split the estate")
 
-    def _read(self, file: str, entry: WrittenEntry, read: Callable[[str], T]) -> T | None:
+    def _read(self, file: str, entries: Sequence[WrittenEntry], read: Callable[[str], T]) -> T | None:
+        entry = entries[0]
         written = entry.model.for_each
         if is_address(file):
             _refuse(entry, phrase("not-a-path", path=written), _RELATIVE)
@@ -190,6 +202,8 @@ class TableFiles:
             self._add_source(file, Text(""))
             _refuse(entry, error.message, error.help)
         except Refused as error:
+            if reason_of(error.strerror or "") == "file-too-large":
+                _stop_if_large(entries, MAX_ROWS)
             _refuse(entry, phrase("unreadable-file", file=written, why=error.strerror), error.help)
         except OSError as error:
             # The hook and `--watch` need the name of a deleted file too.
@@ -204,11 +218,25 @@ class TableFiles:
         self.sources.append(Source(file, text, documents=[], problems=[], suppressions=[], unreadable=0))
 
 
+def _stop_if_large(entries: Sequence[WrittenEntry], rows: int) -> None:
+    """Raise `LargeTables` if a table with so many `rows` fills topics or filters, and the caller wants to know."""
+    limit = STOP_AT_ROWS.get()
+    if (
+        limit is None
+        or rows < limit
+        or any(entry.checked.model and entry.checked.model.deployment for entry in entries)
+    ):
+        return
+    if any(entry.place.section == "topics" or entry.grouping for entry in entries):
+        raise LargeTables
+
+
 def _uses_of(entries: Sequence[WrittenEntry]) -> list[tuple[Place, Use]]:
     return [(entry.place, use) for entry in entries for use in entry.uses]
 
 
-def _wanted_columns(entries: Sequence[WrittenEntry]) -> WantedColumns:
+def wanted_columns(entries: Sequence[WrittenEntry]) -> WantedColumns:
+    """Return the columns that the entries of one table use."""
     wanted = WantedColumns(set(), set(), set())
     for entry in entries:
         wanted.all.update(use.variable for use in (*entry.uses, *entry.grouping, *entry.testing))

@@ -1,0 +1,26 @@
+"""Checks a topology file whose topics and allow lists are large tables, with one check for each class of topics.
+
+    allow.csv                    topics.csv
+    dc01,hub,orders              orders,dc01,dc02
+    hub,dc02,dc01.orders         refunds,dc01,dc02
+    dc01,hub,refunds
+    hub,dc02,dc01.refunds
+
+A *stem* is a name without the leading levels that any link adds or strips, so `dc01.orders` has the stem `orders`. The
+rows of one stem are a *unit*. No message changes its stem, so the result of a unit does not depend on other units.
+
+The units `orders` and `refunds` have the same rows apart from the stem. If the same written filters match them, they
+form a *class*, and one check decides both.
+
+A *slice* is the same topology file with the rows of some units, and passes the ordinary pipeline. Some units are
+*anchors*, which are in every slice. They give it all links, all entries and the failures of all service levels.
+
+1. `conditions` refuses every key that is not known to keep the units independent. The ordinary check runs instead.
+2. `layout` finds the columns that hold a name, and `rows` reads each table into arrays.
+3. `units` groups the rows by stem, and `anchors` picks the anchors.
+4. `signatures` divides the other units into classes.
+5. `slices` checks one unit of each class. If a unit has a finding, all units of its class are checked themselves.
+6. `combining` merges the results.
+
+Start with `check`.
+"""

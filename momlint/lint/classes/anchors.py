@@ -1,0 +1,199 @@
+"""Picks the units that must be in every slice, because another unit or a written entry depends on them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from momlint.analysers.bridged.deliveries.respelling import Speller
+from momlint.analysers.bridged.matching.language import Language
+from momlint.base.name_patterns import VARIABLE, substitute
+from momlint.base.regex import expression_in
+from momlint.base.spelling import WORD
+from momlint.findings import Place
+from momlint.lint.classes.conditions import Dependent
+from momlint.lint.classes.signatures import StemMatcher
+from momlint.model.topology.syntaxes import has_wildcards
+
+if TYPE_CHECKING:
+    from momlint.lint.classes.units import Stems, Units
+    from momlint.model.topology import LoadedTopology
+
+#: MirrorMaker renames these topics even with the identity policy, and only if an entry requires them.
+_HEARTBEATS: Final = "heartbeats"
+
+
+class WrittenTopic(NamedTuple):
+    """An entry of ``topics`` whose name comes from no large table."""
+
+    filter: str
+    arrives_as: str
+    has_publishers: bool
+    forbids: bool
+
+
+def written_topics(network: LoadedTopology, large_files: Collection[str]) -> list[WrittenTopic]:
+    """Return those entries as the file has them. Resolution replaces some by their overlaps with other entries."""
+    written = []
+    for number, checked in enumerate(network.checked):
+        for key, entry in ((checked.model and checked.model.topics) or {}).items():
+            match = network.origins.match_at(Place(number, ("topics", key)))
+            row = match and match.row
+            if (
+                row
+                and row.entry.table.file in large_files
+                and VARIABLE.search(row.model.topic or str(row.entry.place.path[-1]))
+            ):
+                continue
+            if entry is None:
+                written.append(WrittenTopic(key, "", has_publishers=False, forbids=False))
+            else:
+                forbids = bool(entry.never or entry.never_others)
+                written.append(
+                    WrittenTopic(entry.topic or key, entry.arrives_as or "", bool(entry.publishers), forbids)
+                )
+    return written
+
+
+class _Roles(NamedTuple):
+    """The prefixes under which the units of one pattern have their stem in each role."""
+
+    forbidden: Sequence[str]
+    #: Those that a link lists, although no topic of the unit has that name or gets it.
+    undeclared: Sequence[str]
+    is_listed: bool
+    #: The heads of the ``arrives_as`` that can also match another stem.
+    wide_heads: Sequence[str]
+
+
+class Anchors:
+    """Finds the anchors besides the first rows of the network. `patterns` are those of the `units`."""
+
+    def __init__(
+        self,
+        network: LoadedTopology,
+        written: Sequence[WrittenTopic],
+        stems: Stems,
+        units: Units,
+        patterns: Sequence[bytes],
+    ) -> None:
+        assert network.topology is not None
+        self._topology = topology = network.topology
+        self._stems = stems
+        self._units = units
+        self._patterns = patterns
+        self._roles = {pattern: self._roles_of(pattern) for pattern in set(patterns)}
+        self._language = Language(topology.syntax)
+        self._written = written
+        self._filters = []
+        for link in topology.links:
+            for entry in link.filters or ():
+                match = network.origins.match_of(entry.place)
+                # The rows of a group have all the values of their entry, and the group has only its own.
+                is_of_row = match and match.row and match.row.entry.group_by and not match.row.members
+                if not (entry.deny or is_of_row):
+                    self._filters.append(entry.filter)
+
+    def _roles_of(self, pattern: bytes) -> _Roles:
+        """Read the rows of a pattern. Raise `Dependent` if one of them gives a name with another stem."""
+        declared, forbidden, listed, wide_heads = [], [], [], []
+        for rows, values, prefix in self._units.rows_of(pattern):
+            for user in rows.layout.users:
+                if not user.heads or not user.selects(values):
+                    continue
+                for head in user.heads:
+                    text = substitute(head, values)
+                    if text and not self._stems.is_prefix(text):
+                        raise Dependent(f"a row gives names that differ in `{text}`, which no link adds or strips")
+                    (declared if user.section == "topics" else listed).append(text + prefix)
+                if user.forbidding is not None and (not user.forbidding or any(map(values.get, user.forbidding))):
+                    forbidden.append(declared[-1])
+                head = user.arrival_head
+                if head and all(map(values.get, VARIABLE.findall(head))):
+                    text = substitute(head, values)
+                    if not text.endswith(self._stems.separator):
+                        raise Dependent(f"`{text}` in `arrives_as` ends inside a level")
+                    if not self._stems.is_prefix(text):
+                        wide_heads.append(text + prefix)
+        undeclared = [prefix for prefix in listed if not prefix.endswith(tuple(declared))]
+        return _Roles(forbidden, undeclared, bool(listed), wide_heads)
+
+    def all(self) -> set[int]:
+        """Return the numbers of the units. Raise `Dependent` if no anchors can keep the others independent."""
+        stems = {*self._named_stems(), *self._under_entries(), *self._under_arrivals(), *self._misspelt()}
+        if self._topology.product == "kafka":
+            stems.update(stem for stem in self._units.numbers if stem.endswith(_HEARTBEATS))
+        return {self._units.numbers[stem] for stem in stems if stem in self._units.numbers}
+
+    def _is_wide(self, text: str) -> bool:
+        return has_wildcards(text, self._topology.syntax)
+
+    def _named_stems(self) -> Iterator[str]:
+        """Yield the stem of each name in the network. Its own rows have none but anchors."""
+        texts = [entry.filter for link in self._topology.links for entry in link.filters or ()]
+        texts += (text for topic in self._written for text in (topic.filter, topic.arrives_as) if text)
+        for text in texts:
+            if not self._is_wide(text):
+                yield self._stems.split(text)[1]
+
+    def _under_entries(self) -> Iterator[str]:
+        """Yield the stems that a written entry with a wildcard matches, unless it treats each of them by itself.
+
+        A subscription adds up the routes from all topics. A filter that matches only a few names may hold only with the
+        rows of all of them.
+        """
+        filters = set()
+        for topic in self._written:
+            is_finite = self._topology.syntax == "kafka" and ("*" not in topic.filter or expression_in(topic.filter))
+            if is_finite or self._stems.levels or topic.arrives_as or not topic.has_publishers:
+                filters.update(filter(self._is_wide, (topic.filter, topic.arrives_as)))
+        if filters:
+            yield from filter(StemMatcher(self._language, filters, self._stems).matching, self._units.numbers)
+
+    def _with_roles(self) -> Iterator[tuple[str, _Roles]]:
+        for stem, pattern in zip(self._units.numbers, self._patterns, strict=False):
+            yield stem, self._roles[pattern]
+
+    def _under_arrivals(self) -> Iterator[str]:
+        """Yield both stems if an ``arrives_as`` such as ``*.orders`` also subscribes to one such as ``eu.orders``."""
+        if not any(roles.wide_heads for roles in self._roles.values()):
+            return
+        if any(self._is_wide(topic.filter) for topic in self._written):
+            raise Dependent("the `arrives_as` of a row may match the topics of a written entry with a wildcard")
+        heads = {stem: roles.wide_heads for stem, roles in self._with_roles() if roles.wide_heads}
+        separator = self._stems.separator
+        for stem in (*self._units.numbers, *self._named_stems()):
+            ending = stem
+            while separator in ending:
+                ending = ending.partition(separator)[2]
+                if ending in heads:
+                    filters = [head + ending for head in heads[ending]]
+                    if StemMatcher(self._language, filters, self._stems).matching(stem):
+                        yield from (stem, ending)
+
+    def _misspelt(self) -> Iterator[str]:
+        """Yield the stems that MOM834 compares: a forbidden topic, and a similar filter that no topic declares."""
+        keys = [topic.filter for topic in self._written if topic.forbids]
+        if not (keys or any(roles.forbidden for roles in self._roles.values())):
+            return
+        undeclared = {prefix + stem: stem for stem, roles in self._with_roles() for prefix in roles.undeclared}
+        if not (undeclared or self._filters):
+            return
+        suspects = set(undeclared.values())
+        speller = Speller({*undeclared, *self._filters}, self._stems.separator)
+        keys += (prefix + stem for stem, roles in self._with_roles() for prefix in roles.forbidden)
+        words = set()
+        for key in keys:
+            for respelling in speller.respellings(key):
+                if self._is_wide(respelling.key):
+                    others = [*filter(StemMatcher(self._language, [respelling.key], self._stems).matching, suspects)]
+                else:
+                    others = [*suspects.intersection(self._stems.split(respelling.key)[1:])]
+                if others or any(respelling.meant in text for text in self._filters):
+                    yield from (self._stems.split(key)[1], self._stems.split(respelling.key)[1], *others)
+                    words.update(WORD.findall(key))
+        # A word that any filter has counts as intended.
+        for stem, roles in self._with_roles() if words else ():
+            if roles.is_listed and (known := words.intersection(WORD.findall(stem))):
+                words -= known
+                yield stem

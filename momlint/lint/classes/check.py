@@ -1,0 +1,114 @@
+"""Checks the classes of a topology file in slices, and then each unit of the classes that have a finding."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from momlint.base.spreading import spread
+from momlint.findings import Finding, Proof, Severity
+from momlint.lint.classes.catalogue import Catalogue, Cut, Unreadable
+from momlint.lint.classes.combining import CheckedSlice, combined, input_error_of
+from momlint.lint.classes.conditions import Dependent, require_plain_run
+from momlint.lint.classes.slices import Check
+from momlint.lint.merging import reported_alone
+
+if TYPE_CHECKING:
+    from momlint.analysers.interface import FleetServices
+    from momlint.lint.options import Options
+    from momlint.lint.results import FileResult
+
+#: The expected CPU seconds of one unit (bench/parallel/bench_tables.py).
+SECONDS_PER_UNIT: Final = 1.5e-3
+#: The search for causes reads a slice again for each edit, so it runs only if the failing units are this few.
+MAX_UNITS_WITH_CAUSES: Final = 500
+
+
+def check_by_class(file: str, options: Options, services: FleetServices, check: Check) -> FileResult:
+    """Return the result of a file, or raise `Dependent`. `check` has the ordinary stages, which each slice passes."""
+    require_plain_run(options)
+    try:
+        catalogue = Catalogue(file, options)
+    except Unreadable as error:
+        return _mistakes(error, options, check)
+    sizes = {members[0]: len(members) for members in catalogue.classes}
+    slices = _checked(catalogue, catalogue.cut(_divided(list(sizes), options)), sizes, services, check)
+    faulty = {unit for checked in slices for unit in _faulty_units(catalogue, checked)} - catalogue.anchors
+    # After an input error, no requirement counts as checked.
+    if input_error_of(slices) is None:
+        units = sorted(unit for members in catalogue.classes if members[0] in faulty for unit in members)
+        has_findings = any(_is_fault(finding) for checked in slices for finding in checked.result.findings)
+        with_causes = has_findings and len(units) <= MAX_UNITS_WITH_CAUSES
+        if units or (with_causes and options.finds_root_causes):
+            cuts = catalogue.cut(_divided(units, options), options if with_causes else None)
+            slices = [checked.without(faulty) for checked in slices]
+            slices += (one._replace(is_repeat=True) for one in _checked(catalogue, cuts, {}, services, check))
+    result = combined(catalogue, slices)
+    result.sources |= catalogue.sources(_located_units(slices, result.findings) if result.findings else None)
+    return result
+
+
+def _is_fault(finding: Finding) -> bool:
+    return finding.severity is not Severity.NOTE and not finding.is_hidden
+
+
+def _mistakes(error: Unreadable, options: Options, check: Check) -> FileResult:
+    """Return the input errors of a file whose units are unknown. The few rows of its slice prove nothing."""
+    result = error.slice.check(check).result
+    result.findings = [finding for finding in result.findings if options.rule(finding.code).family == "input"]
+    if not any(finding.severity is Severity.ERROR for finding in reported_alone(result, options)):
+        raise Dependent("a variable of an entry is not a column, or an error in a table is hidden")
+    summary = replace(result.summary, topics=0)
+    return replace(result, summary=summary, proof=Proof(), sources=result.sources | error.sources, is_stopped=True)
+
+
+def _divided(units: Sequence[int], options: Options) -> list[Sequence[int]]:
+    """Divide units into equal runs. These depend only on the data, so every runner gives the same report."""
+    count = max(1, -(-len(units) // options.units_per_slice))
+    return [units[len(units) * number // count : len(units) * (number + 1) // count] for number in range(count)]
+
+
+def _checked(
+    catalogue: Catalogue, cuts: Sequence[Cut], sizes: dict[int, int], services: FleetServices, check: Check
+) -> list[CheckedSlice]:
+    """Check some slices, on the workers of the run if it has any. `sizes` has the size of each unit's class."""
+    results = None
+    if services.spread is not None and not catalogue.needs_folder:
+        seconds = [(len(cut.units) + len(catalogue.anchors)) * SECONDS_PER_UNIT for cut in cuts]
+        results = services.spread.slices([cut.slice for cut in cuts], check, seconds)
+    if results is None:
+        results = list(spread([partial(cut.slice.check, check) for cut in cuts]))
+    checked = []
+    for cut, outcome in zip(cuts, results, strict=True):
+        weights = {unit: sizes.get(unit, 1) for unit in cut.units}
+        checked.append(CheckedSlice(outcome, weights, cut.lines, catalogue))
+    return checked
+
+
+def _faulty_units(catalogue: Catalogue, checked: CheckedSlice) -> Iterator[int]:
+    """Yield the units of a slice that have a finding, or a requirement that is violated or undecided."""
+    for finding in checked.result.findings:
+        if finding.concerns or not finding.is_hidden:
+            yield from checked.units_of(finding)
+    for requirement in checked.result.proof.requirements:
+        unit = catalogue.unit_of(requirement.stated_filter or requirement.topic)
+        if unit in checked.weights and (requirement.violated or requirement.undecided):
+            assert unit is not None
+            yield unit
+
+
+def _located_units(slices: Sequence[CheckedSlice], findings: Collection[Finding]) -> set[int]:
+    """Return the units whose rows a report may show."""
+    lines = {}
+    for checked in slices:
+        if checked.result.findings:
+            lines.update(checked.lines)
+    units = set()
+    for finding in findings:
+        units.update(lines[location] for location in CheckedSlice.locations_of(finding) if location in lines)
+    # A root cause may be at any row of the slice that has found it.
+    if any(finding.root_cause for finding in findings):
+        units.update(unit for checked in slices if checked.is_repeat for unit in checked.weights)
+    return units

@@ -1,0 +1,233 @@
+"""Merges the results of slices into that of the whole topology file.
+
+A unit counts in one slice, as often as its class has units. The anchors and the written entries are in every slice.
+They count once, with their worst result.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from momlint.findings import Affected, CheckedRequirement, Finding, RequirementId, Severity
+from momlint.lint.classes.conditions import Dependent
+from momlint.lint.classes.proofs import combined_proof
+from momlint.lint.results import FileResult
+
+if TYPE_CHECKING:
+    from momlint.lint.classes.catalogue import Catalogue
+    from momlint.lint.classes.slices import SliceResult
+
+#: These rules report that no topic needs something, so they hold only if they hold in every slice.
+_UNUSED_FILTER: Final = "MOM805"
+_ABOUT_ALL_TOPICS: Final = (_UNUSED_FILTER, "MOM205", "MOM503")
+
+
+class CheckedSlice(NamedTuple):
+    """The `outcome` of a slice. `weights` says how many units each of its own stands for, and omits the anchors.
+
+    `lines` has the unit at each file and line of its tables. A slice `is_repeat` if it has units of faulty classes.
+    """
+
+    outcome: SliceResult
+    weights: Mapping[int, int]
+    lines: Mapping[tuple[str, int], int]
+    catalogue: Catalogue
+    is_repeat: bool = False
+
+    @property
+    def result(self) -> FileResult:
+        """Return the result of the ordinary stages."""
+        return self.outcome.result
+
+    @staticmethod
+    def locations_of(finding: Finding) -> Iterator[tuple[str, int]]:
+        """Yield each file and line that a finding points to."""
+        for file, span in ((finding.file, finding.span), finding.stable_location):
+            yield file, span.start.line
+        for related in (*finding.related, *finding.steps):
+            yield related.file, related.span.start.line
+
+    def units_of(self, finding: Finding) -> set[int]:
+        """Return those of the slice's own units that a finding points to, concerns or affects."""
+        if finding.severity is Severity.NOTE and not finding.concerns:
+            # A note about the network, such as a single point of failure, names a topic only as an example.
+            unit = self.lines.get((finding.file, finding.span.start.line))
+            return {unit} if unit is not None and unit in self.weights else set()
+        units = {self.lines.get(location) for location in self.locations_of(finding)}
+        keys = [key for _, _, key in finding.concerns or ()]
+        keys += (route.topic for route in finding.faults)
+        for key in (*keys, *(finding.affected or Affected()).topics):
+            units.add(self.catalogue.unit_of(self.outcome.filters.get(key, key)))
+        if finding.witness is not None and finding.witness.topic:
+            units.add(self.catalogue.unit_of(finding.witness.topic))
+        return {unit for unit in units if unit is not None and unit in self.weights}
+
+    def weight_of(self, name: str) -> int | None:
+        """Return the number of topics that a name stands for here, or None if every slice has it."""
+        unit = self.catalogue.unit_of(name)
+        return None if unit is None else self.weights.get(unit)
+
+    def without(self, units: Collection[int]) -> CheckedSlice:
+        """Return the slice in which some units stand for nothing, because they are checked again."""
+        return self._replace(weights={unit: 0 if unit in units else weight for unit, weight in self.weights.items()})
+
+
+def input_error_of(slices: Sequence[CheckedSlice]) -> CheckedRequirement | None:
+    """Return a requirement that the first input error has left unchecked, if a slice has such an error."""
+    errors = []
+    for checked in slices:
+        errors += (entry for entry in checked.result.proof.requirements[:1] if entry.input_error is not None)
+    return min(errors, key=lambda entry: entry.input_error[1:] if entry.input_error else (), default=None)
+
+
+def combined(catalogue: Catalogue, slices: Sequence[CheckedSlice]) -> FileResult:
+    """Return the result of the whole file. Raise `Dependent` if the slices disagree about what they share."""
+    for checked in slices:
+        if checked.result.failure is not None:
+            return checked.result
+    # A slice that has timed out or crashed has only the finding that says so, which prevents a proof.
+    finished = [checked for checked in slices if checked.result.file is not None]
+    if not finished:
+        return slices[0].result
+    error = input_error_of(slices)
+    is_stopped = any(checked.result.is_stopped for checked in slices)
+    first = finished[0].result
+    is_whole = error is None and not is_stopped and all(_is_read(checked) for checked in slices)
+    sizes = {(checked.result.summary.brokers, checked.result.summary.links) for checked in finished}
+    if is_whole and len(sizes) > 1:
+        raise Dependent("the number of its links depends on their filters")
+    requirements = _requirements(finished, is_whole=is_whole)
+    if error is not None:
+        requirements = [one._replace(unchecked=error.unchecked, input_error=error.input_error) for one in requirements]
+    findings = _findings(slices, finished)
+    if is_stopped:
+        # The ordinary check ends before its search.
+        stopped = {finding for checked in slices if checked.result.is_stopped for finding in checked.result.findings}
+        findings = [finding for finding in findings if finding in stopped or finding.code.startswith(("MOM1", "MOM9"))]
+        requirements = [one._replace(violated=frozenset(), undecided="") for one in requirements]
+    summary = replace(
+        first.summary,
+        topics=sum(requirement.alike for requirement in requirements),
+        undecided=sum(checked.result.summary.undecided for checked in slices),
+        complete=all(checked.result.summary.complete for checked in slices),
+    )
+    searched = [checked for checked in finished if checked.result.is_stopped == is_stopped]
+    return replace(
+        first,
+        findings=findings,
+        summary=summary,
+        proof=combined_proof(catalogue, [checked.outcome for checked in searched], requirements),
+        sources=dict(first.sources),
+        topology_files=tuple(sorted({file for checked in slices for file in checked.result.topology_files})),
+        had_extra_copies=any(checked.result.had_extra_copies for checked in slices),
+        is_stopped=is_stopped,
+    )
+
+
+def _is_read(checked: CheckedSlice) -> bool:
+    """Return whether a slice has no mistake that drops a row, and with it perhaps a link."""
+    return not any(finding.code in ("MOM101", "MOM102", "MOM104") for finding in checked.result.findings)
+
+
+def _requirements(slices: Sequence[CheckedSlice], *, is_whole: bool) -> list[CheckedRequirement]:
+    """Return one record for each requirement of a class, and for each shared one."""
+    own = []
+    shared: dict[RequirementId, CheckedRequirement] = {}
+    seen: Counter[RequirementId] = Counter()
+    for checked in slices:
+        for entry in checked.result.proof.requirements:
+            weight = checked.weight_of(entry.stated_filter or entry.topic)
+            if weight is None:
+                earlier = shared.get(entry.id, entry)
+                if is_whole and (earlier.routes, earlier.forbidden) != (entry.routes, entry.forbidden):
+                    raise Dependent(f"the routes of `{entry.topic}` depend on other topics")
+                shared[entry.id] = _worse(earlier, entry)
+                seen[entry.id] += 1
+            elif weight:
+                routes, forbidden, exempt = entry.routes * weight, entry.forbidden * weight, entry.exempt * weight
+                own.append(entry._replace(routes=routes, forbidden=forbidden, exempt=exempt, alike=weight))
+    for (_, _, key), count in seen.items():
+        if is_whole and count != len(slices):
+            raise Dependent(f"the requirement `{key}` depends on other topics")
+    return [*shared.values(), *own]
+
+
+def _worse(first: CheckedRequirement, second: CheckedRequirement) -> CheckedRequirement:
+    return first._replace(
+        exempt=max(first.exempt, second.exempt),
+        violated=first.violated | second.violated,
+        undecided=first.undecided or second.undecided,
+        unchecked=first.unchecked or second.unchecked,
+    )
+
+
+def _identity(finding: Finding) -> Hashable:
+    """Return what the findings of different slices about one fault of the network have in common."""
+    match = finding.shared_entry.match if finding.shared_entry else ""
+    return finding.code, finding.reason, finding.stable_location, match
+
+
+def _findings(slices: Sequence[CheckedSlice], finished: Sequence[CheckedSlice]) -> list[Finding]:
+    """Return the findings of all slices. Those of the repeated units replace the ones of their classes."""
+    repeats = [checked for checked in slices if checked.is_repeat]
+    repeated_codes = {finding.code for checked in repeats for finding in checked.result.findings}
+    refuted = _refuted_by_other_slices(finished)
+    findings: list[Finding] = []
+    # The position and the slice of the first finding with each identity that concerns no unit of its own slice.
+    shared: dict[Hashable, tuple[int, CheckedSlice]] = {}
+    for checked in (*repeats, *(checked for checked in slices if not checked.is_repeat)):
+        for finding in checked.result.findings:
+            units, identity = checked.units_of(finding), _identity(finding)
+            if identity in refuted:
+                continue
+            if units and not any(checked.weights[unit] for unit in units) and finding.code in repeated_codes:
+                continue
+            position, source = shared.setdefault(identity, (len(findings), checked))
+            is_same = source is not checked and not units
+            if is_same or (source is not checked and findings[position].message == finding.message):
+                findings[position] = _joined(findings[position], finding)
+            else:
+                findings.append(finding)
+    return findings
+
+
+def _joined(first: Finding, second: Finding) -> Finding:
+    """Return a finding that also concerns the topics of an equal one. The more severe one stays."""
+    if (second.is_hidden, second.severity.rank) < (first.is_hidden, first.severity.rank):
+        first, second = second, first
+    affected = first.affected or second.affected
+    if first.affected and second.affected:
+        topics = tuple(dict.fromkeys((*first.affected.topics, *second.affected.topics)))
+        # The topics may need the same pairs of brokers, so only the larger number is certain.
+        pairs = max(first.affected.pairs, second.affected.pairs)
+        affected = Affected(topics, pairs, (*first.affected.routes, *second.affected.routes))
+    concerns = None if first.concerns is None or second.concerns is None else first.concerns | second.concerns
+    return replace(first, affected=affected, concerns=concerns, faults=(*first.faults, *second.faults))
+
+
+def _refuted_by_other_slices(slices: Sequence[CheckedSlice]) -> set[Hashable]:
+    """Return the findings that a written filter, entry or failure is of no use, although some slice uses it."""
+    counts: Counter[Hashable] = Counter()
+    about_routes = set()
+    for checked in slices:
+        identities = set()
+        for finding in checked.result.findings:
+            is_at_row = checked.lines.get((finding.file, finding.span.start.line)) in checked.weights
+            if finding.code in _ABOUT_ALL_TOPICS and not is_at_row:
+                identities.add(_identity(finding))
+                if finding.code != _UNUSED_FILTER:
+                    about_routes.add(_identity(finding))
+        counts.update(identities)
+    refuted = {identity for identity, count in counts.items() if count < len(slices)}
+    # A slice without any route of an entry says nothing about it, and must not outvote the others.
+    if refuted & about_routes and len({_entries_with_routes(checked) for checked in slices}) > 1:
+        raise Dependent("a finding about all its topics differs between them")
+    return refuted
+
+
+def _entries_with_routes(checked: CheckedSlice) -> frozenset[str]:
+    requirements = checked.result.proof.requirements
+    return frozenset(checked.outcome.entries[entry.topic] for entry in requirements if entry.routes)

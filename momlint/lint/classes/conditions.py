@@ -1,0 +1,118 @@
+"""Decides whether the units of a topology file are independent. A key that is not listed here makes them dependent."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from pydantic import BaseModel
+
+from momlint.analysers.bridged.matching.tokenising import ends_within, has_dollar_topics
+from momlint.base.phrasing import fields_of, reason_of
+
+if TYPE_CHECKING:
+    from momlint.lint.options import Options
+    from momlint.lint.results import FileResult
+    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.validation.validate import ValidatedDocument
+
+#: The most rows in a table that is checked by class.
+MAX_TABLE_ROWS: Final = 10_000_000
+#: The fields of each model that concern only the network, or each topic by itself. Before you add one, let
+#: `tests/lint/classes/series.py` generate it.
+_KNOWN_FIELDS: Final = {
+    "TopologyFile": "momlint name brokers links topics include groups routing failures colours colors scenarios ignore",
+    "RoutingEntry": "product protocol syntax guard",
+    "GuardEntry": "split_horizon hops visited once",
+    "BrokerEntry": "for_each where excepted address site zone cluster rack roles tags processing_ms availability "
+    "transit guard kind version external",
+    "LinkEntry": "id between source target for_each where group_by latency_ms availability kind connection topics "
+    "max_hops counter demand_hops per_subscription deduplicated echo alternatives returns choice unguarded "
+    "forgets durable",
+    "FilterEntry": "filter strip add deny",
+    "ChoiceEntry": "group alternative optional fallback",
+    "TopicEntry": "for_each where topic publishers subscribers arrives_as never never_others durable replicas "
+    "min_insync_replicas duplicates max_latency_ms max_hops tolerate tags",
+    "LatencyBudgetEntry": "normal failure",
+    "FailuresEntry": "tolerate unprotected takeover colours colors scenarios",
+    "TolerateEntry": "links brokers among groups sites clusters zones restarts",
+    "SplitTakeoverEntry": "publishers subscribers",
+    "IgnoreEntry": "code file about",
+}
+
+
+class Dependent(Exception):
+    """The topics of a file cannot be checked by class. The argument is a clause that says why."""
+
+
+def with_reason(result: FileResult, reason: str) -> FileResult:
+    """Record why a file was checked as a whole. Add that to the refusal of a table that is too large for this."""
+    result.proof.without_classes = (f"`{result.file}` was not checked by class, because {reason}",)
+    help_ = (
+        f"a table may have {MAX_TABLE_ROWS:,} rows if the file is checked by class; this one is not, because {reason}"
+    )
+    for position, finding in enumerate(result.findings):
+        is_too_long = reason_of(fields_of(finding.phrase).get("why", "")) == "file-too-large"
+        if finding.reason == "too-many-table-rows" or is_too_long:
+            result.findings[position] = replace(finding, help=help_)
+    return result
+
+
+def require_plain_run(options: Options) -> None:
+    """Raise `Dependent` if a run needs something about the whole topology."""
+    if options.policies:
+        raise Dependent("the run has custom rules")
+    if options.certificate_folder is not None:
+        raise Dependent("the run writes a certificate")
+    if options.sections or options.protocol:
+        raise Dependent("the run asks for a further section of the report")
+
+
+def require_known_keys(documents: Sequence[ValidatedDocument]) -> None:
+    """Raise `Dependent` if a document has a key that may relate its topics to each other."""
+    for checked in documents:
+        for key in _unknown_keys(checked.model):
+            raise Dependent(f"it has the key `{key}`")
+        # The model lacks the keys whose values come from a column.
+        for variables in checked.typed_variables.values():
+            for variable in variables:
+                section, _, key, *inner = variable.path
+                model = {"brokers": "BrokerEntry", "links": "LinkEntry", "topics": "TopicEntry"}[str(section)]
+                if key not in _KNOWN_FIELDS[model].split() or (inner and key != "max_latency_ms"):
+                    raise Dependent(f"a column fills the key `{variable.path[-1]}`")
+
+
+def _unknown_keys(value: object) -> Iterator[str]:
+    if isinstance(value, BaseModel):
+        known = _KNOWN_FIELDS.get(type(value).__name__, "").split()
+        for name in sorted(value.model_fields_set):
+            if name not in known:
+                yield type(value).model_fields[name].alias or name
+            elif name != "for_each":
+                yield from _unknown_keys(getattr(value, name))
+    elif isinstance(value, dict | list):
+        for item in value.values() if isinstance(value, dict) else value:
+            yield from _unknown_keys(item)
+
+
+def require_whole_levels(topology: Topology) -> None:
+    """Raise `Dependent` unless the links of a network change a name only by whole leading levels."""
+    if topology.protocol != "relay":
+        raise Dependent("it is routed")
+    if has_dollar_topics(topology):
+        raise Dependent("a topic starts with `$`")
+    # A product may add what the keys of the file do not show.
+    if topology.publications is not None or topology.subscriptions is not None:
+        raise Dependent("its product adds publications or subscriptions")
+    # One stream may hold several subjects.
+    if topology.product == "nats" and any(topic.durable or topic.replicas for topic in topology.topics):
+        raise Dependent("it has JetStream streams")
+    for link in topology.links:
+        if any(variant.filters is not None for variant in link.wiring.variants):
+            raise Dependent(f"the link `{link.id}` has other filters at a standby address")
+        for entry in link.filters or ():
+            if entry.to is not None or entry.syntax not in (None, topology.syntax):
+                raise Dependent(f"the link `{link.id}` replaces whole names, or has another syntax")
+            if ends_within(topology, entry):
+                raise Dependent(f"a prefix of the link `{link.id}` ends inside a level")

@@ -1,0 +1,127 @@
+"""Says what the written filters and the product make of a stem. Units with equal rows and signatures are a class."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable
+from typing import TYPE_CHECKING, Final, TypeAlias
+
+from momlint.analysers.bridged.matching.language import Language
+from momlint.lint.classes.conditions import Dependent
+from momlint.model.topology.syntaxes import has_wildcards
+
+if TYPE_CHECKING:
+    from momlint.lint.classes.units import Stems
+    from momlint.model.topology.resolved import Topology
+
+#: A longer stem, with its prefixes, may come near the limit of a product.
+_MAX_PLAIN_LENGTH: Final = 120
+#: The most states of the automaton for all filters.
+_MAX_STATES: Final = 200_000
+#: It stands for each level that no filter names.
+_OTHER_LEVEL: Final = "\0"
+
+#: For each beginning that can still match: its number, and the positions in its filter.
+_State: TypeAlias = tuple[tuple[int, frozenset[int]], ...]
+
+
+class StemMatcher:
+    """Finds out under which prefixes some filters match a stem.
+
+    A prefix takes a filter's automaton to some state, and all prefixes lead to only a few states. Each such state of a
+    filter is a *beginning*. Two stems that match from the same beginnings match the same filters under every prefix.
+    """
+
+    def __init__(self, language: Language, filters: Iterable[str], stems: Stems) -> None:
+        self._language = language
+        self._patterns = {text: language.filter(text) for text in sorted(filters)}
+        self._named = {item.token for pattern in self._patterns.values() for item in pattern.items}
+        #: The filter of each beginning.
+        self.filters: list[str] = []
+        start = []
+        for text in self._patterns:
+            for places in self._beginnings(text, stems):
+                start.append((len(self.filters), places))
+                self.filters.append(text)
+        self._states: list[_State] = []
+        self._numbers: dict[_State, int] = {}
+        self._moves: list[dict[str, int]] = []
+        self._matched: list[frozenset[int]] = []
+        self._number(tuple(start))
+
+    def _beginnings(self, text: str, stems: Stems) -> list[frozenset[int]]:
+        pattern, separator = self._patterns[text], self._language.separator
+        reached = [pattern.start()]
+        for start in reached:
+            for level in stems.levels:
+                places = start
+                for token in self._language.prefix(level):
+                    places = pattern.step(places, token, separator)
+                if places and places not in reached:
+                    reached.append(places)
+        return reached
+
+    def matching(self, stem: str) -> frozenset[int]:
+        """Return the beginnings from which a stem matches."""
+        tokens: Iterable[str] = stem
+        if not self._language.glued:
+            tokens = [token if token in self._named else _OTHER_LEVEL for token in self._language.tokens(stem)]
+        state, moves = 0, self._moves
+        for token in tokens:
+            try:
+                state = moves[state][token]
+            except KeyError:
+                state = moves[state].setdefault(token, self._step(state, token))
+        return self._matched[state]
+
+    def _step(self, state: int, token: str) -> int:
+        after = []
+        for beginning, places in self._states[state]:
+            reached = self._patterns[self.filters[beginning]].step(places, token, self._language.separator)
+            if reached:
+                after.append((beginning, reached))
+        return self._number(tuple(after))
+
+    def _number(self, state: _State) -> int:
+        if state not in self._numbers:
+            if len(self._states) == _MAX_STATES:
+                raise Dependent("its written filters match the names in too many ways")
+            self._numbers[state] = len(self._states)
+            self._states.append(state)
+            self._moves.append({})
+            matched = [start for start, places in state if self._patterns[self.filters[start]].accepts(places)]
+            self._matched.append(frozenset(matched))
+        return self._numbers[state]
+
+
+class Signer:
+    """Signs the stems of one network. The filters without a wildcard need no signature, because they name anchors.
+
+    `of_entries` are the filters of the written entries of ``topics``.
+    """
+
+    def __init__(self, network: Topology, of_entries: Iterable[str], stems: Stems) -> None:
+        filters = {entry.filter for link in network.links for entry in link.filters or ()}
+        filters.update(of_entries)
+        wide = [text for text in filters if has_wildcards(text, network.syntax)]
+        self._matcher = StemMatcher(Language(network.syntax), wide, stems) if wide else None
+        self._separator = stems.separator
+        # MirrorMaker skips a name that has the target's alias before a dot. It gets that filter only for listed names.
+        self._aliases: Collection[str] = {broker.id for broker in network.brokers} if network.product == "kafka" else ()
+        level = r"[A-Za-z0-9][\w.-]*" if network.syntax == "mqtt" else r"[A-Za-z0-9][\w-]*"
+        self._is_plain = re.compile(f"{level}(?:{re.escape(stems.separator)}{level})*", re.ASCII).fullmatch
+
+    def is_plain(self, stem: str) -> bool:
+        """Return whether a stem has only the characters that no reader and no rule treats specially."""
+        return len(stem) <= _MAX_PLAIN_LENGTH and self._is_plain(stem) is not None
+
+    def filters_of(self, beginnings: Iterable[int]) -> frozenset[str]:
+        """Return the filters that some beginnings belong to."""
+        return frozenset(self._matcher.filters[number] for number in beginnings) if self._matcher else frozenset()
+
+    def signature(self, stem: str) -> tuple[frozenset[int], tuple[str, ...]]:
+        """Return the beginnings from which a stem matches, and the aliases of clusters in it."""
+        matched = self._matcher.matching(stem) if self._matcher else frozenset()
+        if not self._aliases:
+            return matched, ()
+        return matched, tuple(filter(self._aliases.__contains__, stem.split(self._separator)[:-1]))

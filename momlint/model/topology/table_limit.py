@@ -1,0 +1,26 @@
+"""Lets a check stop the loader at a large table of topics or filters, before its rows are expanded."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+
+#: The key of `Access.kept` that has the rows of a Parquet table starts with this text, and ends with its path.
+KEPT_ROWS = "rows"
+
+STOP_AT_ROWS: ContextVar[int | None] = ContextVar("rows at which the loader stops", default=None)
+
+
+class LargeTables(Exception):
+    """A table that fills topics or the filters of links has at least the rows of `stopping_at`."""
+
+
+@contextmanager
+def stopping_at(rows: int | None) -> Iterator[None]:
+    """Make the loader raise `LargeTables` in a block. With None, it does not."""
+    token = STOP_AT_ROWS.set(rows)
+    try:
+        yield
+    finally:
+        STOP_AT_ROWS.reset(token)

@@ -1,0 +1,34 @@
+"""Define the job that checks the slices of a topology with large tables (see `momlint.lint.classes`)."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import ClassVar
+
+from momlint.lint import undecided_file
+from momlint.lint.classes.slices import Check, Slice, SliceResult
+from momlint.run.workers.work import UnitFault, Work
+
+
+@dataclass(frozen=True, slots=True)
+class CheckSlices(Work[SliceResult]):
+    """Runs the ordinary stages, `check`, on each slice."""
+
+    slices: Sequence[Slice]
+    check: Check
+    sharded_by: ClassVar[str] = "class of topics"
+
+    @property
+    def units(self) -> int:
+        """Return the number of slices."""
+        return len(self.slices)
+
+    def run(self, unit: int) -> SliceResult:
+        """Check one slice."""
+        return self.slices[unit].check(self.check)
+
+    def undecided(self, unit: int, fault: UnitFault) -> SliceResult:
+        """Report the fault as MOM901 on the topology file."""
+        lost = self.slices[unit]
+        return SliceResult(undecided_file(lost.file, fault.reason, fault.help, lost.options), {}, {}, frozenset())

@@ -1,0 +1,164 @@
+"""Writes a registry of topics with its allow lists, and compares its check by class with the ordinary one.
+
+28 sites exchange topics through `hub-a`. The `gold` topics also take `hub-b`, and survive the loss of either hub.
+"""
+
+import csv
+import json
+from collections import Counter
+from dataclasses import replace
+from pathlib import Path
+from random import Random
+
+from momlint.findings.verdict import State
+from momlint.lint import Options, lint_unit, merge
+
+HUBS = "hub-a", "hub-b"
+DOMAINS = "orders", "billing", "stock", "fraud"
+#: The product, the separator of levels and the keys of a link.
+SHAPES = {
+    "kafka-lists": ("kafka", ".", {"kind": "identity"}),
+    "kafka-clusters": ("kafka", ".", {"kind": "identity"}),
+    "kafka-prefixes": ("kafka", ".", {}),
+    "rabbitmq": ("rabbitmq", ".", {"kind": "shovel"}),
+    "mqtt": ("mosquitto", "/", {}),
+}
+MISTAKES = (
+    "unlisted",
+    "one-hub",
+    "leak",
+    "skipped-name",
+    "one-copy",
+    "stale",
+    "second-row",
+    "duplicate",
+    "loop",
+    "alias",
+)
+_COLUMNS = "name", "publishers", "subscribers", "never", "level", "replicas", "arrives_with"
+
+
+def write_registry(folder, shape, topics, *, sites=28, teams=500, mistakes=(), seed=1):
+    """Write `topology.yaml` with its tables. Without `teams`, each topic has its own random ends."""
+    folder, random = Path(folder), Random(seed)
+    names = [f"dc{number:02}" for number in range(sites)]
+    ends = [(random.sample(names, random.randint(2, 4)), number % 5 == 2) for number in range(teams)]
+    weights = [1 / rank for rank in range(1, teams + 1)]
+    chosen = random.choices(ends, weights, k=topics) if teams else None
+    planted = dict(zip(random.sample(range(topics), len(mistakes)), mistakes, strict=True))
+    (folder / "topology.yaml").write_text(as_yaml(_topology(shape, names)))
+    with (folder / "topics.csv").open("w") as topics_file, (folder / "allow.csv").open("w") as allow_file:
+        rows, allowed = csv.DictWriter(topics_file, _COLUMNS), csv.writer(allow_file)
+        rows.writeheader()
+        allowed.writerow(["from", "to", "name"])
+        for number in range(topics):
+            if chosen and random.random() > 0.01:
+                own_sites, is_gold = chosen[number]
+            else:
+                own_sites, is_gold = random.sample(names, random.randint(2, 4)), number % 5 == 0
+            other = next(name for name in names if name not in own_sites)
+            words = [random.choice(DOMAINS), f"t{number}"]
+            own_rows, own_allowed = _topic(shape, words, own_sites, other, is_gold, planted.get(number, ""))
+            rows.writerows(own_rows)
+            allowed.writerows(own_allowed)
+
+
+def _topic(shape, words, sites, other, is_gold, mistake):
+    """Return the rows of a topic that the first site publishes for the others, and those of its allow lists."""
+    source, *targets = sites
+    is_gold = {"one-hub": True, "duplicate": False}.get(mistake, is_gold)
+    level = "gold" if is_gold else "std"
+    extra = {"skipped-name": ["replica"], "alias": [targets[0], "x"]}.get(mistake, [])
+    name = at_hub = SHAPES[shape][1].join([source, level, *words, *extra])
+    row = {"name": name, "publishers": source, "subscribers": " ".join(targets), "level": level}
+    if shape == "kafka-prefixes":
+        at_hub, row["arrives_with"] = f"{source}.{name}", f"{'hub-?' if is_gold else HUBS[0]}.{source}."
+    if shape == "kafka-clusters":
+        row["replicas"] = "1" if mistake == "one-copy" else "3"
+    rows, allowed = [row], []
+    for hub in HUBS if (is_gold and mistake != "one-hub") or mistake == "duplicate" else HUBS[:1]:
+        allowed += [(hub, target, at_hub) for target in targets]
+        allowed.append((source, hub, name))
+    if mistake == "unlisted":
+        del allowed[0]
+    elif mistake == "leak":
+        row["never"] = other
+        allowed.append((HUBS[0], other, at_hub))
+    elif mistake == "stale":
+        allowed.append((HUBS[0], other, f"{at_hub}-old"))
+    elif mistake == "second-row":
+        rows.append(row | {"publishers": other})
+    elif mistake == "loop":
+        allowed.append((HUBS[0], source, at_hub))
+    return rows, allowed
+
+
+def _topology(shape, sites):
+    product, _, keys = SHAPES[shape]
+    link = {"for_each": "allow.csv", "group_by": ["from", "to"], "from": "{from}", "to": "{to}", **keys}
+    document = {"routing": {"product": product}, "brokers": [*HUBS, *sites], "links": [link | {"topics": ["{name}"]}]}
+    entry = {"for_each": "topics.csv", "topic": "{name}", "publishers": ["{publishers}"]}
+    entry |= {"subscribers": ["{subscribers}"], "never": ["{never}"]}
+    tolerate = {"brokers": 1, "among": [*HUBS]}
+    if shape == "kafka-prefixes":
+        entry["arrives_as"] = "{arrives_with}{name}"
+    if shape == "kafka-clusters":
+        entry |= {"replicas": "{replicas}", "min_insync_replicas": 2}
+        member = {"for_each": {"c": [*HUBS, *sites], "r": [*"abc"]}, "cluster": "{c}", "zone": "{c}-{r}", "rack": "{r}"}
+        document["brokers"] = {"{c}-{r}": member}
+        document["groups"] = {f"all-of-{hub}": [f"{hub}-*"] for hub in HUBS}
+        document["failures"] = {"tolerate": {"zones": 1}}
+        tolerate = {"groups": 1}
+    gold = {"where": {"level": "gold"}, "duplicates": "allow", "tolerate": tolerate}
+    return document | {"topics": {"std": entry | {"where": {"level": "std"}}, "gold": entry | gold}}
+
+
+def as_yaml(document):
+    """Return a topology file with a line for each section, link and entry."""
+    lines = ["momlint: 1"]
+    for section, items in document.items():
+        if section == "links":
+            lines += ["links:", *(f"  - {json.dumps(item)}" for item in items)]
+        elif section == "topics":
+            lines += ["topics:", *(f"  {json.dumps(key)}: {json.dumps(item)}" for key, item in items.items())]
+        elif section != "momlint":
+            lines.append(f"{section}: {json.dumps(items)}")
+    return "\n".join(lines) + "\n"
+
+
+def check_file(file="topology.yaml", *, units_per_slice=None, **options):
+    """Return the report of the ordinary check, or with `units_per_slice` that of the check by class."""
+    settings = Options(rows_for_classes=None, finds_corrections=False, **options)
+    if units_per_slice is not None:
+        settings = replace(settings, rows_for_classes=0, units_per_slice=units_per_slice)
+    return merge([lint_unit(str(file), settings)], settings)
+
+
+def outcome_of(report):
+    """Return what classes must not change: the status, the states, the counts and the settings."""
+    verdict = report.verdict
+    counts = Counter()
+    for entry in verdict.requirements:
+        counts.update({entry.state.value: entry.alike, "routes": entry.routes, "forbidden": entry.forbidden})
+    faulty = [entry for entry in verdict.requirements if entry.state is State.FAILS]
+    outcome = {
+        "status": verdict.status.value,
+        "properties": {entry.name.value: entry.state.value for entry in verdict.properties},
+        "failing": sorted((entry.topic, entry.file, entry.line) for entry in faulty),
+        "counts": dict(counts),
+        "summary": (report.summary.brokers, report.summary.links, report.summary.topics),
+    }
+    if verdict.status.value == "proved":
+        outcome["exempt"] = report.proof.exempt_routes, report.proof.required_routes
+        outcome["assumptions"] = verdict.assumptions
+        outcome["limits"] = [limit.name for limit in verdict.limits]
+        outcome["settings"] = verdict.settings
+    return outcome
+
+
+def differences(file="topology.yaml", *, units_per_slice, **options):
+    """Return how the check by class differs from the ordinary one, and its report."""
+    by_class = check_file(file, units_per_slice=units_per_slice, **options)
+    expected, actual = outcome_of(check_file(file, **options)), outcome_of(by_class)
+    keys = [key for key in expected | actual if expected.get(key) != actual.get(key)]
+    return {key: (expected.get(key), actual.get(key)) for key in keys}, by_class

@@ -1,0 +1,220 @@
+"""Each test is a way in which a class or a slice could prove too much. The ordinary check gives the expected result."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.lint.classes.registries import check_file, differences
+from tests.support.repositories import write
+
+pytestmark = pytest.mark.usefixtures("empty_folder")
+
+LINKS = '{for_each: allow.csv, group_by: [from, to], from: "{from}", to: "{to}", KIND topics: [FILTERS]}'
+ENTRY = 'for_each: topics.csv, topic: "{name}", publishers: ["{from}"], subscribers: ["{to}"], never: ["{never}"]'
+
+
+def write_estate(topics=(), allow=(), *, kind="kind: identity,", filters='"{name}"', keys="", more="", **sections):
+    """Write a Kafka design in which `a` sends six plain topics to `b`. The further rows lie between theirs.
+
+    The first and the last rows are anchors, and the further rows are not.
+    """
+    routing = sections.get("routing", "{product: kafka}")
+    link = LINKS.replace("KIND", kind).replace("FILTERS", filters)
+    topic_rows = [f"plain{number},a,b,,std" for number in range(6)]
+    allow_rows = [f"a,b,plain{number}" for number in range(6)]
+    write(
+        {
+            "topology.yaml": f"momlint: 1\nrouting: {routing}\nbrokers: [a, b, c]\n"
+            f"links:\n  - {link}\n{sections.get('links', '')}"
+            f"topics:\n  std: {{{ENTRY}, where: {{level: std}}, {keys}}}\n{more}",
+            "topics.csv": "\n".join(["name,from,to,never,level", *topic_rows[:4], *topics, *topic_rows[4:], ""]),
+            "allow.csv": "\n".join(["from,to,name", *allow_rows[:4], *allow, *allow_rows[4:], ""]),
+        }
+    )
+
+
+def by_class(status, units_per_slice=1):
+    """Return the report of the check by class, which must agree with the ordinary check, and have a status."""
+    different, report = differences(units_per_slice=units_per_slice, engine="graph")
+    assert (different, report.proof.without_classes) == ({}, ())
+    assert report.verdict.status.value == status
+    return report
+
+
+def located(report):
+    return [(finding.code, finding.file, finding.span.start.line) for finding in report.findings]
+
+
+def codes(report):
+    return {finding.code for finding in report.findings if finding.severity != "note"}
+
+
+def test_counts_are_multiplied_and_a_written_entry_counts_once():
+    write_estate(
+        [f"t{number},a,b,c,std" for number in range(5)],
+        [f"a,b,{name}" for name in ("t0", "t1", "t2", "t3", "t4", "audit")],
+        more="  audit: {publishers: [a], subscribers: [b]}\n",
+    )
+    report = by_class("proved")
+    assert (report.summary.topics, report.proof.required_routes) == (12, 12)
+    assert sorted(entry.alike for entry in report.verdict.requirements) == [1, 1, 1, 1, 3, 5]
+    assert list(report.proof.claims.values()) == [5]
+
+
+def test_never_applies_in_the_failures_of_every_level():
+    write_estate(
+        ["s/secret,a,a,c,std", "core,a,b,,gold"],
+        ["a,b,core"],
+        kind="",
+        routing="{protocol: relay}",
+        links='  - {from: b, to: c, alternatives: {b: [a]}, topics: ["s/#"]}\n',
+        more=f"  gold: {{{ENTRY}, where: {{level: gold}}, tolerate: {{brokers: 1}}}}\n",
+    )
+    assert "MOM819" in codes(by_class("failed"))
+
+
+def test_a_wide_arrival_name_meets_the_other_stem():
+    # `eu.orders` reaches `b` twice, and only the subscription `*.orders` gets it there.
+    topics = ["one,c,b,,std", "two,c,a,,std", "orders,a,b,,std", "eu.orders,c,a,,std"]
+    allow = ["c,b,one", "c,a,two", "a,b,orders", "c,b,eu.orders", "c,a,eu.orders", "a,b,c.eu.orders"]
+    write_estate(topics, allow, kind="", keys='arrives_as: "*.{name}"')
+    expected = check_file().verdict.status.value
+    assert expected != "proved"
+    assert "MOM804" in codes(by_class(expected))
+
+
+def test_a_misspelt_never_is_compared_with_the_filters_of_other_stems():
+    write_estate(["plant.alarm,a,a,b,std", "plant.other,a,a,b,std"], ["a,b,plant.alarms"])
+    assert ("MOM834", "topics.csv", 6) in located(by_class("not-proved"))
+
+
+def test_an_alias_inside_a_stem_makes_another_class():
+    names = "orders.all.t1", "orders.b.t2"
+    write_estate(
+        [f"{name},a,b,,std" for name in names],
+        [f"a,b,{name}" for name in names],
+        kind="",
+        keys='arrives_as: "a.{name}"',
+    )
+    assert [entry.line for entry in by_class("failed", 100).verdict.requirements if entry.state == "fails"] == [7]
+
+
+@pytest.mark.parametrize("name", ["t.replica", "__t", "mm2-t.internal", "private.t"])
+def test_a_hidden_or_written_exclusion_makes_another_class(name):
+    filters = '{filter: "private.*", deny: true}, "{name}"' if name == "private.t" else '"{name}"'
+    write_estate([f"{name},a,b,,std"], [f"a,b,{name}"], filters=filters)
+    assert [entry.line for entry in by_class("failed", 100).verdict.requirements if entry.state == "fails"] == [6]
+
+
+def test_a_link_forwards_nothing_more_in_a_slice_without_its_rows():
+    filters = '{filter: "private.*", deny: true}, "{name}"'
+    write_estate(["secret,a,b,c,std", "public,a,c,,std"], ["a,b,secret", "a,c,public"], filters=filters)
+    by_class("proved")
+
+
+def test_a_slice_of_listed_names_does_not_check_their_duplicates():
+    allow = [f"{ends},{name}" for name in ("old1", "old2") for ends in ("a,b", "a,c", "c,b")]
+    write_estate(allow=allow)
+    assert codes(by_class("proved")) == {"MOM805"}
+
+
+def test_a_listed_name_without_a_topic_can_loop():
+    write_estate(["back,b,a,,std"], ["b,a,back", "a,b,debug", "b,a,debug"])
+    assert "MOM801" in codes(by_class("not-proved"))
+
+
+@pytest.mark.parametrize(("topics", "expected"), [(["logs.web,a,b,,std"], set()), ([], {"MOM805"})])
+def test_a_written_filter_is_unused_only_if_every_slice_says_so(topics, expected):
+    write_estate([*topics, "t,a,b,c,std"], ["a,b,t"], filters='"{name}", "logs.*"')
+    assert codes(by_class("proved")) == expected
+
+
+@pytest.mark.parametrize(("topics", "expected"), [(["t,c,b,,std"], set()), ([], {"MOM503"})])
+def test_a_scenario_is_empty_only_if_every_slice_says_so(topics, expected):
+    links = '  - {from: c, to: b, kind: identity, topics: ["t*"]}\n' * bool(topics)
+    write_estate(topics, links=links, more="failures: {colours: {normal: [], down: [a]}}\n")
+    assert codes(by_class("not-proved" if expected else "proved")) == expected
+
+
+def test_each_topic_of_a_failing_class_gets_its_own_finding():
+    write_estate([f"t{number},a,c,,std" for number in range(3)])
+    report = by_class("failed", 100)
+    assert [entry.line for entry in report.verdict.requirements if entry.state == "fails"] == [6, 7, 8]
+    assert located(report) == located(check_file())
+
+
+def test_a_written_wildcard_entry_binds_the_listed_names():
+    write_estate(allow=["a,b,pii.one", "a,c,first", "a,c,pii.two"], more='  "pii.*": {publishers: [a], never: [c]}\n')
+    assert "MOM819" in codes(by_class("failed"))
+
+
+@pytest.mark.parametrize(
+    ("row", "code", "status"),
+    [
+        ("t,a,bb,,std", "MOM104", "failed"),
+        ("t,,b,,std", "MOM102", "failed"),
+        (",a,b,,std", "MOM102", "failed"),
+        ("t,a,b,,Std", "MOM113", "not-proved"),
+        ("# t,a,b,,std", "MOM113", "not-proved"),
+        ("# a remark", "MOM113", "not-proved"),
+        ("Total,,,,", "MOM113", "not-proved"),
+        ('"t, u",a,a,,std', "MOM113", "not-proved"),
+    ],
+)
+def test_a_mistake_is_found_in_a_row_that_is_no_anchor(row, code, status):
+    write_estate([row])
+    assert (code, "topics.csv", 6) in located(by_class(status))
+
+
+@pytest.mark.parametrize("row", ["t,a,b", 't,"a,b,,std', "t,a,b,,std,more"])
+def test_a_malformed_row_is_an_error_at_its_line(row):
+    write_estate([row])
+    report = check_file(units_per_slice=1)
+    assert (located(report), report.verdict.status.value) == ([("MOM102", "topics.csv", 6)], "failed")
+
+
+def test_a_table_from_a_spreadsheet_keeps_its_lines():
+    write_estate()
+    rows = [f'plain{number} ;a;b;;std;"two\r\nlines"\r\n;;;;;\r\n' for number in range(6)]
+    rows.insert(3, "lost;a;c;;std;\r\n")
+    Path("topics.csv").write_bytes("".join(["Topics\r\nName;From;To;Never;Level;Note\r\n", *rows]).encode("utf-16"))
+    assert located(by_class("failed")) == [("MOM803", "topics.csv", 12)]
+
+
+def test_an_undecodable_name_is_an_error():
+    write_estate(["caf?,a,b,,std"])
+    Path("topics.csv").write_bytes(Path("topics.csv").read_bytes().replace(b"?", b"\xe9"))
+    assert ("MOM101", "topics.csv", 6) in located(check_file(units_per_slice=1))
+
+
+def test_an_unused_column_reaches_no_class_and_no_excerpt():
+    write_estate()
+    rows = [f"plain{number},a,{'c' if number == 2 else 'b'},,std,hidden-{number}" for number in range(6)]
+    write({"topics.csv": "\n".join(["name,from,to,never,level,owner", *rows, ""])})
+    report = by_class("failed")
+    assert max(entry.alike for entry in report.verdict.requirements) == 2
+    assert "plain2,a,c" in report.sources["topics.csv"][3]
+    assert "hidden" not in json.dumps(list(report.sources["topics.csv"]))
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("estate", "reason"),
+    [
+        ({"filters": '{filter: "{name}.x", deny: true}'}, "its rows deny topics"),
+        ({"filters": '"{name}", "{name}.dlq"'}, "different names"),
+        ({"filters": '"{name}", "old.{name}"'}, "differ in `old.`"),
+        ({"allow": ["a,b,logs.*"]}, "`logs.*`, which is a wildcard filter"),
+        ({"keys": 'arrives_as: "*{name}"'}, "ends inside a level"),
+        ({"keys": "durable: true, max_outage: 1h"}, "the key `max_outage`"),
+        ({"keys": "min_matches: 2"}, "the key `min_matches`"),
+        ({"more": "publications: [{at: a, filter: x}]\n"}, "the key `publications`"),
+        ({"more": "specs: [{ctl: AF loc = b}]\n"}, "the key `specs`"),
+    ],
+)
+def test_what_may_relate_topics_gets_the_ordinary_check(estate, reason):
+    write_estate(**estate)
+    report = check_file(units_per_slice=1, engine="graph")
+    assert reason in "".join(report.proof.without_classes)
+    assert {entry.alike for entry in report.verdict.requirements} == {1}
