@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
 from momlint.base.phrasing import LISTED
-from momlint.findings.settings import Setting
+from momlint.findings.settings import Setting, SettingScope
 from momlint.model.facts.nats_settings import SOURCES
 from momlint.report.entries import Names
 from momlint.report.worded import MAX_LABEL, Item, sentence
@@ -21,14 +22,40 @@ _PRODUCT_LABELS: Final = {
 }
 #: The products whose configuration has a space between a name and its value.
 _WITHOUT_EQUALS_SIGN: Final = frozenset({"mosquitto"})
+#: If more brokers need one setting, each for its own topics, they share a line.
+_MOST_LINES: Final = 3
 
 
 def setting_items(settings: Sequence[Setting], names: Names) -> list[Item]:
     """Return a line for each setting: where it applies, its name, its value and its default."""
-    return [*dict.fromkeys(_item(setting, names) for setting in settings)]
+    alike: dict[Setting, list[Setting]] = {}
+    for setting in settings:
+        alike.setdefault(setting._replace(where=SettingScope(setting.where.kind)), []).append(setting)
+    values = Counter((setting.where.kind, setting.name) for setting in {*map(_as_old, alike)})
+    items = []
+    for setting in settings:
+        common = setting._replace(where=SettingScope(setting.where.kind))
+        records = alike[common]
+        # With one value everywhere, each topic can have it wherever that topic exists.
+        if len(records) <= _MOST_LINES or names.is_full or values[setting.where.kind, setting.name] > 1:
+            items.append(_item(setting, names))
+        elif setting is records[0]:
+            items.append(_item(common._replace(where=_union(records)), names, is_union=True))
+    return [*dict.fromkeys(items)]
 
 
-def _item(setting: Setting, names: Names) -> Item:
+def _as_old(setting: Setting) -> Setting:
+    return setting._replace(is_new=False)
+
+
+def _union(settings: Sequence[Setting]) -> SettingScope:
+    subjects = {name for setting in settings for name in setting.where.names}
+    brokers = {name for setting in settings for name in setting.where.at}
+    return SettingScope(settings[0].where.kind, tuple(sorted(subjects)), tuple(sorted(brokers)))
+
+
+def _item(setting: Setting, names: Names, *, is_union: bool = False) -> Item:
+    """Return the line of a setting. In a union, each topic exists at only some of the brokers."""
     kind, subjects, at = setting.where
     separator = " " if setting.product in _WITHOUT_EQUALS_SIGN else "="
     text = f"`{setting.name}{separator}{setting.value}`" if setting.value else f"`{setting.name}`"
@@ -53,6 +80,8 @@ def _item(setting: Setting, names: Names) -> Item:
         label = "Brokers"
     if brokers and (kind in _LABELS or not _is_listed(brokers, names)):
         text += f" at {names.brokers(brokers)}"
+    if is_union:
+        text += ", wherever each exists"
     if setting.only_with:
         text += f", only with {setting.only_with}"
     if remarks := _remarks(setting):

@@ -288,3 +288,18 @@ def test_no_failure_gives_no_claim_about_acknowledged_records() -> None:
     entry = f"topics:\n  orders: {{publishers: [main], subscribers: [main], durable: true, {SAFE}}}\n"
     verdict = kafka(("main", "abc"), rest=entry).verdict
     assert (verdict.status, verdict.acknowledgements) == ("proved", ())
+
+
+def test_many_clusters_with_their_own_topics_share_a_line() -> None:
+    text = f"""routing: {{product: kafka}}
+brokers:
+  "{{c}}-{{n}}": {{for_each: {{c: [hub, dc1, dc2, dc3, dc4], n: 1..3}}, cluster: "{{c}}"}}
+links: [{{from: hub, to: "dc{{n}}", kind: identity, topics: ["news{{n}}"]}}]
+topics:
+  "news{{n}}": {{for_each: {{n: 1..4}}, publishers: [hub], subscribers: ["dc{{n}}"], {SAFE}}}
+"""
+    report = check(text)
+    assert lines_of(report, "topic") == {f"topic news{n} at dc{n}: min.insync.replicas=2" for n in range(1, 5)}
+    shown = " ".join(render("text", report).text.split())
+    assert shown.count("min.insync.replicas=2") == 1
+    assert "wherever each exists" in shown

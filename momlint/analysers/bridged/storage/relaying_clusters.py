@@ -6,7 +6,8 @@ The search ignores filters, so it may find too many. `store_detours` decides whe
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
+from functools import cache
 from itertools import product
 
 from momlint.analysers.bridged.model.form import Relay
@@ -14,6 +15,9 @@ from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.base.search import reachable
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.takeover import Role, targets_of
+
+#: The entries of a catalogue have few clients each, and share the search from each of them.
+_FEW_HOMES = 8
 
 
 def possible_steps(relay: Relay) -> Iterator[tuple[int, int, int]]:
@@ -31,6 +35,7 @@ class RelayingClusters:
 
     def __init__(self, relay: Relay) -> None:
         self._takeover = relay.topology.takeover
+        self._reached_from = cache(self._find_reached)
         self._heads: dict[int, set[int]] = defaultdict(set)
         self._tails: dict[int, set[int]] = defaultdict(set)
         for tail, head, _ in possible_steps(relay):
@@ -51,10 +56,18 @@ class RelayingClusters:
         subscribers = [subscriber.broker for subscriber in requirement.subscribers]
         between = self._relaying.difference(requirement.publishers, subscribers)
         if between:
-            between &= self._reachable(requirement.publishers, "publishers", self._heads)
-            between &= self._reachable(subscribers, "subscribers", self._tails)
+            between &= self._reachable(requirement.publishers, "publishers")
+            between &= self._reachable(subscribers, "subscribers")
         return sorted(between)
 
-    def _reachable(self, homes: Iterable[int], role: Role, neighbours: Mapping[int, set[int]]) -> set[int]:
+    def _reachable(self, homes: Iterable[int], role: Role) -> set[int]:
+        """Return the relaying clusters that some publishers reach, or that reach some subscribers."""
+        own = [*homes]
+        if len(own) > _FEW_HOMES:
+            return self._find_reached(role, *own)
+        return set[int]().union(*(self._reached_from(role, home) for home in own))
+
+    def _find_reached(self, role: Role, *homes: int) -> set[int]:
+        neighbours = self._heads if role == "publishers" else self._tails
         servers = {server for home in homes for server in (home, *targets_of(self._takeover, home, role))}
-        return set(reachable(servers, neighbours.__getitem__))
+        return self._relaying.intersection(reachable(servers, neighbours.__getitem__))
