@@ -24,6 +24,7 @@ FOLDER = Path(__file__).resolve().parent
 #: The arguments for small runs, by benchmark. Unlisted benchmarks use their defaults.
 SMALL: dict[str, list[list[str]]] = {
     "backbones": [],  # it needs topohub and another version of momlint
+    "backlogs": [["two-way", "topics", "--brokers", "100", "--topics", "100", "--runs", "1"]],
     "colours": [["--brokers", "96", "--links", "192", "--runs", "1"]],
     "delivery": [["--seeds", "5"]],
     "diff": [["--edits", "5"]],

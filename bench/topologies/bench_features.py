@@ -41,6 +41,7 @@ EXEMPT_KEYS = {
     "failures.domains": _KUBERNETES,
     "tolerate.machines": _KUBERNETES,
     **dict.fromkeys(("tolerate.zones", "topics.replicas", "topics.min_insync_replicas"), "`clusters` times it."),
+    **dict.fromkeys(("topics.max_outage", "topics.rate", "links.backlog"), "`backlogs` times it."),
     "tolerate.drains": _KUBERNETES,
     "tolerate.restarts": "It reads the storage settings of a deployment.",
 }

@@ -147,10 +147,11 @@ public class KafkaClients {
         return String.join(" ", partition.replicas().stream().map(Node::idString).toList());
     }
 
-    /** Writes a record, in a transaction if the settings have a {@code transactional.id}. */
+    /** Writes a record, in a transaction if the settings have a {@code transactional.id}. They may backdate it. */
     private String write(String topic, String value) throws Exception {
         Map<String, Object> own = connection();
         own.putAll(Map.of("max.block.ms", milliseconds, "delivery.timeout.ms", milliseconds + 100));
+        Long timestamp = Optional.ofNullable(settings.remove("timestamp")).map(Long::valueOf).orElse(null);
         own.putAll(settings);
         var producer = new KafkaProducer<>(own, new StringSerializer(), new StringSerializer());
         try {
@@ -159,7 +160,7 @@ public class KafkaClients {
                 producer.initTransactions();
                 producer.beginTransaction();
             }
-            producer.send(new ProducerRecord<>(topic, value)).get();
+            producer.send(new ProducerRecord<String, String>(topic, null, timestamp, null, value)).get();
             if (isTransaction) {
                 producer.commitTransaction();
             }

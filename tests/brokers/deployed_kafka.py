@@ -83,9 +83,9 @@ class KafkaSite:
                 if topic in self.design.topics or "replication.factor" in settings:
                     self.require(cluster, f"create {topic}{_words(settings)}")
 
-    def start_mirrors(self, workers: int = 1) -> None:
-        """Start the dedicated MirrorMakers of each flow."""
-        for link in self.design.links:
+    def start_mirrors(self, workers: int = 1, links: Sequence[DesignedLink] | None = None) -> None:
+        """Start the dedicated MirrorMakers of each flow, or of some `links`."""
+        for link in self.design.links if links is None else links:
             flow = f"{link.source}->{link.target}"
             filters = link.keys.get("topics", ["*"])
             properties = {
@@ -105,10 +105,14 @@ class KafkaSite:
     def configure_mirrored_topics(self) -> None:
         """Wait until MirrorMaker has created each topic with settings, and apply those."""
         for cluster in self.design.clusters:
-            for topic in self.design.names_at("topic", cluster):
-                settings = self.design.values("topic", topic, cluster)
-                settings.pop("replication.factor", None)
-                self.require(cluster, f"configure TOPIC {topic}{_words(settings)}")
+            self.configure_topics(cluster)
+
+    def configure_topics(self, cluster: str) -> None:
+        """Wait until one cluster has each topic with settings, and apply those."""
+        for topic in self.design.names_at("topic", cluster):
+            settings = self.design.values("topic", topic, cluster)
+            settings.pop("replication.factor", None)
+            self.require(cluster, f"configure TOPIC {topic}{_words(settings)}")
 
     def kill(self, services: Iterable[str]) -> None:
         """Kill servers or MirrorMakers."""

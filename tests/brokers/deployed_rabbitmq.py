@@ -5,6 +5,7 @@ An entry is a topic exchange with all its keys, as in ``orders.#``. A link carri
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -20,12 +21,18 @@ from tests.support.timing import stretched
 
 #: How long a working queue may take to answer.
 _ANSWER_SECONDS = 3
+_QUEUE_LIMITS = "max-length", "message-ttl", "expires"
 _LINK_TIMEOUTS = {"reconnect-delay": 1}
 
 
 def _exchange(topic: str) -> str:
     assert topic.endswith(".#")
     return topic.removesuffix(".#")
+
+
+def _queue_pattern(topic: str) -> str:
+    """Return a regular expression for the queues of the links that carry an entry."""
+    return f"^(federation: {_exchange(topic)} |{_exchange(topic)}-to-)"
 
 
 def _typed(settings: dict[str, str]) -> dict[str, Any]:
@@ -75,6 +82,11 @@ class RabbitSite:
         for name in names:
             del self._running[name]
 
+    def is_unread(self, cluster: str, topic: str) -> bool:
+        """Return whether no link consumes the queue in which the messages of an entry wait."""
+        consumers = self.node(cluster).ask("GET", "consumers")
+        return not any(re.match(_queue_pattern(topic), consumer["queue"]["name"]) for consumer in consumers)
+
     def node(self, cluster: str) -> Rabbit:
         """Return the first running node of a cluster. It holds the first replica of each queue that it declares."""
         return next(self._running[name] for name in self.design.clusters[cluster] if name in self._running)
@@ -88,6 +100,7 @@ class RabbitSite:
                 self.declare_queue(cluster, topic, _exchange(topic))
         for link in self.design.links:
             for topic in link.keys["topics"]:
+                self._limit_queue(link, topic)
                 (self._declare_shovel if link.keys.get("kind") == "shovel" else self._declare_upstream)(link, topic)
         for topic, keys in self.design.topics.items():
             for cluster in keys["subscribers"]:
@@ -161,9 +174,20 @@ class RabbitSite:
     def _uris(self, cluster: str) -> list[str]:
         return [f"amqp://guest:guest@127.0.0.1:{self._amqp_ports[name]}" for name in self.design.clusters[cluster]]
 
+    def _link_settings(self, link: DesignedLink) -> dict[str, Any]:
+        settings = _typed(self.design.values("link", link.id))
+        return {name: value for name, value in settings.items() if name not in _QUEUE_LIMITS}
+
+    def _limit_queue(self, link: DesignedLink, topic: str) -> None:
+        """Apply the listed limits to the queue in which the messages of an entry wait for a link."""
+        settings = _typed(self.design.values("link", link.id))
+        if limits := {name: settings[name] for name in _QUEUE_LIMITS if settings.get(name, "unset") != "unset"}:
+            policy = {"pattern": _queue_pattern(topic), "definition": limits, "apply-to": "queues"}
+            self.node(link.source).ask("PUT", f"policies/%2f/limits-{_exchange(topic)}", policy)
+
     def _declare_upstream(self, link: DesignedLink, topic: str) -> None:
         name = f"{link.source}-{_exchange(topic)}"
-        upstream = {"uri": self._uris(link.source), **_LINK_TIMEOUTS, **_typed(self.design.values("link", link.id))}
+        upstream = {"uri": self._uris(link.source), **_LINK_TIMEOUTS, **self._link_settings(link)}
         policy = {"pattern": f"^{_exchange(topic)}$", "definition": {"federation-upstream": name}}
         self.node(link.target).ask("PUT", f"parameters/federation-upstream/%2f/{name}", {"value": upstream})
         self.node(link.target).ask("PUT", f"policies/%2f/{name}", {**policy, "apply-to": "exchanges"})
@@ -171,7 +195,7 @@ class RabbitSite:
     def _declare_shovel(self, link: DesignedLink, topic: str) -> None:
         name = f"{_exchange(topic)}-to-{link.target}"
         shovel = {"src-uri": self._uris(link.source), "dest-uri": self._uris(link.target), **_LINK_TIMEOUTS}
-        shovel |= _typed(self.design.values("link", link.id))
+        shovel |= self._link_settings(link)
         if "src-queue" in shovel:
             self.declare_queue(link.source, topic, name, is_durable=True)
             shovel["src-queue"] = name

@@ -235,9 +235,11 @@ class _ClassCheck:
         return [limits for origin in known for limits in self._stores_at((origin, Rewritten()))]
 
     def _name_at(self, spot: Spot) -> str:
-        """Return the requirement's filter as the broker of a spot calls it, or else an example of it."""
+        """Return the requirement's filter as the broker of a spot calls it, or the subject of its stream."""
         name, language = spot[1], self.relay.language
         text = self._requirement.topic.filter
+        if (stored := self.results.queues.stores.subject_of(self._requirement)) is not None:
+            return stored.subject
         if name == Rewritten():
             return text
         if name.cut or not self._requirement.topic.is_filter:

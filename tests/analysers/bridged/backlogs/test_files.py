@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.analysers.bridged.backlogs.designs import only, start_repository
-from tests.support.repositories import check, run, write
+from tests.support.repositories import check, run, verdict, write
 
 pytestmark = pytest.mark.every_case
 LISTENER = "listener 1883\nallow_anonymous true\n"
@@ -120,6 +120,11 @@ def test_an_expiry_still_loses_an_outage_of_any_length(tmp_path: Path) -> None:
     other = "  t/x: {publishers: [edge], subscribers: [hub], durable: true, rate: 0/s}\n"
     write(files | {"topology.yaml": files["topology.yaml"] + other}, tmp_path)
     assert only(check(tmp_path), "MOM820").data["topic"] == "t/x"
+
+
+def test_a_limit_in_bytes_is_a_named_assumption(tmp_path: Path) -> None:
+    write(mosquitto(ROOMY + "max_queued_bytes 1000000\n"), tmp_path)
+    assert "max_queued_bytes" in verdict(check(tmp_path))
 
 
 @pytest.mark.usefixtures("repository")
