@@ -24,6 +24,7 @@ from momlint.findings.guarantees import (
     UnprotectedEnds,
 )
 from momlint.findings.verdict import MAX_EXEMPTIONS, ClientRole, Limit, Property
+from momlint.model.facts.amounts import seconds_of
 from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.takeover import ROLES, Role, targets_of
 from momlint.model.topology.written_entries import topic_label, written_items
@@ -94,14 +95,15 @@ class _Collector:
 
     def guarantees(self, pairs: int) -> Guarantees:
         topology = self._topology
-        by_level: dict[tuple[Tolerate | None, bool], list[EntryGuarantee]] = {}
+        by_level: dict[tuple[Tolerate | None, bool, str | None], list[EntryGuarantee]] = {}
         for position, (key, topics) in enumerate(self._written):
             first = topics[0]
-            by_level.setdefault((first.tolerate, first.durable), []).append(self._entry(key, position, topics))
+            level = first.tolerate, first.durable, first.max_outage and _shortest_outage(topics)
+            by_level.setdefault(level, []).append(self._entry(key, position, topics))
         levels = []
-        for (own_tolerate, is_durable), entries in by_level.items():
+        for (own_tolerate, is_durable, max_outage), entries in by_level.items():
             tolerate = own_tolerate or self._default
-            outlasts = self._outlasts(tolerate) if is_durable else ""
+            outlasts = self._outlasts(tolerate, max_outage) if is_durable else ""
             levels.append(LevelGuarantee(self._scope(tolerate), tuple(entries), is_durable, outlasts))
         return Guarantees(
             brokers=self._names,
@@ -262,13 +264,14 @@ class _Collector:
         losses = covered_losses(topology, tolerate, with_domains=bool(self._proof.domain_outages))
         return Scope(has_normal_operation, tuple(scenarios), losses)
 
-    def _outlasts(self, tolerate: Tolerate | None) -> str:
+    def _outlasts(self, tolerate: Tolerate | None, max_outage: str | None) -> str:
         if Property.DURABILITY not in self._proof.checked:
             return ""
+        length = f" for up to {max_outage}" if max_outage else ""
         if tolerate is None or not tolerate.restarts:
-            return "the outage of any one link"
+            return f"the outage of any one link{length}"
         if self._topology.links:
-            return "the restart of any one broker, also during the outage of a link"
+            return f"the restart of any one broker, also during the outage of a link{length}"
         return "the restart of any one broker"
 
     def _path(self) -> str:
@@ -366,6 +369,11 @@ def _receivers(topic: Topic) -> Iterator[int]:
     yield from topic.subscribers
     yield from topic.wildcard_subscribers
     yield from (queue.broker for queue in topic.queues)
+
+
+def _shortest_outage(topics: Sequence[Topic]) -> str:
+    """Return the ``max_outage`` that all matches of an entry survive."""
+    return min({topic.max_outage for topic in topics if topic.max_outage}, key=seconds_of)
 
 
 def _is_local(topic: Topic) -> bool:

@@ -22,6 +22,19 @@ LIMITS: Final = {
         "their topic is `durable`"
     ),
     "lost-broker": "A broker that is lost takes with it the messages that it has not yet passed on",
+    "outage-length": (
+        "A long outage may overflow a queue, or outlast its messages. Set `max_outage` on each `durable` topic to "
+        "check that"
+    ),
+    "outage-length-mosquitto": (
+        "A long outage may overflow a queue. Mosquitto keeps 1,000 messages by default (100 before 2.0). Set "
+        "`max_outage` on each `durable` topic to check that"
+    ),
+    "outage-length-kafka": (
+        "A long outage may outlast a topic's retention, which is 7 days by default. Set `max_outage` on each `durable` "
+        "topic to check that"
+    ),
+    "subscriber-queues": "A subscriber's own queue may overflow when the backlog of an outage arrives: {phrases}",
     "lost-sessions": ("If a node of {subjects} is lost, so are its sessions and the messages that wait in them"),
     "empty-standby": "After a failover, subscribers get only the new messages of {subjects}. Nothing copies the rest",
     "deployed-standby": "A failover target may lack the messages from before the failover",

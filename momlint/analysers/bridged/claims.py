@@ -65,7 +65,8 @@ def _durable(topology: Topology, *, has_restarts: bool) -> ProvedStatement:
         event = "the outage of any one link"
         if not topology.may_lose_brokers:  # Otherwise the scope and the limits say what may fail.
             conditions.append("brokers-stay-up")
-    conditions.append("records-kept" if topology.syntax == "kafka" else "queues-have-room")
+    if not topology.links:  # Otherwise ``max_outage`` sizes the queues, or a limit says that nothing does.
+        conditions.append("records-kept" if topology.syntax == "kafka" else "queues-have-room")
     return ProvedStatement(
         f"durable route survives {event}", f"durable routes survive {event}", tuple(conditions), is_in_entries=True
     )

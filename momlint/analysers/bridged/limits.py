@@ -9,7 +9,7 @@ from momlint.analysers.broker_losses import BrokerLosses
 from momlint.findings.verdict import Limit, Property
 
 if TYPE_CHECKING:
-    from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.resolved import Topic, Topology
 
 
 def declared_limits(
@@ -23,6 +23,8 @@ def declared_limits(
         yield Limit("messages-during-failover")
     if any(topic.durable for topic in topology.topics) and _may_lose_whole_broker(topology):
         yield Limit("lost-broker")
+    if Property.DURABILITY in checked and topology.links and any(map(_has_outage_of_any_length, topology.topics)):
+        yield Limit(_outage_length(topology))
     if Property.SPECIFICATIONS in checked:
         yield from _limits_of_specifications(topology)
     if Property.FAULT_TOLERANCE in checked and _has_subscriptions_beside_stores(topology):
@@ -37,6 +39,19 @@ def declared_limits(
         yield Limit("restarts-in-failures")
     if Property.FAULT_TOLERANCE in checked and _may_lose_unchecked_targets(topology):
         yield Limit("failed-targets")
+
+
+def _has_outage_of_any_length(topic: Topic) -> bool:
+    return topic.durable and topic.max_outage is None and bool(topic.routes)
+
+
+def _outage_length(topology: Topology) -> str:
+    """Return the name of the limit for ``durable`` without ``max_outage``. It gives the product's default if it can."""
+    if topology.syntax == "kafka":
+        return "outage-length-kafka"
+    stores = (cluster.subscriber_store for cluster in topology.clusters)
+    products = {topology.product, *(store.limits.product for store in stores if store and store.limits)}
+    return "outage-length-mosquitto" if "mosquitto" in products else "outage-length"
 
 
 def _limits_of_specifications(topology: Topology) -> Iterator[Limit]:

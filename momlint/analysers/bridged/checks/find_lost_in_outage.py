@@ -37,12 +37,13 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     from momlint.analysers.bridged.storage.resumed_gateways import may_move_from_origin
 
     relay, durable, cross_check = context.outcomes.relay, context.outcomes.listed.durable, context.outcomes.cross_check
-    overflows = None
+    overflows = check_survivors = None
     # A link with a mistake may have lost its limits. No requirement is proved then.
     if any(requirement.topic.max_outage for requirement in durable) and "links" not in context.topology.incomplete:
-        from momlint.analysers.bridged.storage.max_outage import start_overflows
+        from momlint.analysers.bridged.checks.max_outage import start_overflows
 
         overflows = start_overflows(context)
+        check_survivors = overflows.add
     drafts: list[Draft] = []
     stranded: list[Draft] = []
     may_lose_in_failure = False
@@ -50,7 +51,7 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     for network, configured in _parts(context, durable):
         requirements = network.requirements
         routes, found, assumed = check_durability(
-            network.relay, requirements, configured, cross_check, context.ledger, overflows and overflows.add
+            network.relay, requirements, configured, cross_check, context.ledger, check_survivors
         )
         context.durable_routes += routes
         drafts += found
@@ -64,7 +65,7 @@ def check_outages(context: BridgedContext) -> list[Draft]:
             may_lose_in_failure |= may_need_lossy_link(network.relay, requirements, configured)
             may_lose_in_failure |= network.has_streams and may_move_from_origin(relay, requirements)
     if overflows is not None:
-        from momlint.analysers.bridged.storage.max_outage import conclude_overflows
+        from momlint.analysers.bridged.checks.max_outage import conclude_overflows
 
         drafts += conclude_overflows(context, overflows)
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")

@@ -22,12 +22,14 @@ def backlog_settings(overflows: Overflows) -> Iterator[Setting]:
     queues = overflows.queues
     highest: dict[tuple[SettingScope, str, LimitKey], tuple[Amount, Amount | None]] = {}
     for room, names in overflows.relied_on.values():
-        if room.product not in QUEUE_RULES:
+        if room.product is None or room.product not in QUEUE_RULES:
             continue
         for key in ("max_messages",) if room.is_for_subscribers else LIMIT_KEYS:
             default = queues.default_of(room.holder, room.product, key)
             value = _needed_value(queues, room, key, default)
-            for scope in _scopes(queues, room, names) if value is not None else ():
+            if value is None:
+                continue
+            for scope in _scopes(queues, room, names):
                 known = highest.get((scope, room.product, key), (0, None))[0]
                 highest[scope, room.product, key] = max(known, value), default
     for (scope, product, key), (value, default) in highest.items():

@@ -152,7 +152,7 @@ class Queues:
                 configured.append(expiry)
             if stores:
                 limits[key] = _lowest([*map(_configured, configured), stated or _NO_LIMIT])
-                if limits[key].configured and limits[key].configured.is_lower_bound:
+                if (lowest := limits[key].configured) and lowest.is_lower_bound:
                     limits[key] = _unknown_if_short(limits[key], seconds_of(outage))
             elif stated is not None:
                 limits[key] = stated
@@ -267,7 +267,7 @@ class Queues:
 
 
 def _is_per_broker(product: str | None) -> bool:
-    return product in QUEUE_RULES and QUEUE_RULES[product].scope == "broker"
+    return product is not None and product in QUEUE_RULES and QUEUE_RULES[product].scope == "broker"
 
 
 def _stated(backlog: Backlog | None, link: str, key: LimitKey) -> QueueLimit | None:

@@ -6,14 +6,17 @@ from collections.abc import Hashable
 from functools import partial
 
 from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.storage.backlog_settings import backlog_settings
+from momlint.analysers.bridged.storage.backlog_settings import CONDITION, backlog_settings
 from momlint.analysers.bridged.storage.durability import outages_of
 from momlint.analysers.bridged.storage.overflow_findings import OverflowFindings
 from momlint.analysers.bridged.storage.overflows import Overflows
-from momlint.analysers.bridged.storage.queues import Queues
+from momlint.analysers.bridged.storage.queues import Queues, Room
+from momlint.base.errors import TooLarge
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
-from momlint.findings.verdict import Property
+from momlint.findings.verdict import AssumedDetail, Limit, Property
+from momlint.model.facts.amounts import seconds_of
+from momlint.model.facts.queue_limits import QUEUE_RULES
 from momlint.model.topology.load import LoadedTopology
 
 
@@ -52,4 +55,41 @@ def conclude_overflows(context: BridgedContext, overflows: Overflows) -> list[Dr
     # The solver has confirmed the paths, but not the sums.
     context.outcomes.cross_check.graph_alone(Property.DURABILITY)
     context.settings.update(backlog_settings(overflows))
+    if backlogs := _arriving_backlogs(overflows):
+        context.not_covered.add(Limit("subscriber-queues", backlogs))
     return drafts
+
+
+def _add_assumptions(context: BridgedContext, overflows: Overflows) -> None:
+    rooms = [room for room, _ in overflows.relied_on.values()]
+    if rooms:
+        context.assumed.update(("declared-traffic", "links-catch-up", "no-byte-limit"))
+    for room in rooms:
+        if room.max_bytes is not None:
+            setting = f"`{room.max_bytes.name}` at `{overflows.queues.relay.names[room.holder]}`"
+            context.assumed_details.add(AssumedDetail("no-byte-limit", setting))
+        # Without a product, no setting names the limit.
+        if room.product not in QUEUE_RULES and room.backlog is not None:
+            context.assumed.add(CONDITION)
+
+
+def _arriving_backlogs(overflows: Overflows) -> tuple[str, ...]:
+    """Describe the largest backlog that reaches each broker whose subscribers have queues of unknown size."""
+    queues = overflows.queues
+    largest: dict[int, Room] = {}
+    for link in overflows.arriving.values():
+        try:
+            room = queues.counted(link)
+        except TooLarge:
+            room = link._replace(is_unrated=True)
+        broker = queues.relay.owners[room.arc.head]
+        largest[broker] = max(largest.get(broker, room), room, key=_size)
+    return tuple(f"{_described_backlog(room)} at `{queues.relay.names[broker]}`" for broker, room in largest.items())
+
+
+def _size(room: Room) -> tuple[object, ...]:
+    return room.is_unrated, room.need, seconds_of(room.outage)
+
+
+def _described_backlog(room: Room) -> str:
+    return f"the messages of {room.outage}" if room.is_unrated else f"{room.need:,} message{'s' * (room.need != 1)}"
