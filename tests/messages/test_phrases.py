@@ -113,7 +113,9 @@ def test_each_reason_is_defined_once() -> None:
     assert [name for name, count in counts.items() if count > 1 or not re.fullmatch(r"[a-z0-9-]+", name)] == []
 
 
-@pytest.mark.parametrize(("release", "digest"), [("0.1.0", "7f39dbc2fbe88458"), ("0.2.0", "c76504dd9f87ac2f")])
+@pytest.mark.parametrize(
+    ("release", "digest"), [("0.1.0", "7f39dbc2fbe88458"), ("0.2.0", "c76504dd9f87ac2f"), ("0.9.0", "d6cf3f91c54eee7c")]
+)
 def test_the_released_wordings_are_frozen(release: str, digest: str) -> None:
     assert hashlib.sha256(json.dumps(table(release)).encode()).hexdigest()[:16] == digest
 

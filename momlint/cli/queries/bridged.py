@@ -209,7 +209,7 @@ def _trace(query: FlowQuery, answers: BridgedAnswers, scenario: Scenario, *, is_
     if loops:
         lines.append(f"{'some topics loop' if topic is None else 'the message loops'} forever")
     if scenario.members and query.opened.loaded.origins.members and (dest is None or topic is None):
-        lines.append("Copies and quorums are checked only with both --to and --topic.")
+        lines.append("Replicas and quorums are checked only with both --to and --topic.")
     if dest is None:
         possible = f", and may reach {len(reached - certain):,} more" if reached - certain else ""
         lines.append(f"reaches {counted(len(certain - {source}), 'other broker')}{possible}")

@@ -2,10 +2,12 @@
 
 import pytest
 
+from momlint.analysers.custom_rules.form import CustomRule
+from momlint.findings import Report
+from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.custom_rules.making import policy
-from tests.analysers.custom_rules.test_bridged import checked
 from tests.analysers.stores.designs import SAFE, check, cluster, design, faults
-from tests.deployments.designs.test_members import FILES
+from tests.deployments.designs.kafka_regions import FILES
 from tests.support import repositories
 
 MAIN = cluster("main")
@@ -89,6 +91,11 @@ failures: {tolerate: {brokers: 1}}
     mirror = FILES["mirror.yaml"].replace("factor: 3", f"factor: {factor}")
     repositories.write(FILES | {"topology.yaml": topology, "mirror.yaml": mirror, "west.yaml": west})
     assert [code for code in repositories.codes(repositories.check()) if code.startswith("MOM7")] == codes
+
+
+def checked(text: str, rule: CustomRule) -> Report:
+    options = Options(select=("ACME", "MOM9"), policies=(rule,))
+    return merge([lint_bytes(text.encode(), "topology.yaml", options)], options)
 
 
 def with_detour(zones: str) -> str:

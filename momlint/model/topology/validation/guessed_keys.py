@@ -210,22 +210,22 @@ _PRODUCTS = f"unless the product is {joined([f'`{name}`' for name in CLUSTERING]
 _MEMBERS = '`"eu-{z}": {for_each: {z: [a, b, c]}, cluster: eu, zone: "eu-{z}"}`'
 _CLUSTERS = MeantKey(
     "brokers",
-    f"give each member of a cluster the key `cluster` under `brokers`, as in {_MEMBERS}, and "
+    f"give each broker of a cluster the key `cluster` under `brokers`, as in {_MEMBERS}, and "
     f"name the cluster in links and topics; {_PRODUCTS}",
 )
 _NODES = MeantKey(
     "cluster",
-    f"declare each member of the cluster with the key `cluster`, as in {_MEMBERS}; {_PRODUCTS}",
+    f"declare each broker of the cluster with the key `cluster`, as in {_MEMBERS}; {_PRODUCTS}",
     if_routed="remove the field, and declare each router as a broker",
 )
-_ZONES = MeantKey("zone", f"give each broker or member of a cluster one `zone`, as in {_MEMBERS}")
+_ZONES = MeantKey("zone", f"give each broker, also in a cluster, one `zone`, as in {_MEMBERS}")
 _LOCATIONS = MeantKey(
     "brokers",
     "give each broker a `zone`, and its region as `site`; then write `tolerate: [{zones: 1}, {sites: 1}]`",
 )
-_ROLE = MeantKey("tags", "write `roles: [controller]` for a member of a Kafka cluster, or keep a label in `tags`")
+_ROLE = MeantKey("tags", "write `roles: [controller]` for a controller of a Kafka cluster, or keep a label in `tags`")
 _BY_ZONE = MeantKey("tag", "select a cluster by its name, and the brokers of a zone by their names or a `tag`")
-_COPIES = MeantKey("cluster", f"write `replicas` on each topic, and declare the members, as in {_MEMBERS}")
+_COPIES = MeantKey("cluster", f"write `replicas` on each topic, and declare the cluster's brokers, as in {_MEMBERS}")
 _REPLICAS_ADVICE = (
     "under `topics`, write `replicas: 3` for a quorum queue or a stream; under `brokers`, give each node its `cluster`"
 )
@@ -240,7 +240,7 @@ _HOME = MeantKey(
         ("nats", "name the cluster of its stream with `placement`, or those of its clients with `publishers`"),
     ),
 )
-_MACHINES = MeantKey("machines", if_designed="write `brokers`, which counts plain brokers and the members of clusters")
+_MACHINES = MeantKey("machines", if_designed="write `brokers`, which counts plain brokers and those of clusters")
 _WHOLE_CLUSTERS = MeantKey("clusters", if_routed="give the routers of each cluster one `site`, and write `sites: 1`")
 _FAILOVER = MeantKey("", "say where the clients of a broker move, as in `failures: {takeover: {east: [west]}}`")
 

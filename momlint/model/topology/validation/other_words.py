@@ -40,7 +40,7 @@ _TOLERATE_ADVICE: Final = {
     "write `{zones: 1}`; in a design, also give the brokers a `zone`": "zone az availabilityzone rack",
     "write `{sites: 1}`, and give the brokers a `site`": "site region datacenter datacentre dc",
     "write `{clusters: 1}`": "cluster",
-    "write `single-broker`, which also counts a member of a cluster": "node member server broker",
+    "write `single-broker`, which also counts a broker of a cluster": "node member server broker",
 }
 
 
