@@ -258,6 +258,11 @@ _OF_CLUSTERS: Final = {
     "changed-defaults": Wording(
         "The brokers have each setting under `You must set`", "The product's defaults do not give what is proved"
     ),
+    "three-brokers": Wording(
+        "Each Kafka cluster that is written as one broker has at least three",
+        "Kafka and MirrorMaker create their own topics with three replicas by default",
+        lists="names",
+    ),
     "fewer-copies": Wording(
         "Where a cluster has fewer servers than `replicas`, you lower the number of replicas",
         "A server holds at most one replica",

@@ -303,3 +303,14 @@ topics:
     shown = " ".join(render("text", report).text.split())
     assert shown.count("min.insync.replicas=2") == 1
     assert "wherever each exists" in shown
+
+
+def test_a_kafka_cluster_without_members_is_assumed_to_fit_the_defaults() -> None:
+    rest = f"""  lake:
+links: [{{from: main, to: lake, kind: identity}}]
+topics:
+  orders: {{publishers: [main], subscribers: [lake], durable: true, {SAFE}}}
+"""
+    report = kafka(("main", "abc"), rest=rest)
+    assert "three-brokers" in dict(report.verdict.assumptions)
+    assert "has at least three: `lake`" in " ".join(render("text", report).text.split())

@@ -10,6 +10,7 @@ from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.findings.settings import Setting, merged_settings
+from momlint.findings.verdict import AssumedDetail
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.storage.route_ends import RouteEnds, RouteFinder
@@ -35,6 +36,8 @@ def _record(context: BridgedContext) -> Literal[True]:
     settings = [*client_settings(context.loaded, routes, context.assumed - context.settled)]
     if context.loaded.configuration is None:
         settings += _of_design(context, finder, routes)
+        if context.topology.product == "kafka":
+            _assume_default_sizes(context, routes)
         if any(setting.condition in (TOPICS_AS_DESIGNED, QUEUES_AS_DESIGNED) for setting in settings):
             context.assumed.add("changed-defaults")
     elif any(cluster.transaction_store for cluster in context.topology.clusters):
@@ -47,6 +50,15 @@ def _record(context: BridgedContext) -> Literal[True]:
         if finder.stores.are_designed and any(claim.lost_in for claim in context.acknowledgements):
             context.assumed.add("copies-in-sync")
     return True
+
+
+def _assume_default_sizes(context: BridgedContext, routes: Sequence[RouteEnds]) -> None:
+    """Name the Kafka clusters that a design writes as one broker. No setting can be listed for an unknown size."""
+    brokers = context.topology.brokers
+    used = {broker for ends in routes for broker in (*ends.publishers, *ends.subscribers)}
+    for name in {brokers[broker].id for broker in used}.difference(context.loaded.origins.members):
+        context.assumed.add("three-brokers")
+        context.assumed_details.add(AssumedDetail("three-brokers", name))
 
 
 def _of_design(context: BridgedContext, finder: RouteFinder, routes: Sequence[RouteEnds]) -> Iterator[Setting]:
