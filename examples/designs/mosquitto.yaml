@@ -10,6 +10,8 @@ links:
     to: hub
     alternatives: {hub: [standby]}              # the second address of the bridge
     topics: [{filter: "sales/#", add: "shops/{n}/"}]
+    durable: true                               # the shop queues messages during an outage
+    backlog: {max_messages: 20000}              # its `max_queued_messages`
   - from: hub                                   # its incoming topics
     to: "shop-{n}"
     alternatives: {hub: [standby]}
@@ -21,6 +23,9 @@ topics:                                         # what must arrive, and what mus
     subscribers: [hub]
     arrives_as: "shops/{n}/sales/#"
     never_others: ["shop-*"]                    # no shop sees the sales of another
+    durable: true
+    rate: 30/min                                # from each shop
+    max_outage: 8h                              # the longest outage of one link
   "prices/#": {publishers: [hub], subscribers: ["shop-*"]}
 failures:
   tolerate: {brokers: 1, among: [hub, standby]}

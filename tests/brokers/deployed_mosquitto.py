@@ -118,8 +118,8 @@ class MosquittoSite:
         client.connect("127.0.0.1", self._ports[broker][1])
         client.loop_start()
         name = topic.replace("#", "any").replace("+", "any")
-        for payload in payloads:
-            client.publish(name, payload, int(settings.get("qos", 0))).wait_for_publish(HANG_SECONDS)
+        for sent in [client.publish(name, payload, int(settings.get("qos", 0))) for payload in payloads]:
+            sent.wait_for_publish(HANG_SECONDS)
         # The broker confirms no message with QoS 0, but it handles the packets of one client in order.
         answered = threading.Event()
         client.on_unsubscribe = lambda *_: answered.set()
