@@ -201,6 +201,20 @@ _OF_DURABILITY: Final = {
         "Each queue has room for all the messages that wait during an outage",
         "A full queue drops or refuses messages",
     ),
+    "declared-traffic": Wording(
+        "Only the declared messages wait during an outage, at no more than their `rate`",
+        "Any other message that a link forwards takes room in its queue",
+    ),
+    "links-catch-up": Wording(
+        "Each link delivers its backlog before the next outage, and subscribers keep reading",
+        "The sums cover one outage, which starts with empty queues",
+    ),
+    "no-byte-limit": Wording(
+        "No queue reaches a limit in bytes", "momlint does not know the size of a message", lists="phrases"
+    ),
+    "backlog-limits": Wording(
+        "Each queue keeps as much as the `backlog` of its link states", "The sums rely on those limits"
+    ),
     "orderly-restart": Wording(
         "Each broker that saves its messages only at intervals gets time to shut down",
         "A crash or a kill loses the messages since the last save",

@@ -55,6 +55,7 @@ def conclude_overflows(context: BridgedContext, overflows: Overflows) -> list[Dr
     # The solver has confirmed the paths, but not the sums.
     context.outcomes.cross_check.graph_alone(Property.DURABILITY)
     context.settings.update(backlog_settings(overflows))
+    _add_assumptions(context, overflows)
     if backlogs := _arriving_backlogs(overflows):
         context.not_covered.add(Limit("subscriber-queues", backlogs))
     return drafts
