@@ -88,11 +88,12 @@ def text_lines(verdict: WordedVerdict, width: int | None = None, remark_width: i
     The lines that report an obstacle have their own width, so that a search in a log can find each on one line.
     """
     hang = 2 * len(INDENT)
+    head_width = width if verdict.is_proof else remark_width
     if verdict.checked:
-        yield _wrapped(verdict.checked, width, hang)
-    yield _wrapped(verdict.outcome, width, hang)
+        yield _wrapped(verdict.checked, head_width, hang)
+    yield _wrapped(verdict.outcome, head_width, hang)
     yield from _column_lines(
-        verdict.deployments, width if verdict.is_proof else remark_width, _MAX_DEPLOYMENT_NAME, gap=3
+        verdict.deployments, head_width, _MAX_DEPLOYMENT_NAME, gap=3
     )
     yield from _column_lines(verdict.entries, width)
     yield from _column_lines(verdict.details, width)

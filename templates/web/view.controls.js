@@ -84,19 +84,20 @@ function showTheme() {
   drawMatrix();
 }
 
-// Show the verdict in the colour of its status. Only the assumptions are folded, to keep the diagram on the first screen.
+// Show the verdict in the colour of its status. The exemptions come first, because they qualify the outcome.
 function showVerdict() {
   const { checked, outcome, deployments, entries, details, remarks, lists } = data.verdict;
-  const item = ([text, label]) => h("li", {}, label ? [h("code", {}, label), " "] : "", words(text));
+  const item = ([text, label]) => h("li", {}, label ? [h("b", {}, label), " "] : "", words(text));
   const lines = (items) => h("ul", { class: "small" }, items.map(item));
-  const titled = ([title, items]) => (title === "Assumed"
-    ? h("details", { "data-list": title }, h("summary", { class: "small" }, `${title} (${items.length})`), lines(items))
-    : h("section", { "data-list": title, "aria-label": title }, h("b", { class: "small" }, `${title}:`), lines(items)));
+  const titled = ([title, items]) => h("section", { "data-list": title, "aria-label": title }, h("b", { class: "small" }, `${title}:`), lines(items));
+  const isExempt = ([title]) => title === "Exempt";
   const parts = [h("p", {}, words(checked)), h("p", { class: "outcome" }, words(outcome))];
   const claims = h("section", { "data-list": "claims", "aria-label": "Results" }, lines([...deployments, ...entries, ...details, ...remarks]));
+  if (lists.some(isExempt)) claims.prepend(h("b", { class: "small" }, "Otherwise:"));
   // The short verdict only counts the later deployments.
   if (data.deployments.length) claims.append(h("details", {}, h("summary", { class: "small" }, `All deployments (${data.deployments.length})`), lines(data.deployments)));
-  $("verdict").replaceChildren(...parts, h("div", { class: "lists" }, claims, lists.map(titled)));
+  $("verdict").replaceChildren(...parts, ...lists.filter(isExempt).map(titled),
+    h("div", { class: "lists" }, claims, lists.filter((list) => !isExempt(list)).map(titled)));
   document.body.dataset.status = data.status;
 }
 

@@ -14,7 +14,7 @@ from momlint.findings.masking.text import MASK, WORD_PATTERN, MaskedLines, map_s
 from momlint.findings.meaning import FindingRole
 from momlint.findings.root_causes import CutExtent, RootCause
 from momlint.findings.settings import Acknowledgement, with_names
-from momlint.findings.verdict import Verdict
+from momlint.findings.verdict import RequirementState, Verdict
 
 #: The rules for syntax errors. Their messages can quote any text near the error.
 _SYNTAX_ERRORS = frozenset({"MOM101", "MOM813"})
@@ -77,15 +77,16 @@ def as_printed(finding: Finding, sources: Mapping[str, Sequence[str]]) -> Findin
     return mask_finding(finding, sources, _masking(_unread_words([finding], sources)))
 
 
+def _mask_requirement(requirement: RequirementState, mask_text: Callable[[str], str]) -> RequirementState:
+    topic = mask_text(requirement.topic)
+    if topic == requirement.topic and not (requirement.reason or requirement.clients):
+        return requirement  # A large file has thousands of these.
+    clients = tuple(client._replace(name=mask_text(client.name)) for client in requirement.clients)
+    return requirement._replace(topic=topic, reason=mask_text(requirement.reason), clients=clients)
+
+
 def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
-    requirements = tuple(
-        requirement._replace(
-            topic=mask_text(requirement.topic),
-            reason=mask_text(requirement.reason),
-            clients=tuple(client._replace(name=mask_text(client.name)) for client in requirement.clients),
-        )
-        for requirement in verdict.requirements
-    )
+    requirements = tuple(_mask_requirement(requirement, mask_text) for requirement in verdict.requirements)
     assumptions = tuple(
         assumption._replace(condition=mask_text(assumption.condition)) for assumption in verdict.assumptions
     )
