@@ -92,9 +92,7 @@ def text_lines(verdict: WordedVerdict, width: int | None = None, remark_width: i
     if verdict.checked:
         yield _wrapped(verdict.checked, head_width, hang)
     yield _wrapped(verdict.outcome, head_width, hang)
-    yield from _column_lines(
-        verdict.deployments, head_width, _MAX_DEPLOYMENT_NAME, gap=3
-    )
+    yield from _column_lines(verdict.deployments, head_width, _MAX_DEPLOYMENT_NAME, gap=3)
     yield from _column_lines(verdict.entries, width)
     yield from _column_lines(verdict.details, width)
     yield from _column_lines(verdict.remarks, remark_width)

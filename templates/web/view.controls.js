@@ -89,7 +89,10 @@ function showVerdict() {
   const { checked, outcome, deployments, entries, details, remarks, lists } = data.verdict;
   const item = ([text, label]) => h("li", {}, label ? [h("b", {}, label), " "] : "", words(text));
   const lines = (items) => h("ul", { class: "small" }, items.map(item));
-  const titled = ([title, items]) => h("section", { "data-list": title, "aria-label": title }, h("b", { class: "small" }, `${title}:`), lines(items));
+  // Only the assumptions are folded, so that the diagram stays on the first screen.
+  const titled = ([title, items]) => (title === "Assumed"
+    ? h("details", {}, h("summary", { class: "small" }, `${title} (${items.length})`), lines(items))
+    : h("section", { "data-list": title, "aria-label": title }, h("b", { class: "small" }, `${title}:`), lines(items)));
   const isExempt = ([title]) => title === "Exempt";
   const parts = [h("p", {}, words(checked)), h("p", { class: "outcome" }, words(outcome))];
   const claims = h("section", { "data-list": "claims", "aria-label": "Results" }, lines([...deployments, ...entries, ...details, ...remarks]));
