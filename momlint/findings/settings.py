@@ -69,7 +69,8 @@ def merged_settings(settings: Iterable[Setting]) -> tuple[Setting, ...]:
     names_of: dict[Setting, set[str]] = {}
     for setting in settings:
         where = setting.where
-        for at in [(broker,) for broker in where.at] or [()]:
+        places: list[tuple[str, ...]] = [(broker,) for broker in where.at]
+        for at in places or [()]:
             key = setting._replace(where=SettingScope(where.kind, at=at))
             names_of.setdefault(key, set()).update(where.names)
     brokers_of: dict[Setting, set[str]] = {}

@@ -56,5 +56,5 @@ def _chooses_minimums(topology: Topology) -> bool:
 
 def _replication(write: AcknowledgedWrites) -> Hashable:
     """Return all that decides which failures take the replicas of a write."""
-    members = [(member.name, member.site, member.zone) for member in write.cluster.members]
+    members = tuple((member.name, member.site, member.zone) for member in write.cluster.members)
     return write.store.copies, write.store.needs, write.store.zones, write.store.holders, members

@@ -27,7 +27,7 @@ def find(context: BridgedContext) -> Iterator[Draft]:
 def _record(context: BridgedContext) -> Literal[True]:
     """Return True, because `BridgedContext.ask` takes None for a timeout. Raises `TooLarge`."""
     from momlint.analysers.bridged.settings.clients import client_settings
-    from momlint.analysers.bridged.storage.acknowledged import acknowledged_writes, acknowledgements
+    from momlint.analysers.bridged.storage.acknowledged import acknowledgements
     from momlint.analysers.bridged.storage.route_ends import RouteFinder
     from momlint.model.facts.product_settings import QUEUES_AS_DESIGNED, TOPICS_AS_DESIGNED
 
@@ -46,7 +46,7 @@ def _record(context: BridgedContext) -> Literal[True]:
         settings += deployed_transaction_settings(finder, routes)
     context.settings.update(merged_settings(settings))
     if context.topology.clusters:
-        context.acknowledgements.update(acknowledgements(acknowledged_writes(finder, routes)))
+        context.acknowledgements.update(acknowledgements(finder, routes))
         if finder.stores.are_designed and any(claim.lost_in for claim in context.acknowledgements):
             context.assumed.add("copies-in-sync")
     return True

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -85,6 +85,8 @@ class _KafkaDesign:
         self._finder = finder
         self._relay = finder.relay
         self._uses: dict[int, _ClusterUse] = {}
+        #: The numbers at each broker that the entries with one `RouteFinder.plain_numbers` share.
+        self._plain: dict[tuple[Hashable, int], _Numbers] = {}
         #: The names that each needed arc fills at its target.
         self._flows: dict[int, set[str]] = defaultdict(set)
 
@@ -101,14 +103,18 @@ class _KafkaDesign:
             self._flows[hop.arc].update(topics)
             if topics and (rewrite.add or target not in ends.requirement.publishers):
                 self._uses[target].mirrored |= topics
-        for broker in self._uses.keys() & ends.subscribers:
-            self._uses[broker].has_consumers = True
+        for broker in ends.subscribers:
+            if broker in self._uses:
+                self._uses[broker].has_consumers = True
 
     def _use(self, ends: RouteEnds, broker: int, prefix: str) -> dict[str, _Numbers]:
         """Record and return the topics of a requirement that have a prefix at a broker, if that is a cluster.
 
         A filter has several if narrower entries state other numbers.
         """
+        plain = self._finder.plain_numbers(ends)
+        if (known := self._plain.get((plain, broker))) is not None:
+            return {_prefixed(prefix, ends.filter): known}
         topics: dict[str, _Numbers] = {}
         for held in self._finder.stores.of_entry(ends.requirement, broker, prefix):
             if broker not in self._uses:
@@ -117,6 +123,8 @@ class _KafkaDesign:
             self._uses[broker].topics[numbers, ends.tolerate] = held.store
             name = self._name(held.store, prefix, ends.filter)
             topics[name] = max(numbers, topics.get(name, numbers))
+            if plain is not None:
+                self._plain[plain, broker] = numbers
         if len(topics) > 1:
             wider = _prefixed(prefix, ends.filter)
             self._uses[broker].wider |= {name: topics[wider] for name in topics if name != wider and wider in topics}

@@ -4,13 +4,18 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
+from momlint.analysers.bridged.model.form import Relay
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.propagation.outlines import Outline
 from momlint.analysers.bridged.search.following import Followed, Follower
 from momlint.analysers.bridged.search.states import Spot
+from momlint.analysers.bridged.search.topic_class import Rewritten
 from momlint.analysers.bridged.storage.route_ends import RouteEnds
 from momlint.base.search import reachable
+
+_UNCHANGED: Final = Rewritten()
 
 
 class Hop(NamedTuple):
@@ -26,13 +31,52 @@ def hops_of(outcomes: Outcomes, routes: Sequence[RouteEnds]) -> Iterator[tuple[R
     requirements = [ends.everywhere() for ends in routes]
     follower = Follower(outcomes.relay, requirements)
     known: dict[Hashable, list[Hop]] = {}
+    examples = _Examples(outcomes.relay)
     for ends, requirement in zip(routes, requirements, strict=True):
         # The topics with one outline take the same links, so a catalogue needs few searches.
         outline = outcomes.outlines.of(ends.requirement)
         key = (outline or requirement.topic.name), ends.publisher_standbys, ends.subscriber_standbys
         if key not in known:
-            known[key] = [hop for followed in follower.follow(requirement) for hop in _useful(follower, followed)]
+            is_plain = not (ends.publisher_standbys or ends.subscriber_standbys)
+            hops = examples.hops_like(outline) if outline and is_plain else None
+            if hops is None:
+                hops = [hop for followed in follower.follow(requirement) for hop in _useful(follower, followed)]
+                if outline and is_plain:
+                    examples.add(outline, hops)
+            known[key] = hops
         yield ends, known[key]
+
+
+class _Examples:
+    """The hops of one requirement for each outline. The others take the corresponding links, if none renames."""
+
+    def __init__(self, relay: Relay) -> None:
+        self._relay = relay
+        self._examples: dict[int, tuple[Outline, list[Hop]]] = {}
+        self._arcs: dict[tuple[Hashable, Hashable], list[int]] = defaultdict(list)
+        for number, arc in enumerate(relay.arcs):
+            self._arcs[arc.connection, arc.tail].append(number)
+
+    def add(self, outline: Outline, hops: list[Hop]) -> None:
+        """Record the hops of a requirement."""
+        if all(hop.end[1] == _UNCHANGED for hop in hops):
+            self._examples.setdefault(outline.number, (outline, hops))
+
+    def hops_like(self, outline: Outline) -> list[Hop] | None:
+        """Return the hops of a requirement, or None if it needs its own search."""
+        if outline.number not in self._examples:
+            return None
+        example, hops = self._examples[outline.number]
+        counterparts = dict(zip(example.parts, outline.parts, strict=True))
+        own = []
+        for hop in hops:
+            arc = self._relay.arcs[hop.arc]
+            numbers = self._arcs.get((counterparts.get(arc.connection), counterparts.get(arc.tail)), ())
+            if len(numbers) != 1:
+                return None
+            arc = self._relay.arcs[numbers[0]]
+            own.append(Hop(numbers[0], (arc.tail, _UNCHANGED), (arc.head, _UNCHANGED)))
+        return own
 
 
 def _useful(follower: Follower, followed: Followed) -> Iterator[Hop]:

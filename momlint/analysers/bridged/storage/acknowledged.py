@@ -63,16 +63,41 @@ def acknowledged_writes(finder: RouteFinder, routes: Iterable[RouteEnds]) -> Ite
                 yield AcknowledgedWrites(entry, cluster, held.store, lost_in, stays_writable)
 
 
-def acknowledgements(writes: Iterable[AcknowledgedWrites]) -> list[Acknowledgement]:
-    """Group the entries with one result at a cluster. An entry is safe only if all its stores there are."""
+def acknowledgements(finder: RouteFinder, routes: Iterable[RouteEnds]) -> list[Acknowledgement]:
+    """Group the entries with one result at a cluster. An entry is safe only if all its stores there are.
+
+    Raises `TooLarge`.
+    """
     lost_in: dict[tuple[str, str], str] = {}
-    for write in writes:
+    others = []
+    # The entries of a catalogue have few different numbers, so each cluster is asked once for those.
+    known: dict[tuple[Hashable, int], str | None] = {}
+    for ends in routes:
+        plain = finder.plain_numbers(ends)
+        if plain is None or not ends.requirement.topic.durable:
+            others.append(ends)
+            continue
+        for broker in (*ends.publishers, *ends.subscribers, *finder.between(ends)):
+            if (plain, broker) not in known:
+                known[plain, broker] = _plain_result(finder, ends, broker)
+            if (failure := known[plain, broker]) is not None:
+                lost_in[ends.requirement.topic.name, finder.relay.names[broker]] = failure
+    for write in acknowledged_writes(finder, others):
         key = write.topic, write.cluster.name
         lost_in[key] = lost_in.get(key) or write.lost_in
     topics: dict[tuple[str, str], list[str]] = defaultdict(list)
     for (topic, cluster), failure in lost_in.items():
         topics[cluster, failure].append(topic)
     return [Acknowledgement(tuple(keys), cluster, failure) for (cluster, failure), keys in topics.items()]
+
+
+def _plain_result(finder: RouteFinder, ends: RouteEnds, broker: int) -> str | None:
+    """Return `_losing_failure` for the only store of a requirement at a broker, or None if it has no replicas."""
+    for held in finder.stores.of_entry(ends.requirement, broker):
+        cluster = finder.relay.topology.clusters[held.cluster]
+        if _has_known_replicas(held, cluster):
+            return _losing_failure(cluster, held.store, finder.outages(ends.tolerate), ends.tolerate)
+    return None
 
 
 def _has_known_replicas(held: ClusterStore, cluster: Cluster) -> bool:

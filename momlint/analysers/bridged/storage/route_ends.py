@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import replace
 from functools import cache, cached_property
 from typing import NamedTuple
@@ -88,6 +88,19 @@ class RouteFinder:
     def between(self, ends: RouteEnds) -> list[int]:
         """Return the declared clusters that may pass on the messages of a requirement."""
         return self._relaying.of(ends.requirement)
+
+    def plain_numbers(self, ends: RouteEnds) -> Hashable:
+        """Return a value that is equal for the Kafka entries whose topics have the same numbers at each cluster.
+
+        It is None if a requirement has several topics, or if its mirrors may have their own numbers.
+        """
+        topology, requirement = self._topology, ends.requirement
+        if topology.topic_numbers is None or topology.topic_numbers.names_mirrors or requirement.declared_as:
+            return None
+        stores = topology.entry_stores.get(requirement.topic.name, ())
+        if len(stores) != 1 or stores[0].name != requirement.topic.name:
+            return None
+        return stores[0].replicas, stores[0].min_insync_replicas, id(ends.tolerate)
 
     def all_stores(self, ends: RouteEnds) -> Iterator[ClusterStore]:
         """Yield the queues and topics at the ends. A design also has them at its standbys, and on the way."""
