@@ -71,7 +71,12 @@ MIRROR_STORAGE: Final = tuple(
     for name in ("config", "offset", "status")
 )
 MIRROR_OFFSET_SYNCS: Final = InternalTopic(
-    _kafka("offset-syncs.topic.replication.factor", 3, "MirrorMaker records its progress in this topic at the source")
+    _kafka(
+        "offset-syncs.topic.replication.factor",
+        3,
+        "MirrorMaker cannot translate the offsets of consumers without this topic at the source",
+        only_with="offset translation",
+    )
 )
 MIRROR_INTERNAL_REST: Final = ProductSetting(
     "kafka",
