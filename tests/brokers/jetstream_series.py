@@ -28,6 +28,8 @@ from tests.reference.clusters import ClusterReference, faults_of
 
 #: How long to wait for something that must not happen, on any machine. An election takes up to nine seconds.
 QUIET_SECONDS = 30
+#: How long the clients take to reconnect. The servers delete a consumer that is not durable after five seconds.
+AWAY_SECONDS = 7
 NAMES = "east", "north", "south", "west"
 SUBJECT = "shop.>"
 #: The kinds of link that a design must have, and the key of its ``tolerate``.
@@ -146,7 +148,7 @@ def trial_of(design: dict) -> Trial:
     weights = Counter([*holders, *holders, *entry["publishers"], *entry["subscribers"]])
 
     def harm(down: frozenset[str]) -> tuple[int, list[str]]:
-        return sum(weights[design["brokers"][server]["cluster"]] for server in down), sorted(down)
+        return sum(weights[design["brokers"][server].get("cluster")] for server in down), sorted(down)
 
     outages = ClusterReference(design).outages_of(SUBJECT)
     return Trial(design, True, settings, max((outage.down for outage in outages), key=harm))
@@ -160,21 +162,24 @@ def _killed_by(design: dict, failed: Sequence[str]) -> frozenset[str]:
     return frozenset(name for name, server in servers.items() if server[label] == value)
 
 
-async def run(trial: Trial, folder: Path) -> str:
-    """Return what does not work after the failure, or an empty string. Everything must work before it."""
+async def run(trial: Trial, folder: Path, *, may_never_work: bool = False) -> str:
+    """Return what does not work after the failure, or an empty string. Raise `AssertionError` for what fails before."""
     deployed = DeployedDesign(folder, trial.design, trial.settings, trial.killed)
     entry = trial.design["topics"][SUBJECT]
     async with deployed.running():
-        await deployed.create_streams()
+        quiet = QUIET_SECONDS / deployed.second
+        seconds = 2 * quiet if may_never_work else PATIENCE_SECONDS
+        await deployed.create_streams(seconds)
         homes = {home: home for home in (*entry["publishers"], *entry["subscribers"])}
-        assert not await _exchange(deployed, entry, homes, "before", PATIENCE_SECONDS), text_of(trial.design)
+        failure = await _exchange(deployed, entry, homes, "before", seconds)
+        assert not failure, failure
         for server in sorted(trial.killed):
             await deployed.kill(server)
         for home in homes:
             if trial.killed.issuperset(deployed.servers_of(home)):
                 (homes[home],) = trial.design["failures"]["takeover"][home]
-        seconds = PATIENCE_SECONDS if trial.is_proved else QUIET_SECONDS / deployed.second
-        return await _exchange(deployed, entry, homes, "after", seconds)
+        await asyncio.sleep(AWAY_SECONDS)
+        return await _exchange(deployed, entry, homes, "after", seconds if trial.is_proved else quiet)
 
 
 async def _exchange(deployed: DeployedDesign, entry: dict, homes: dict[str, str], phase: str, seconds: float) -> str:

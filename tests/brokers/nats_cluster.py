@@ -138,9 +138,9 @@ class Servers:
             await asyncio.sleep(0.2)
         return reply
 
-    async def create(self, config: dict, at: Collection[str] = ()) -> None:
+    async def create(self, config: dict, at: Collection[str] = (), seconds: float = PATIENCE_SECONDS) -> None:
         """Create a stream, and wait until all its copies are current."""
-        reply = await self.ask_until(f"$JS.API.STREAM.CREATE.{config['name']}", config, at=at)
+        reply = await self.ask_until(f"$JS.API.STREAM.CREATE.{config['name']}", config, seconds=seconds, at=at)
         assert "error" not in reply, (config, reply)
         await self.wait_until_current(config["name"], at)
 

@@ -43,6 +43,11 @@ class Stream(NamedTuple):
         return re.sub(r"\W", "_", f"{self.subject}_of_{self.origin}_at_{broker}")
 
 
+def _name_of(link: dict) -> str:
+    """Return the name of a link in the settings."""
+    return "--".join(sorted(link["between"]))
+
+
 class DeployedDesign(Servers):
     """The servers of a design. A *broker* is a cluster or a plain server, as in the design's links and topics."""
 
@@ -94,6 +99,9 @@ class DeployedDesign(Servers):
             lines.append(f"gateway: {json.dumps(options)}")
         if leafnodes := self._leafnodes(name, broker):
             lines.append(f"leafnodes: {json.dumps(leafnodes)}")
+        if users := [*self._leaf_users(broker)]:
+            users.append({"user": "client", "password": "client"})
+            lines += [f"authorization: {json.dumps({'users': users})}", "no_auth_user: client"]
         self._launch(name, "\n".join(lines) + "\n")
 
     def _urls(self, broker: str, ports: dict[str, int]) -> list[str]:
@@ -103,12 +111,20 @@ class DeployedDesign(Servers):
         return [value.replace("<its name>", broker) for value in self._values("broker", "jetstream.domain", broker)]
 
     def _tags_of(self, name: str, broker: str) -> list[str]:
-        """Return a server's rack, or else the tags with which a stream selects the doomed servers first."""
+        """Return a server's rack, and the tags with which a stream selects the doomed servers first."""
         rack = self._design["brokers"][name].get("rack", "")
         tags = self._values("broker", "server_tags", broker)
         tags = [tag.replace("<its rack>", rack).replace("<its name>", name) for tag in tags]
         position = self.servers_of(broker).index(name)
-        return tags + [f"first{count}" for count in range(position + 1, MAX_STREAM_COPIES + 1) if not rack]
+        return tags + [f"first{count}" for count in range(position + 1, MAX_STREAM_COPIES + 1)]
+
+    def _leaf_users(self, hub: str) -> Iterator[dict]:
+        """Yield a user for each leaf link with filters, whose permissions they are."""
+        for link in self._links:
+            if "topics" in link and link["between"][1] == hub:
+                listed = self._values("link", "permissions.allow", _name_of(link))
+                allowed = {"allow": [*link["topics"], *" ".join(listed).split()]}
+                yield {"user": link["id"], "password": "leaf", "permissions": {"publish": allowed, "subscribe": allowed}}
 
     def _leafnodes(self, name: str, broker: str) -> dict:
         options: dict = {}
@@ -117,9 +133,10 @@ class DeployedDesign(Servers):
             if link["kind"] == "leaf" and hub == broker:
                 options["listen"] = f"127.0.0.1:{self._leaf_ports[name]}"
             elif link["kind"] == "leaf" and leaf == broker:
-                remote = {"urls": self._urls(hub, self._leaf_ports)}
+                login = f"{link['id']}:leaf@" if "topics" in link else ""
+                remote = {"urls": [url.replace("//", f"//{login}") for url in self._urls(hub, self._leaf_ports)]}
                 for key in ("deny_exports", "deny_imports"):
-                    if subjects := self._values("link", key, "--".join(sorted(link["between"]))):
+                    if subjects := self._values("link", key, _name_of(link)):
                         remote[key] = subjects
                 options.setdefault("remotes", []).append(remote)
         return options
@@ -161,7 +178,8 @@ class DeployedDesign(Servers):
         config: dict = {"name": stream.name, "num_replicas": replicas}
         first_server = self._design["brokers"][self.servers_of(stream.broker)[0]]
         if "cluster" in first_server:
-            tags = [] if "rack" in first_server else [f"first{replicas}"]
+            has_racks = "rack" in first_server and self._values("broker", "jetstream.unique_tag", stream.broker)
+            tags = [] if has_racks else [f"first{replicas}"]
             config["placement"] = {"cluster": stream.broker, "tags": tags}
         if stream.upstream is None:
             return config | {"subjects": [stream.subject]}
@@ -172,14 +190,14 @@ class DeployedDesign(Servers):
                 source["external"] = {"api": api}
         return config | {"sources": [source]}
 
-    async def create_streams(self) -> None:
+    async def create_streams(self, seconds: float = PATIENCE_SECONDS) -> None:
         """Create the origins, and then each source after the stream that it copies."""
         pending, created = [*self.streams], set()
         while pending:
             ready = [stream for stream in pending if not stream.upstream or stream.name_at(stream.upstream) in created]
             assert ready, f"no setting declares what these streams copy: {pending}"
             for stream in ready:
-                await self.create(self.config_of(stream), self.servers_of(stream.broker))
+                await self.create(self.config_of(stream), self.servers_of(stream.broker), seconds)
                 created.add(stream.name)
                 pending.remove(stream)
 
@@ -209,7 +227,8 @@ class DeployedDesign(Servers):
     ) -> list[str]:
         """Read with a consumer of each stream until the `expected` texts have come, or the time is over.
 
-        Return all new texts. One occurs twice only if the streams hold it twice.
+        Return all new texts. One occurs twice only if the streams hold it twice. The reader drops the first delivery
+        of each message, as a broken connection would.
         """
         client = await self._client(self.servers_of(broker))
         deadline = time.monotonic() + seconds * self.second
@@ -223,16 +242,17 @@ class DeployedDesign(Servers):
             requests.append(f"{api}.CONSUMER.MSG.NEXT.{stream.name}.{consumer}")
         inbox = await client.subscribe(client.new_inbox())
         texts: dict[tuple[str, int], str] = {}
-        is_complete = False
-        # A further round after the last expected message shows its duplicates.
-        while not is_complete and time.monotonic() < deadline:
-            is_complete = {*expected} <= {*texts.values()}
+        rounds_left = 4
+        # Some further rounds after the last expected message show its duplicates.
+        while rounds_left and time.monotonic() < deadline:
+            rounds_left -= {*expected} <= {*texts.values()}
             for request in requests:
                 await client.publish(request, b'{"batch": 100, "no_wait": true}', reply=inbox.subject)
             await asyncio.sleep(0.5)
             while inbox.pending_msgs:
                 message = await inbox.next_msg(timeout=None)
-                if message.data:  # A status, such as a change of leader, has none.
+                # A status, such as a change of leader, has no data.
+                if message.data and message.metadata.num_delivered > 1:
                     texts[message.metadata.stream, message.metadata.sequence.stream] = json.loads(message.data)["text"]
                     await message.ack()
         await inbox.unsubscribe()
@@ -244,13 +264,15 @@ class DeployedDesign(Servers):
         """Create a consumer with the listed settings, unless it exists already."""
         if (stream.name, name) in self._consumers:
             return True
-        assert self._values("consumer", "durable_name", subject)
-        (ack_policy,) = self._values("consumer", "ack_policy", subject)
-        config = {"durable_name": name, "ack_policy": ack_policy, "ack_wait": 2 * 10**9}
+        config: dict = {"name": name}
+        if self._values("consumer", "durable_name", subject):
+            config["durable_name"] = name
+        for policy in self._values("consumer", "ack_policy", subject):
+            config |= {"ack_policy": policy, "ack_wait": 10**9}
         for replicas in self._values("consumer", "num_replicas", subject):
             config["num_replicas"] = int(replicas)
         reply = await self.ask_until(
-            f"{api}.CONSUMER.DURABLE.CREATE.{stream.name}.{name}",
+            f"{api}.CONSUMER.CREATE.{stream.name}.{name}",
             {"stream_name": stream.name, "config": config},
             seconds=seconds,
             at=self.servers_of(broker),

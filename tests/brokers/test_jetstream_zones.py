@@ -1,4 +1,4 @@
-"""Compares the verdicts of designs with the streams of a real NATS cluster that loses a zone."""
+"""Compares the verdicts of designs with the streams of real NATS clusters that lose a zone or a site."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.brokers.jetstream_series import generate, run, trial_of
 from tests.brokers.nats_cluster import PATIENCE_SECONDS, Servers
 from tests.brokers.zone_designs import Design, Trial, trials_of
 
@@ -87,3 +88,23 @@ def test_only_the_proved_design_survives(
 ) -> None:
     sound, broken = trials_of("nats", sound_design, broken_design)
     asyncio.run(compare(servers_of(tmp_path, sound, broken), sound, broken, keeps_copies=keeps_copies))
+
+
+#: The first seeds of the pairs that always run: a supercluster that loses a site, and sources that lose a zone.
+SAMPLE = 0, 6
+PAIRS = [pytest.param(seed, marks=() if seed in SAMPLE else pytest.mark.release) for seed in range(0, 40, 2)]
+#: The rejected designs that may work on real servers, with the reason for their finding.
+MAY_WORK: dict[int, str] = {}
+
+
+@pytest.mark.parametrize("seed", PAIRS)
+def test_real_servers_agree_about_a_proved_and_a_rejected_design(seed: int, tmp_path: Path) -> None:
+    proved, rejected = trial_of(generate(seed)), trial_of(generate(seed + 1))
+    assert (proved.is_proved, rejected.is_proved) == (True, False)
+
+    async def both() -> tuple[str, str]:
+        return await asyncio.gather(run(proved, tmp_path / "proved"), run(rejected, tmp_path / "rejected"))
+
+    failure_of_proved, failure_of_rejected = asyncio.run(both())
+    assert not failure_of_proved
+    assert failure_of_rejected or seed + 1 in MAY_WORK

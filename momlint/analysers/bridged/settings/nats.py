@@ -7,7 +7,7 @@ origin, and ``west`` also a source of ``east``. The link denies the subject, and
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import pairwise, product
 from typing import Final, NamedTuple
 
@@ -230,11 +230,12 @@ class _StreamPlan:
 
     def _of_consumers(self, domains: dict[int, str]) -> Iterator[Setting]:
         superclusters = self._routes.superclusters
+        copied = {source.subject for source in self._sources}
         replicas_of: dict[str, set[int]] = defaultdict(set)
         for (text, reader), streams in self._read.items():
             replicas_of[text].update(self._replicas(held.broker, held.entry) for held in streams)
             where = SettingScope("consumer", (text,), (self._names[reader],))
-            if not all(map(_is_only_stream, streams)):
+            if not all(_is_only_stream(held, copied) for held in streams):
                 yield from facts.CONSUMER_STREAMS.needed(where, self._described(streams, reader))
             for number in {superclusters[held.broker] for held in streams} - {superclusters[reader]}:
                 yield from facts.CONSUMER_DOMAIN.needed(where, domains[number])
@@ -257,10 +258,10 @@ class _StreamPlan:
         return joined(sorted({joined(sorted(alternatives), "or") for alternatives in places.values()}))
 
 
-def _is_only_stream(held: HeldStream) -> bool:
-    """Return whether a stream is the only origin of its subject, so that a subscriber has no other to read."""
+def _is_only_stream(held: HeldStream, copied: Container[str]) -> bool:
+    """Return whether a subject has no other stream that a subscriber might read. The `copied` ones have sources."""
     stored = held.entry.stream
-    return not held.is_source and stored is not None and len(stored.origins) == 1
+    return stored is not None and len(stored.origins) == 1 and stored.subject not in copied
 
 
 def _upstreams(source: _Source, origins: dict[Origin, set[int]]) -> set[int]:

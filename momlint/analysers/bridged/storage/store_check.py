@@ -57,8 +57,6 @@ class StoreCheck:
         self.domain_outages: list[str] = []
         #: The required stores of the declared clusters, one for each value of `ClusterStore.numbers`.
         self.designed: dict[Hashable, ClusterStore] = {}
-        #: The losses of JetStream streams that ``unprotected`` accepts, as pairs of a requirement's key and a broker.
-        self.accepted: set[tuple[str, int]] = set()
         self._domains: DomainCheck | None = None
         self._stream_findings: StreamFindings | None = None
         self._outcomes, self._ledger = outcomes, ledger
@@ -214,9 +212,7 @@ class StoreCheck:
                     findings.check_budget(route, streams)
                     needed = required.with_own_stores(required.of_streams(streams.needs(route).streams))
                     self._add_unusual(after, needed, topic)
-                elif fault.is_accepted and fault.held is not None:
-                    self.accepted.add((topic.name, fault.held.broker))
-                else:
+                elif not fault.is_accepted:
                     findings.add(fault)
             if after:
                 yield after, situations_during(scenario)
