@@ -15,5 +15,6 @@ topics:                                       # what must arrive
     publishers: ["depot-*"]
     subscribers: [hub]
     replicas: 3                               # without this key, the subject has no stream
+    placement: hub                            # one stream listens to a subject, in this cluster
 failures:
   tolerate: {zones: 1}                        # any one zone

@@ -6,7 +6,7 @@ checked. The verdict shows them only if those properties hold.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence, Set
 from functools import cache, cached_property
 from typing import TYPE_CHECKING, Final, TypeVar
 
@@ -25,6 +25,7 @@ from momlint.findings.guarantees import (
 )
 from momlint.findings.verdict import MAX_EXEMPTIONS, ClientRole, Limit, Property
 from momlint.model.facts.amounts import seconds_of
+from momlint.model.facts.designed_stores import stored_subject
 from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.takeover import ROLES, Role, targets_of
 from momlint.model.topology.written_entries import topic_label, written_items
@@ -329,7 +330,25 @@ class _Collector:
             if any(not hosted.isdisjoint(topic.publishers) and set(_receivers(topic)) - hosted for topic in topics):
                 sends.append(key)
         names = tuple(self._names[broker] for broker in sorted(brokers))
-        return UnprotectedEnds(names, tuple(receives), tuple(sends), self._isolating_loss(min(brokers)))
+        example = self._isolating_loss(min(brokers))
+        return UnprotectedEnds(names, tuple(receives), tuple(sends), example, *self._unprotected_streams(brokers))
+
+    def _unprotected_streams(self, unprotected: Set[int]) -> tuple[tuple[str, ...], tuple[str, ...]]:
+        """Return the unprotected brokers whose origins serve routes between others, and the keys of those."""
+        topology = self._topology
+        numbers = {topology.brokers[broker].id: broker for broker in unprotected}
+        holders: set[int] = set()
+        keys: dict[str, None] = {}
+        for key, topics in self._written:
+            for topic in topics:
+                stored = stored_subject(topology.entry_stores.get(topic.name, ()))
+                names = (name for origin in stored.origins for name in origin.brokers) if stored else ()
+                for broker in (numbers[name] for name in names if name in numbers):
+                    is_only_end = (broker,) in (topic.publishers, topic.subscribers) and broker not in topology.takeover
+                    if topology.brokers[broker].id in self._clusters and not is_only_end:
+                        holders.add(broker)
+                        keys[key] = None
+        return tuple(self._names[broker] for broker in sorted(holders)), tuple(keys)
 
     def _isolating_loss(self, broker: int) -> str:
         """Name a tolerated failure that stops all neighbours of a broker, or else the broker itself."""

@@ -77,6 +77,9 @@ class UnprotectedEnds(NamedTuple):
     receives: tuple[str, ...] = ()
     sends: tuple[str, ...] = ()
     example: str = ""
+    #: Those of the brokers that may hold a JetStream origin of other brokers' clients, and the keys of its entries.
+    stream_holders: tuple[str, ...] = ()
+    stored: tuple[str, ...] = ()
 
 
 class Guarantees(NamedTuple):

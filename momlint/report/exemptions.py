@@ -45,7 +45,7 @@ def _unprotected(report: Report, names: Names) -> Iterator[str]:
     recorded = {broker for record in records for broker in record.brokers}
     if others := tuple(broker for broker in report.verdict.unprotected if broker not in recorded):
         records.append(UnprotectedEnds(others))
-    for brokers, receives, sends, example in records:
+    for brokers, receives, sends, example, stream_holders, stored in records:
         is_one = len(brokers) == 1
         effects = [f"it may miss {names.listed(receives)}"] if receives else []
         if sends:
@@ -56,6 +56,11 @@ def _unprotected(report: Report, names: Names) -> Iterator[str]:
             f"If a failure{f' such as {example}' if example else ''} stops {subject}, "
             f"{', and '.join(effects) or 'its routes need not deliver'}."
         )
+        if stream_holders:
+            yield (
+                f"While {names.any_broker(stream_holders)} is down or cut off, no client can use its stream of "
+                f"{names.listed(stored)}, even between other brokers."
+            )
 
 
 def _in_tolerated_failures(report: Report, names: Names) -> Iterator[str]:

@@ -12,10 +12,12 @@ why: >-
   and compute no routes. Qpid and Zenoh route them. NATS also closes any leaf connection that completes a cycle,
   whatever its filters are. A Qpid network has at most 128 interior routers. The `kind` of a link must be one that the
   product has, and fit the link's ends. A contradiction in a broker's `kind` is a warning, but it withholds the proof
-  too.
+  too. JetStream refuses a stream whose subject overlaps that of another stream, or its own API. Entries whose subjects
+  overlap therefore share one stream, and must agree on `replicas` and `placement`.
 remedy: >-
   Name the product in `routing.product`, and omit `routing.protocol`. For NATS, give the links of a cluster
   `kind: route` and those between clusters `kind: gateway`, and remove leaf connections until they form a tree.
+  Give the entries of one stream the same keys, and start each stream's subject with a word of your own.
 mend: >-
   No automatic fix: momlint cannot know which product or links you will run.
 bad: |

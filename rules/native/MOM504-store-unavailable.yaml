@@ -11,6 +11,10 @@ verdict:
   by_reason:
     store-never-writable:
       refutes: [delivery]
+    stream-out-of-reach:
+      refutes: [delivery]
+    stream-subject-filtered:
+      refutes: [delivery]
 why: >-
   A queue, stream or Kafka topic accepts a message only while enough of its replicas work. A requirement needs those
   at its ends, those that their cluster needs for itself, and those of the links on its way. They must stay
@@ -18,11 +22,13 @@ why: >-
   broker. The replicas may lie on any brokers that the racks permit, so the check assumes the worst placement.
   Two replicas with a majority
   survive no failure. In a deployment with `machines`, `zones` or `drains`, the brokers may also lie wherever the hard rules of Kubernetes
-  permit, and a cluster without a working broker fails too.
+  permit, and a cluster without a working broker fails too. In a NATS supercluster, only one stream may listen to a
+  subject. The loss of its whole cluster therefore stops the subject, wherever the clients move.
 remedy: >-
   Set the number that the finding gives. A majority survives one failure with three replicas, and two with five. A Kafka
   topic needs `min.insync.replicas` plus one replica for each failure. If the cluster is too small for that, add brokers.
   Two sites cannot both leave a majority, so add a third.
+  For a NATS stream that is lost with its site, set `placement` to a cluster that spans three sites.
   If brokers may share a machine or a zone, or may be evicted together, add the rule or the budget that the finding gives.
 mend: >-
   No automatic fix: more copies cost disk space and bandwidth, and an existing store may need a migration. A hard

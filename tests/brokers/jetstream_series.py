@@ -189,9 +189,11 @@ async def _exchange(deployed: DeployedDesign, entry: dict, homes: dict[str, str]
         if not await deployed.publish(homes[home], "shop.orders", f"{phase} {home}", seconds):
             return f"no stream acknowledges a message at {homes[home]}"
 
+    is_read = asyncio.Event()
+
     async def repeat() -> None:
         # Core NATS drops a message while a link reconnects, or an origin elects a leader. Its id prevents duplicates.
-        while not entry.get("durable"):
+        while not (entry.get("durable") or is_read.is_set()):
             await asyncio.sleep(1)
             for home in entry["publishers"]:
                 await deployed.publish(homes[home], "shop.orders", f"{phase} {home}", seconds=0)
@@ -200,7 +202,8 @@ async def _exchange(deployed: DeployedDesign, entry: dict, homes: dict[str, str]
     try:
         return await _read(deployed, entry, homes, phase, seconds, texts)
     finally:
-        repeating.cancel()
+        is_read.set()
+        await repeating
 
 
 async def _read(

@@ -17,6 +17,7 @@ import json
 import re
 import time
 from collections.abc import Collection, Iterator, Sequence
+from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import NamedTuple
 
@@ -25,6 +26,7 @@ from tests.brokers.nats_cluster import PATIENCE_SECONDS, Servers
 from tests.reference.cluster_stores import MAX_STREAM_COPIES, supercluster_of
 from tests.reference.jetstream import contains, overlaps
 from tests.support.ports import free_ports
+from tests.support.timing import HANG_SECONDS
 
 
 class Stream(NamedTuple):
@@ -124,7 +126,11 @@ class DeployedDesign(Servers):
             if "topics" in link and link["between"][1] == hub:
                 listed = self._values("link", "permissions.allow", _name_of(link))
                 allowed = {"allow": [*link["topics"], *" ".join(listed).split()]}
-                yield {"user": link["id"], "password": "leaf", "permissions": {"publish": allowed, "subscribe": allowed}}
+                yield {
+                    "user": link["id"],
+                    "password": "leaf",
+                    "permissions": {"publish": allowed, "subscribe": allowed},
+                }
 
     def _leafnodes(self, name: str, broker: str) -> dict:
         options: dict = {}
@@ -159,7 +165,8 @@ class DeployedDesign(Servers):
         for setting in self._records("stream", "sources"):
             places, _, via = setting.value.partition(" via ")
             for origin in self.origins:
-                if origin.subject in setting.where.names and origin.broker in re.split(", | or ", places):
+                is_named = any(fnmatchcase(origin.broker, pattern) for pattern in re.split(", | or ", places))
+                if is_named and origin.subject in setting.where.names:
                     copies = (origin._replace(broker=at, upstream=via or origin.broker) for at in setting.where.at)
                     sources |= dict.fromkeys(copies)
         return [*sources]
@@ -176,13 +183,14 @@ class DeployedDesign(Servers):
             if setting.condition == condition and stream.subject in where.names and stream.broker in where.at:
                 replicas = int(setting.value)
         config: dict = {"name": stream.name, "num_replicas": replicas}
-        first_server = self._design["brokers"][self.servers_of(stream.broker)[0]]
-        if "cluster" in first_server:
-            has_racks = "rack" in first_server and self._values("broker", "jetstream.unique_tag", stream.broker)
-            tags = [] if has_racks else [f"first{replicas}"]
+        first = {name: self._design["brokers"][name] for name in self.servers_of(stream.broker)[:replicas]}
+        if stream.broker not in first:
+            shares_rack = len({server.get("rack", name) for name, server in first.items()}) < replicas
+            is_forbidden = shares_rack and self._values("broker", "jetstream.unique_tag", stream.broker)
+            tags = [] if is_forbidden else [f"first{replicas}"]
             config["placement"] = {"cluster": stream.broker, "tags": tags}
         if stream.upstream is None:
-            return config | {"subjects": [stream.subject]}
+            return config | {"subjects": [stream.subject], "duplicate_window": HANG_SECONDS * 10**9}
         source: dict = {"name": stream.name_at(stream.upstream)}
         offered = self._values("stream", "external.api", stream.subject, stream.broker)
         for api in (f"$JS.{domain}.API" for domain in self._domain_of(stream.upstream)):

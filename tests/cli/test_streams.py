@@ -7,6 +7,7 @@ import pytest
 from tests.analysers.stores.test_streams import SITE, US_TO_EU, stretched
 from tests.comparison.estates import compared, start_from
 from tests.support.repositories import check, write
+from tests.support.verdicts import items_under
 from tests.tools.lsp.renaming import renamed
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
@@ -67,6 +68,12 @@ def test_the_editor_renames_the_cluster_in_a_placement():
         "topics: {scans: {publishers: [core], subscribers: [core], replicas: 1, placement: core}}\n"
     )
     assert renamed(text, "core", "broker", "other") == text.replace("core", "other")
+
+
+def test_the_verdict_names_the_routes_that_an_unprotected_stream_exempts(run):
+    write({"topology.yaml": PLACED.replace("placement: xr", "placement: ap")})
+    exempt = items_under("Exempt", run("check", "topology.yaml").out)
+    assert "While `ap` is down or cut off, no client can use its stream of `stock.>`" in " ".join(exempt)
 
 
 def supercluster(placed_in):

@@ -38,6 +38,12 @@ SUPERCLUSTER = STANDBY | {
     "links": [{"id": "gateway", "between": ["east", "west"], "kind": "gateway"}],
     "topics": {"orders": ENTRY},
 }
+THREE_SITES = SUPERCLUSTER | {
+    "brokers": STANDBY["brokers"]
+    | {f"xr-{site}": {"cluster": "stretched", "site": site, "zone": f"{site}-a"} for site in ("east", "west", "north")},
+    "links": [*SUPERCLUSTER["links"], {"id": "further", "between": ["east", "stretched"], "kind": "gateway"}],
+    "failures": {"tolerate": {"sites": 1}, "takeover": {"east": ["west"]}, "unprotected": ["west"]},
+}
 #: Neither `north` nor `south` keeps its quorum without its first zone.
 TWO_PATHS = STANDBY | {
     "brokers": STANDBY["brokers"] | members("north", "aab") | members("south", "aab"),
@@ -65,6 +71,23 @@ EXAMPLES = {
     "reversed-mirror": (STANDBY | {"links": [flow("west", "east")]}, {"empty-standby"}),
     "other-name": (STANDBY | {"topics": {"orders": ENTRY | {"durable": True}}}, {"empty-standby"}),
     "meta-group": (SUPERCLUSTER, {"store"}),
+    "lost-origin": (THREE_SITES, {"store"}),
+    "placed-origin": (THREE_SITES | {"topics": {"orders": ENTRY | {"placement": "stretched"}}}, set()),
+    "remote-publishers": (
+        THREE_SITES | {"topics": {"orders": ENTRY | {"placement": "stretched", "durable": True}}},
+        {"not-durable", "outage-during-failure"},
+    ),
+    "two-numbers": (THREE_SITES | {"topics": {"a.*": ENTRY, "a.b": ENTRY | {"replicas": 1}}}, {"impossible-stream"}),
+    "reader-without-origin": (
+        THREE_SITES
+        | {
+            "topics": {
+                "a.b": {"publishers": ["east"], "subscribers": ["east"]},
+                "a.*": {"subscribers": ["west"], "replicas": 3},
+            }
+        },
+        {"undecided"},
+    ),
     "two-paths": (TWO_PATHS, set()),
     "overlap": (OVERLAP, set()),
     "lost-anyway": (TWO_PATHS | {"topics": {"orders": ENTRY | {"subscribers": ["west"]}}}, {"loss"}),

@@ -33,7 +33,7 @@ class StoredSubject:
 
 def covering_subject(first: str, second: str) -> str:
     """Return the narrowest subject that contains two overlapping ones, such as ``q.*.*`` for ``q.*.eu``, ``q.a.*``."""
-    tokens = []
+    tokens: list[str] = []
     for token, other in zip(first.split("."), second.split("."), strict=False):
         if ">" in (token, other):
             return ".".join([*tokens, ">"])

@@ -294,7 +294,7 @@ def test_a_reader_across_a_leaf_link_needs_the_domain_of_its_stream() -> None:
 def test_each_depot_of_a_fleet_has_its_own_origin() -> None:
     depots = [f"depot-{number}" for number in range(1, 6)]
     streams = settings_of(RESULTS["durable depots"][0], "stream")
-    assert {f"{' '.join(depots)}: subjects=scans.>", f"us: sources={', '.join(depots)}"} <= streams
+    assert {f"{' '.join(depots)}: subjects=scans.>", "us: sources=depot-*"} <= streams
 
 
 def test_crossing_subjects_get_one_stream_that_covers_both() -> None:

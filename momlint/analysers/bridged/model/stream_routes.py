@@ -211,7 +211,7 @@ class StreamRoutes:
             if broker not in special and paths.is_spoke(broker):
                 traits[broker] = [paths.shape_of(broker), broker in topology.unprotected]
         for link in topology.links:
-            filters = link.filters and tuple(entry[1:] for entry in link.filters)
+            filters = None if link.filters is None else tuple(entry[1:] for entry in link.filters)
             for end in {link.tail, link.head} & traits.keys():
                 traits[end].append((link.alternatives, filters))
         failing = [(colour.failed_brokers, colour.failed_links, True) for colour in topology.colours]

@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 from momlint.analysers.bridged.model.stream_routes import HeldStream, StreamRoutes
 from momlint.analysers.bridged.storage.route_ends import RouteEnds, RouteFinder
 from momlint.analysers.bridged.storage.stream_check import StreamCheck
+from momlint.base.name_groups import NameGroups
 from momlint.base.phrasing import LISTED, joined
 from momlint.findings.settings import Setting, SettingScope
 from momlint.model.facts import nats_settings as facts
@@ -78,6 +79,7 @@ class _StreamPlan:
         self._finder = finder
         self._topology = finder.relay.topology
         self._names = finder.relay.names
+        self._groups = NameGroups(self._names)
         self._routes = finder.stores.stream_routes
         self._clusters = {finder.relay.numbers[cluster.name]: cluster for cluster in self._topology.clusters}
         self._subjects: dict[StoredSubject, Sequence[EntryStore]] = {}
@@ -194,7 +196,7 @@ class _StreamPlan:
                 conditional = facts.SOURCE._replace(only_with=f"the origin in {places}")
                 yield from conditional.needed(where, places + via)
         if certain:
-            yield from facts.SOURCE.needed(where, ", ".join(sorted(certain)) + via)
+            yield from facts.SOURCE.needed(where, ", ".join(self._groups.shortened(sorted(certain))) + via)
         yield from facts.SOURCE_REPLICAS.needed(where, self._replicas(source.broker, source.entry))
         superclusters = self._routes.superclusters
         for number in {superclusters[upstream] for upstream in _upstreams(source, origins)}:

@@ -51,7 +51,7 @@ class StreamResolver:
 
     def entry_stores(self) -> dict[str, tuple[EntryStore, ...]]:
         """Return `Topology.entry_stores`. It omits an entry whose publishers only the analyser can find."""
-        stores = {}
+        stores: dict[str, tuple[EntryStore, ...]] = {}
         for topic in self._topology.topics:
             written = self._written.get(topic.place)
             if written is None:
@@ -111,7 +111,7 @@ class StreamResolver:
     def _stores(self, stored: StoredSubject, writers: Sequence[Writer]) -> dict[str, EntryStore]:
         """Return the stores of the entries that state the ``replicas`` of some origins, by key."""
         # These clusters refuse more replicas than they have servers.
-        named = set()
+        named: set[str] = set()
         for topic, _, _, _ in writers:
             named.update(self._topology.brokers[broker].id for broker in topic.publishers)
             if topic.placement:
