@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from momlint.analysers.stores.domain_query import ZONE_LABEL, DomainOutage
 from momlint.analysers.stores.domains import ASPECTS, DomainFailure, judge_store
+from momlint.analysers.stores.remedies import SAFE_NEEDS, may_lose_acknowledged
 from momlint.base.phrasing import counted, listed
 from momlint.model.facts.stores import (
     AffinityRule,
@@ -113,9 +114,10 @@ def _store_changes(
             if place is not None and "{count}" in place.advice and (store.copies or 0) < copies <= room:
                 needs = majority(copies) if store.is_majority else store.requested_needs or store.needs
                 grown.append(store._replace(copies=copies, needs=needs))
-                more_steps.append(
-                    DomainRemedy(place.location, "too few replicas for this placement", place.help(copies))
-                )
+                advice = place.help(copies)
+                if store.is_topic and store.needs_setting is not None and needs is not None and needs < SAFE_NEEDS:
+                    advice += f"; {may_lose_acknowledged(needs)}"
+                more_steps.append(DomainRemedy(place.location, "too few replicas for this placement", advice))
             else:
                 grown.append(store)
         if more_steps:

@@ -3,6 +3,8 @@
 import pytest
 
 from tests.analysers.stores.designs import check, cluster, design, faults
+from tests.deployments.designs.kafka_regions import FILES
+from tests.support import repositories
 
 RISK = "a write then needs only {}, so acknowledged records can be lost"
 TWO_SITES = (
@@ -35,3 +37,16 @@ HELPS = {
 def test_the_first_help(name: str) -> None:
     text, expected = HELPS[name]
     assert [finding.help for finding in faults(check(text))] == [expected]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("repository")
+@pytest.mark.parametrize("tolerate", ["brokers", "machines"])
+@pytest.mark.parametrize(("durable", "ending"), [("true", "`min.insync.replicas` to 2"), ("false", "can be lost")])
+def test_the_help_for_a_deployed_topic(tolerate: str, durable: str, ending: str) -> None:
+    east = FILES["east.yaml"].replace("factor: 3, min.insync.replicas: 2", "factor: 1")
+    entry = f"orders: {{publishers: [east], subscribers: [east], durable: {durable}}}"
+    topology = f"momlint: 1\ndeployment: .\ntopics: {{{entry}}}\nfailures: {{tolerate: {{{tolerate}: 1}}}}\n"
+    repositories.write({"east.yaml": east, "topology.yaml": topology})
+    (finding,) = (finding for finding in faults(repositories.check()) if finding.data.get("store") == "orders")
+    assert finding.help.endswith(ending)

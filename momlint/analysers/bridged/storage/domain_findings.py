@@ -79,7 +79,8 @@ class DomainFindings:
             remedy: DomainRemedy | None = None
             cause: Hashable = held.cluster, outage.key
             if lacks_copies:
-                remedy, lacks_members = self._more_copies(held, outage, failure)
+                is_durable = any(topic.durable for topic in topics)
+                remedy, lacks_members = self._more_copies(held, outage, failure, is_durable=is_durable)
                 cause = held.cluster if lacks_members else remedy.location
                 if len(self._faults) >= MAX_FINDINGS and cause not in self._faults:
                     cause = held.cluster, None
@@ -157,7 +158,7 @@ class DomainFindings:
         return [*map(self._draft, self._faults.values()), *self.finished]
 
     def _more_copies(
-        self, held: ClusterStore, outage: DomainOutage, failure: DomainFailure
+        self, held: ClusterStore, outage: DomainOutage, failure: DomainFailure, *, is_durable: bool
     ) -> tuple[DomainRemedy, bool]:
         """Return the remedy for a store that no placement can save, and whether its cluster is too small."""
         cluster = self._clusters[held.cluster]
@@ -169,7 +170,7 @@ class DomainFindings:
             )
             return DomainRemedy(replicas_of(cluster.placement, failure.members).location, "", advice), True
         counts = HolderCounts(len(cluster.holders_of(held.store)), outage.failures, outage.failures)
-        remedy = remedy_for(held.store, counts)
+        remedy = remedy_for(held.store, counts._replace(noun=cluster.server_noun), is_durable=is_durable)
         return DomainRemedy(remedy.location, "", remedy.help), remedy.strength[0] and not held.store.holds_nothing
 
     def _draft(self, fault: _Fault) -> Draft:
