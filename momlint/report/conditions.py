@@ -186,10 +186,6 @@ _OF_DURABILITY: Final = {
         "After a failover, consumers start at the earliest record",
         "They have no offsets at the other cluster, and would skip what it already holds",
     ),
-    "publisher-acknowledgements": Wording(
-        "Publishers wait for JetStream to acknowledge each message, and send it again otherwise",
-        "A plain publication is lost if no stream takes it",
-    ),
     "brokers-stay-up": Wording(
         "The brokers keep running while a link is down", "The file tolerates neither their loss nor their restart"
     ),
@@ -230,7 +226,8 @@ _OF_DURABILITY: Final = {
         "Each stream is created in the cluster that the file gives it", "JetStream otherwise chooses the cluster itself"
     ),
     "jetstream-clients": Wording(
-        "Clients publish and consume through JetStream", "A plain publication or subscription gets no guarantee"
+        "Publishers wait for JetStream to acknowledge each message, and send it again otherwise",
+        "A plain publication is lost if no stream takes it",
     ),
     "standby-backlog": Wording(
         "A standby broker accepts the queued messages that a bridge sends to it after a failover",

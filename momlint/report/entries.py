@@ -15,6 +15,8 @@ from momlint.report.worded import Item, sentence
 
 #: The verdict has a line for this many entries, or else for this many service levels.
 MAX_LINES: Final = 8
+#: How the messages of an entry with ``duplicates: allow`` arrive.
+_ANY_PATHS: Final = "by one path or by several"
 #: What stays writable in a cluster, by the syntax of its topics.
 _WRITABLE: Final = {"kafka": "it stays", "amqp": "its queues stay", "nats": "its streams stay"}
 
@@ -135,7 +137,7 @@ def _described_losses(losses: Sequence[CoveredLoss]) -> str:
     subjects_of: dict[str, list[str]] = {}
     for subject, predicate in losses:
         subjects_of.setdefault(predicate, []).append(subject)
-    clauses = []
+    clauses: list[str] = []
     for predicate, subjects in subjects_of.items():
         if any("`" in subject or " and " in subject for subject in subjects):
             clauses += (f"{subject} {predicate}" for subject in subjects)
@@ -199,7 +201,7 @@ class _EntryWording:
         if entry.arrives_as and entry.subscribers:
             clauses.insert(0, f"subscribers read it as {entry.arrives_as}")
         if entry.topics:
-            clauses += self._own_scope(level, "it is")
+            clauses += self._further_scope(level, "it is")
         if limits := _described_limits(entry, has_failures=level.scope.has_failures):
             clauses.append(f"it takes {limits}")
         if entry.stays_writable and topology.syntax in _WRITABLE and level.scope.has_failures:
@@ -207,10 +209,12 @@ class _EntryWording:
         if level.outlasts and entry.topics:
             clauses.append(f"its messages survive {level.outlasts}")
         clauses += self._further_claims(topology, entry.matches)
+        if entry.topics:
+            clauses += self._no_further_scope(level)
         return Item(" ".join([f"{_count(entry)}{_route(topology, entry)}.", *map(sentence, clauses)]), entry.key)
 
-    def _own_scope(self, level: LevelGuarantee, subject: str) -> Iterator[str]:
-        """Yield the situations that a level has beyond those of the heading, if the levels differ."""
+    def _further_scope(self, level: LevelGuarantee, subject: str) -> Iterator[str]:
+        """Yield the situations that a level has beyond those of the heading."""
         common, scope = self._common, level.scope
         further = Scope(
             scope.has_normal_operation and not common.has_normal_operation,
@@ -219,7 +223,10 @@ class _EntryWording:
         )
         if situations := described_scope(further):
             yield f"{subject} also delivered {situations}"
-        elif self._has_levels:
+
+    def _no_further_scope(self, level: LevelGuarantee) -> Iterator[str]:
+        """Say that a level survives only the failures of the heading, if others survive more."""
+        if self._has_levels and not any(self._further_scope(level, "")) and any(_delivering(level)):
             yield "no further failure is covered"
 
     def groups(self) -> list[Item]:
@@ -246,11 +253,14 @@ class _EntryWording:
         clauses = []
         if delivering:
             path = topology.path
-            if path and (allowing := [entry.key for entry in delivering if entry.allows_duplicates]):
+            allowing = [entry.key for entry in delivering if entry.allows_duplicates]
+            if len(allowing) == len(delivering):
+                path = _ANY_PATHS
+            elif path and allowing:
                 path += f", except that {listed(allowing)} may arrive by several"
             verb = "can reach" if any(entry.is_filtered for entry in delivering) else "reach"
             clauses.append(f"{_share(delivering, entries)} {verb} their subscribers {path}".rstrip())
-            clauses += self._own_scope(level, "they are")
+            clauses += self._further_scope(level, "they are")
         claims = {
             "no broker that they forbid": ("reach", [entry for entry in entries if entry.never or entry.never_others]),
             "their latency and hop limits": ("keep", [entry for entry in entries if _has_limits(entry)]),
@@ -262,6 +272,7 @@ class _EntryWording:
         if delivering and level.outlasts:
             clauses.append(f"their messages survive {level.outlasts}")
         clauses += self._further_claims(topology, [match for entry in entries for match in entry.matches])
+        clauses += self._no_further_scope(level)
         keys = listed([entry.key for entry in entries], LISTED - 1)
         return Item(" ".join([f"{keys}.", *map(sentence, clauses)]), counted(len(entries), "entry", "entries"))
 
@@ -293,7 +304,7 @@ def _route(topology: Guarantees, entry: EntryGuarantee) -> str:
         parts.append(f"is published and read at {entry.publishers}")
     elif entry.topics:
         verb = "can reach" if entry.is_filtered else "reaches"
-        path = "by one path or by several" if entry.allows_duplicates else topology.path
+        path = _ANY_PATHS if entry.allows_duplicates else topology.path
         parts.append(f"{verb} {entry.subscribers or 'its subscribers'} {path}".rstrip())
     if entry.never:
         parts.append(f"never reaches {entry.never}")

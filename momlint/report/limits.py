@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from momlint.base.phrasing import listed
+from momlint.base.phrasing import LISTED, listed
 from momlint.findings import Report
 from momlint.findings.verdict import Limit
 from momlint.report.entries import Names, levels_of
@@ -86,12 +86,28 @@ def described_limit(limit: Limit, names: Names | None = None) -> str:
 def not_covered(report: Report, names: Names, *, has_claims: bool) -> Iterator[str]:
     """Yield a sentence for each limit, and one for the omitted links. A verdict without claims has no limits."""
     verdict = report.verdict
+    if has_claims:
+        yield from _lost_acknowledgements(report, names)
     order = list(LIMITS)
     for limit in sorted(verdict.limits if has_claims else (), key=lambda limit: order.index(limit.name)):
         specific = [*_WITH_TOPICS[limit.name](report, names)] if limit.name in _WITH_TOPICS else []
         yield from specific or [described_limit(limit, names)]
     if verdict.coverage.omitted:
         yield f"Some links were not checked: {omitted_links(verdict.coverage)}. `momlint inspect` lists them."
+
+
+def _lost_acknowledgements(report: Report, names: Names) -> Iterator[str]:
+    """Yield the covered failures that can take every replica that has acknowledged a write."""
+    is_kafka = {topology.syntax for topology in report.proof.guarantees} == {"kafka"}
+    noun = "records" if is_kafka else "messages"
+    at_risk = [claim for claim in report.verdict.acknowledgements if claim.lost_in]
+    shown = at_risk if names.is_full or len(at_risk) <= LISTED + 1 else at_risk[:LISTED]
+    for topics, cluster, lost_in in shown:
+        yield f"Acknowledged {noun} of {names.topics(topics)} at `{cluster}` can be lost in {lost_in}."
+    if others := at_risk[len(shown) :]:
+        clusters = names.listed([*dict.fromkeys(claim.cluster for claim in others)])
+        keys = names.topics(topic for claim in others for topic in claim.topics)
+        yield f"Acknowledged {noun} of {keys} can also be lost in {clusters}. `--verbose` names the failures."
 
 
 def _during_failover(report: Report, names: Names) -> Iterator[str]:

@@ -94,12 +94,12 @@ function showVerdict() {
     ? h("details", {}, h("summary", { class: "small" }, `${title} (${items.length})`), lines(items))
     : h("section", { "data-list": title, "aria-label": title }, h("b", { class: "small" }, `${title}:`), lines(items)));
   const isExempt = ([title]) => title === "Exempt";
-  const parts = [h("p", {}, words(checked)), h("p", { class: "outcome" }, words(outcome))];
+  $("checked").textContent = checked;
   const claims = h("section", { "data-list": "claims", "aria-label": "Results" }, lines([...deployments, ...entries, ...details, ...remarks]));
   if (lists.some(isExempt)) claims.prepend(h("b", { class: "small" }, "Otherwise:"));
   // The short verdict only counts the later deployments.
   if (data.deployments.length) claims.append(h("details", {}, h("summary", { class: "small" }, `All deployments (${data.deployments.length})`), lines(data.deployments)));
-  $("verdict").replaceChildren(...parts, ...lists.filter(isExempt).map(titled),
+  $("verdict").replaceChildren(h("p", { class: "outcome" }, words(outcome)), ...lists.filter(isExempt).map(titled),
     h("div", { class: "lists" }, claims, lists.filter((list) => !isExempt(list)).map(titled)));
   document.body.dataset.status = data.status;
 }

@@ -208,3 +208,11 @@ def test_no_condition_or_limit_uses_a_word_that_only_the_manual_explains() -> No
     sentences = [*LIMITS.values(), *(wording.sentence for wording in CONDITIONS.values())]
     words = {word.strip(".,") for sentence in sentences for word in sentence.split()}
     assert words.isdisjoint({"store", "stores", "member", "members", "colour", "gap", "pick"})
+
+
+def test_a_failure_that_can_take_acknowledged_records_is_not_covered() -> None:
+    verdict = verdict_of(KAFKA.replace("min_insync_replicas: 2", "min_insync_replicas: 1"))
+    assert "Acknowledged records survive" not in verdict
+    first, *_ = items_under("Not covered", verdict)
+    assert first.startswith("Acknowledged records of `orders` at `east` can be lost in the loss of zone `east-")
+    assert not any("can be lost in" in item for item in items_under("Not covered", verdict_of(KAFKA)))

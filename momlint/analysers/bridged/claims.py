@@ -17,7 +17,7 @@ _LASTING = {
     "mqtt": "durable-sessions",
     "amqp": "persistent-messages",
     "jms": "persistent-messages",
-    "nats": "publisher-acknowledgements",
+    "nats": "jetstream-clients",
 }
 _WRITABLE = ProvedStatement(
     "required topic, queue or stream stays writable", "required topics, queues or streams stay writable"
