@@ -35,9 +35,11 @@ nav:
   - Topology files:
       - Build an estate: guides/build-an-estate.md
       - Survive the loss of a zone: guides/survive-the-loss-of-a-zone.md
+      - Survive a long outage: guides/survive-a-long-outage.md
       - The language: reference/topology-files.md
       - Bridged topologies: reference/bridged-topologies.md
       - Failures: reference/failures.md
+      - Outages and backlogs: reference/backlogs.md
       - Clusters, stores and zones: reference/clusters.md
       - JetStream in a design: reference/jetstream.md
       - Topology keys: reference/topology-keys.md

@@ -11,14 +11,16 @@ verdict:
 why: >-
   `durable` requires that a message arrives even if a link on its path is down when it is published. QoS 0, a clean or
   expiring session, an early acknowledgement or a temporary queue loses such messages without an error. The check covers
-  one link at a time, for an outage of any length, and accepts a second path that avoids the link. It assumes that
-  publishers use QoS 1 or persistent messages without an expiry, and that queues have room.
+  one link at a time, and accepts a second path that avoids the link. It assumes that publishers use QoS 1 or persistent
+  messages without an expiry. With `max_outage`, that link's queue and every later one must also hold all the messages of
+  an outage of that length. Without it, momlint does not check the size of a queue, and any expiry is a loss.
   The connection of a required client is a link too, so its `acks`, QoS and clean session count.
   In a design, the `takeover` target of the subscribers must also get the topic in normal operation, under a name that
   they read. That applies to Kafka, to declared clusters, and to an entry whose clients are all at one broker.
 remedy: >-
   Change the setting that the finding shows. Consumers must then tolerate a duplicate after an outage, and the sending
-  broker needs room for the backlog. If some loss is acceptable, remove `durable`.
+  broker needs room for the backlog. If a queue is too small, raise its limit and state it as `backlog`, or filter out
+  the topics that need not cross the link. If some loss is acceptable, remove `durable`.
 mend: >-
   No automatic fix: keeping messages costs memory or disk space, and can cause duplicates.
 bad: |
