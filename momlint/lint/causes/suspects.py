@@ -88,8 +88,11 @@ def _by_members_entry(estate: Estate, findings: Mapping[int, Finding]) -> dict[i
             continue
         lead, *others = plainest_first(own.values())
         stores = {finding.help: finding.data["store"] for finding in others if finding.help != lead.help}
-        advice = "; ".join([lead.help, *(f"for `{store}`, {help_}" for help_, store in stores.items())])
-        cause = RootCause(Related(entry.file, for_each.key.span, "declares the members"), advice)
+        further = (
+            f"for `{store}`, {help_}" if store else f"for the quorum, {help_}" for help_, store in stores.items()
+        )
+        advice = "; ".join([lead.help, *further])
+        cause = RootCause(Related(entry.file, for_each.key.span, "declares the brokers"), advice)
         explained |= {index: replace(finding, root_cause=cause) for index, finding in own.items()}
     return explained
 

@@ -69,6 +69,11 @@ def test_a_specification(name: str) -> None:
     assert (report.verdict.status.value == "proved") == (severity is None)
 
 
+def test_the_help_keeps_the_cluster_writable() -> None:
+    (finding,) = faults(check(specified(ARCHIVED, SMALL)))
+    assert finding.help.startswith("add 1 broker in a third zone to `vault`")
+
+
 def test_rabbitmq_needs_its_majority_too() -> None:
     text = design(MAIN, SMALL, product="rabbitmq", links="{from: main, to: vault, kind: shovel}")
     (finding,) = faults(check(text + f"specs: [{{ctl: '{ARCHIVED}'}}]\n"))

@@ -13,7 +13,7 @@ from functools import reduce
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
-from momlint.analysers.bridged.model.required_stores import RequiredStores
+from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, Scenario
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -21,15 +21,18 @@ from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Qu
 from momlint.analysers.bridged.specifications import specs
 from momlint.analysers.bridged.specifications.paths import PathModel
 from momlint.analysers.bridged.specifications.tolerated import Excuses
+from momlint.analysers.bridged.storage.design_findings import DesignFindings
 from momlint.analysers.bridged.storage.stalling import StoppersAnywhere, failure_of, stalled_by
-from momlint.analysers.bridged.storage.store_findings import described_store
+from momlint.analysers.bridged.storage.store_findings import StoppedStore, StoreFindings, described_store
 from momlint.analysers.bridged.storage.store_outages import StoreAvailability, situations_of
 from momlint.analysers.bridged.storage.store_trials import Stopper, StoreTrial, trials_of
+from momlint.analysers.ledger import Ledger
+from momlint.analysers.stores.outages import MemberFailure
 from momlint.analysers.temporal.formula import TRUE, BooleanOperation, Formula, Not, TopicMatches, atoms
 from momlint.analysers.temporal.goals import without_lost_goals
 from momlint.analysers.temporal.result import SpecUndecided
 from momlint.analysers.temporal.tolerated import formula_when_tolerated
-from momlint.findings import Draft
+from momlint.findings import Draft, RelatedDraft
 from momlint.model.topology.covering import common_filters, covers, is_filter, overlap
 from momlint.model.topology.resolved import Colour, Spec, Topic
 
@@ -50,6 +53,8 @@ class StoppedStoreSearch:
         self._spec = spec
         self._relay = model.relay
         self._formula = model.formula_of(spec)
+        judge = StoreAvailability(self._relay.topology, outcomes.cross_check.engines, outcomes.queries)
+        self._stoppers = StoppersAnywhere(self._relay, judge, situations_of(self._relay))
         #: The messages of each key of a `Stopper`.
         self._messages: dict[str | None, _Messages] = {None: _Messages()}
         #: Whether the formula was decided in some such failure, which no solver repeats.
@@ -61,8 +66,7 @@ class StoppedStoreSearch:
         may_move_links = relay.has_once or any(cluster.quorum for cluster in relay.topology.clusters)
         if specs.is_monotone(self._formula, rising=False) and not may_move_links:
             return None
-        judge = StoreAvailability(relay.topology, outcomes.cross_check.engines, outcomes.queries)
-        stoppers = StoppersAnywhere(relay, judge, situations_of(relay))
+        stoppers = self._stoppers
         stoppers.collect([*self._publications()], RequiredStores(relay))
         for number, trial in enumerate(trials_of(outcomes, stoppers) if stoppers.may_stop else ()):
             if number >= MAX_FAILURES:
@@ -71,8 +75,8 @@ class StoppedStoreSearch:
             draft = self._in_trial(trial, certain)
             if draft is not None:
                 return draft
-            if len(certain) < len(trial.stopped) and self._in_trial(trial, trial.stopped) is not None:
-                raise TooLarge  # It depends on replicas that the files do not show.
+            if len(certain) < len(trial.stopped):
+                self._in_trial(trial, trial.stopped)
         return None
 
     def _publications(self) -> Iterator[Requirement]:
@@ -103,6 +107,8 @@ class StoppedStoreSearch:
             own = [stopper for stopper in stopped if stopper.key in (None, key)]
             for formula, colour in self._formulas_in(failure):
                 violation = self._violation(formula, self._messages[key], failure, stalled_by(failure, own))
+                if violation is not None and any(stopper.unknown for stopper in own):
+                    raise TooLarge  # It depends on replicas that the files do not show.
                 if violation is not None:
                     return self._finding(violation, replace(failure, colour=colour), own)
         return None
@@ -154,12 +160,23 @@ class StoppedStoreSearch:
         next_links = {failure.relay.arcs[arc].link for broker in reached for arc in failure.relay.outs[broker]}
         held = next((stopper for stopper in stopped if not next_links.isdisjoint(stopper.links)), stopped[0]).held
         cluster = self._relay.topology.clusters[held.cluster]
+        store = described_store(held.store, cluster)
+        remedy = self._remedy(held, failure)
         return replace(
             draft,
-            label=f"false while {described_store(held.store, cluster)} accepts no write",
-            help=f"keep it writable: require the topic at `{cluster.name}` under `topics`, and MOM504 gives the edit; "
-            "or correct the specification",
+            label=f"false while {store} accepts no write",
+            help=f"{remedy.help}; or correct the specification",
+            related=(*draft.related, RelatedDraft(remedy.place, f"this decides whether {store} stays writable")),
         )
+
+    def _remedy(self, held: ClusterStore, failure: Scenario) -> Draft:
+        """Return the finding that a route would get if it needed a stopped store."""
+        is_designed = self._relay.topology.clusters[held.cluster].is_designed
+        findings = (DesignFindings if is_designed else StoreFindings)(self._relay, Ledger())
+        findings.require(held, self._stoppers.outages)
+        stop = StoppedStore(held, MemberFailure(failure.members), self._stoppers.exposure(held))
+        findings.add(stop, [Topic("", self._spec.place, (), ())])
+        return findings.drafts()[0]
 
 
 def _and_not(formula: Formula, text: str) -> Formula:

@@ -28,7 +28,7 @@ _RANGE: Final = re.compile(r"(\d+)\.\.(\d+)")
 #: A value that ends in a number, or in a letter that is no part of a word.
 _COUNTED: Final = re.compile(r"(.*?)(\d+|(?<![A-Za-z])[A-Ya-y])")
 _HAS_RACKS: Final = "the real brokers can have that rack"
-_HAS_MEMBERS: Final = "you can run these further members"
+_HAS_MEMBERS: Final = "you can run these further brokers"
 
 
 def is_about_members(estate: Estate, finding: Finding) -> bool:
