@@ -109,7 +109,7 @@ class _Collector:
         return Guarantees(
             brokers=self._names,
             scope=self._scope(self._default),
-            file=self._proof.requirements[0].file if self._proof.requirements else "",
+            file=self._loaded.source.file,
             levels=tuple(levels),
             has_subscriptions=bool(self._proof.with_subscriptions),
             pairs=0 if topology.topics else pairs,
@@ -122,7 +122,10 @@ class _Collector:
         )
 
     def _written_entries(self) -> list[tuple[str, list[Topic]]]:
-        """Return the key and the matches of each written entry, in file order."""
+        """Return the key and the matches of each written entry, in file order.
+
+        Rows may give the matches of one entry different service levels. Each match then counts as an entry.
+        """
         origins = self._loaded.origins
         entries: list[tuple[str, list[Topic]]] = []
         expanded: dict[Place, list[Topic]] = {}
@@ -136,16 +139,23 @@ class _Collector:
             else:
                 expanded[match.entry] = [topic]
                 entries.append((topic_label(match.entry, topic.name), expanded[match.entry]))
-        return entries
+        alike: list[tuple[str, list[Topic]]] = []
+        for key, topics in entries:
+            if len(topics) == 1 or len({(topic.tolerate, topic.durable) for topic in topics}) == 1:
+                alike.append((key, topics))
+            else:
+                alike += ((topic.name, [topic]) for topic in topics)
+        return alike
 
     def _entry(self, key: str, position: int, topics: Sequence[Topic]) -> EntryGuarantee:
         first = topics[0]
-        if len(topics) == 1 and first.is_plain and not (first.allows_duplicates or self._has_more_to_say):
+        if len(topics) == 1 and first.is_plain and first.name == key and not self._has_more_to_say:
             # This is the usual entry of a large file.
             count = int(first.name in self._with_routes or bool(first.wildcard_subscribers))
             subscribers = self._brokers(first.subscribers + first.wildcard_subscribers)
             publishers = self._brokers(first.publishers)
-            return EntryGuarantee(key, position, (first.name,), count, publishers, subscribers, _is_local(first))
+            ends = publishers, subscribers, _is_local(first)
+            return EntryGuarantee(key, position, (key,), count, *ends, allows_duplicates=first.allows_duplicates)
         delivered = [topic for topic in topics if topic.name in self._with_routes or topic.wildcard_subscribers]
         has_stores = all(self._topology.entry_stores.get(topic.name) for topic in topics)
         has_budgets = Property.BUDGETS in self._proof.checked
@@ -156,6 +166,7 @@ class _Collector:
             topics=len({topic.filter for topic in delivered}),
             publishers=self._shared(topics, "publishers", self._publishers),
             subscribers=self._shared(topics, "subscribers", self._subscribers),
+            topic=first.filter if all(topic.filter == first.filter for topic in topics) else "",
             is_local=all(map(_is_local, topics)),
             never=self._shared(topics, "never", self._never),
             never_others=self._shared(topics, "never_others", self._never_others),
@@ -284,7 +295,7 @@ class _Collector:
 
     def _stopped_ends(self) -> tuple[str, ...]:
         routes = self._proof.exemptions
-        ends = set()
+        ends: set[str] = set()
         for route in routes:
             if route.colour is None:
                 ends.update((route.publisher, route.subscriber))

@@ -8,6 +8,9 @@ from functools import cached_property
 
 from momlint.base.phrasing import LISTED, counted, listed
 
+#: A description lists this many patterns and names.
+MAX_PATTERNS = 8
+
 
 class NameGroups:
     """Knows all `declared` names, so that a pattern stands for exactly the names that it replaces."""
@@ -35,7 +38,7 @@ class NameGroups:
         """List a few names, or count many, as in "2,100 brokers (`shop-*`)"."""
         if len(names) <= LISTED:
             return listed(names)
-        return f"{counted(len(names), noun)} ({listed(self.shortened(names))})"
+        return f"{counted(len(names), noun)} ({listed(self.shortened(names), MAX_PATTERNS)})"
 
 
 def _count_prefixes(names: Iterable[str]) -> Counter[str]:

@@ -44,6 +44,8 @@ class EntryGuarantee(NamedTuple):
     subscribers: str
     #: Whether each match has all its clients at one broker.
     is_local: bool = False
+    #: The topic or filter of all its matches, if they have the same. The `key` may be only a label.
+    topic: str = ""
     never: str = ""
     never_others: str = ""
     arrives_as: str = ""
@@ -87,7 +89,7 @@ class Guarantees(NamedTuple):
 
     brokers: tuple[str, ...]
     scope: Scope
-    #: The file of its first entry.
+    #: The file that declares it.
     file: str = ""
     levels: tuple[LevelGuarantee, ...] = ()
     has_subscriptions: bool = False

@@ -55,7 +55,11 @@ class Names:
         return listed(names, len(names) if self.is_full else LISTED, plain=plain)
 
     def topics(self, keys: Iterable[str]) -> str:
-        """List the keys of some requirements. A written entry stands for its matches if they are all among them."""
+        """List the `written_keys` of some requirements."""
+        return self.listed(self.written_keys(keys))
+
+    def written_keys(self, keys: Iterable[str]) -> list[str]:
+        """Return the keys of some requirements. A written entry stands for its matches if they are all among them."""
         keys = dict.fromkeys(keys)
         is_whole: dict[int, bool] = {}
         names: dict[str, None] = {}
@@ -64,7 +68,7 @@ class Names:
             if entry is not None and id(entry) not in is_whole:
                 is_whole[id(entry)] = all(match in keys for match in entry.matches)
             names[entry.key if entry is not None and is_whole[id(entry)] else key] = None
-        return self.listed([*names])
+        return [*names]
 
     def brokers(self, names: Sequence[str]) -> str:
         """List a few brokers, or count many and give their patterns."""
@@ -287,9 +291,13 @@ def _has_limits(entry: EntryGuarantee) -> bool:
 
 
 def _count(entry: EntryGuarantee) -> str:
-    if len(entry.matches) == 1:
-        return ""
+    """Say what the key of an entry stands for, unless that is one topic of the same name."""
     matches = entry.match_count or len(entry.matches)
+    topic = f"`{entry.topic}`" if entry.topic not in ("", entry.key) else ""
+    if matches == 1:
+        return f"({topic}) " if topic else ""
+    if topic and entry.topics <= 1:
+        return f"({topic}, {matches:,} matches) "
     if entry.topics >= matches:
         return f"({counted(entry.topics, 'topic')}) "
     return f"({matches:,} matches) "

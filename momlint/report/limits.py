@@ -72,7 +72,7 @@ LIMITS: Final = {
     ),
     "unselected-rows": "Nothing was checked for {phrases} that no `where` selects",
     "load-after-failure": "After a failure, the remaining servers may be too few for the load",
-    "network-partitions": "A network partition inside a cluster, whose servers run but cannot reach each other",
+    "network-partitions": "A network partition inside a cluster can stop it, although all its servers run",
 }
 
 

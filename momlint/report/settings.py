@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Final
 
+from momlint.base.name_groups import MAX_PATTERNS
 from momlint.base.phrasing import LISTED
 from momlint.findings.settings import Setting, SettingScope
 from momlint.model.facts.nats_settings import SOURCES
@@ -41,7 +42,16 @@ def setting_items(settings: Sequence[Setting], names: Names) -> list[Item]:
             items.append(_item(setting, names))
         elif setting is records[0]:
             items.append(_item(common._replace(where=_union(records)), names, is_union=True))
+    if not names.is_full and any(_omits_names(setting, names) for setting in settings):
+        items.append(Item("`--verbose` names everything that these settings apply to."))
     return [*dict.fromkeys(items)]
+
+
+def _omits_names(setting: Setting, names: Names) -> bool:
+    kind, subjects, at = setting.where
+    if kind == "broker":
+        return len(names.patterns(subjects)) > MAX_PATTERNS
+    return len(names.written_keys(subjects)) > LISTED or len(names.patterns(at)) > MAX_PATTERNS
 
 
 def _as_old(setting: Setting) -> Setting:

@@ -216,3 +216,24 @@ def test_a_failure_that_can_take_acknowledged_records_is_not_covered() -> None:
     first, *_ = items_under("Not covered", verdict)
     assert first.startswith("Acknowledged records of `orders` at `east` can be lost in the loss of zone `east-")
     assert not any("can be lost in" in item for item in items_under("Not covered", verdict_of(KAFKA)))
+
+
+def test_matches_with_different_promises_do_not_share_a_line() -> None:
+    text = """\
+momlint: 1
+routing: {product: mosquitto}
+brokers: [till, office]
+links: [{from: till, to: office, durable: true}]
+topics:
+  "t/{name}":
+    for_each: [{name: a, keep: true}, {name: b, keep: false}]
+    publishers: [till]
+    subscribers: [office]
+    durable: "{keep}"
+  takings: {topic: "sales/#", publishers: [till], subscribers: [office]}
+"""
+    assert verdict_of(text).splitlines()[1:4] == [
+        "  t/a      from `till` reaches `office` by one path. Its messages survive the outage of any one link.",
+        "  t/b      from `till` reaches `office` by one path.",
+        "  takings  (`sales/#`) from `till` reaches `office` by one path.",
+    ]
