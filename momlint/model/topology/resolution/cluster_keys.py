@@ -135,5 +135,5 @@ def _of_links(context: ResolutionContext) -> Iterator[tuple[Place, _Mistake]]:
                 help_ = "remove the link, and give its servers one `cluster`; or write `kind: gateway` or `kind: leaf`"
                 yield place, _Mistake(phrase("route-at-cluster"), help_)
             elif link.kind == "gateway" and not plain.isdisjoint(link.between):
-                help_ = "declare the other end as a cluster too, even if it has one server, or write `kind: leaf`"
+                help_ = "write `kind: leaf`, or declare the other end as a cluster too, even if it has one server"
                 yield place, _Mistake(phrase("gateway-to-plain-broker"), help_)
