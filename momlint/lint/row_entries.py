@@ -55,7 +55,7 @@ class RowEntries:
 
     @cached_property
     def _by_line(self) -> dict[tuple[str, int], list[tuple[str, Span]]]:
-        by_line = defaultdict(list)
+        by_line: dict[tuple[str, int], list[tuple[str, Span]]] = defaultdict(list)
         for (number, path), comments in self._commented.items():
             rows = self._loaded.checked[number].rows[path]
             table = rows[0].entry.table

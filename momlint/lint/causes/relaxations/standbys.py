@@ -30,7 +30,8 @@ def relaxations(estate: Estate, findings: Sequence[Finding]) -> Iterator[Relaxat
     standby = finding.data["standby"]
     source = estate.graph.numbers[finding.witness.source]
     receivers = dict.fromkeys(estate.names[broker] for broker, _ in estate.graph.outward[source])
-    cited = {(place.file, place.span.start.line) for place in (finding, *finding.related)}
+    cited = {(place.file, place.span.start.line) for place in finding.related}
+    cited.add((finding.file, finding.span.start.line))
     for takeover in written_values(estate.loaded, "failures", "takeover"):
         rated = Rated(estate.files, takeover, rating=1.0)
         for entry in takeover.node.entries if isinstance(takeover.node, MappingNode) else ():

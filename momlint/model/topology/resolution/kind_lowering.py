@@ -135,7 +135,7 @@ class KindLowering:
     def _named_prefixes(self) -> set[str]:
         """The values of `LinkKind.skipped_prefix` with which the topic of an entry begins."""
         prefixes = {kind.skipped_prefix for kind in LINK_KINDS.values() if kind.skipped_prefix}
-        named = set()
+        named: set[str] = set()
         for _, model in self._context.models:
             for key, entry in (model.topics or {}).items():
                 topic = (entry and entry.topic) or key
