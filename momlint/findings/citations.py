@@ -16,5 +16,8 @@ def citation(finding: Finding) -> str:
 def citing_instead(verdict: Verdict, replacements: Iterable[tuple[Finding, Finding]]) -> Verdict:
     """Return a verdict whose requirements cite the second finding of each pair in place of the first."""
     reasons = {citation(old): citation(new) for old, new in replacements}
-    requirements = [entry._replace(reason=reasons.get(entry.reason, entry.reason)) for entry in verdict.requirements]
+    requirements = [
+        entry._replace(reason=reasons[entry.reason]) if entry.reason in reasons else entry
+        for entry in verdict.requirements
+    ]
     return verdict._replace(requirements=tuple(requirements))

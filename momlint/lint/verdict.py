@@ -162,13 +162,14 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
 
     for entry in proof.requirements:
         depends_on_gap = not is_known or (not summary.complete and bool(entry.unchecked))
-        refuting = [finding for finding in about[entry.id] if finding.meaning.refutes & REQUIRED]
+        own = about.get(entry.id, ())
+        refuting = [finding for finding in own if finding.meaning.refutes & REQUIRED]
         is_violated = bool(entry.violated) and is_known and entry.input_error is None
         if is_violated and not refuting:
             # One finding stands for all the requirements that have the same cause.
             refuting = [finding for code in sorted(entry.violated) for finding in by_code[code]]
-        doubting = [finding for finding in (*about[entry.id], *general) if _may_affect(finding, entry)]
-        is_cut = is_known and any(finding.meaning.fails_unless_accepted for finding in about[entry.id])
+        doubting = [finding for finding in (*own, *general) if _may_affect(finding, entry)]
+        is_cut = is_known and any(finding.meaning.fails_unless_accepted for finding in own)
         if (entry.undecided or entry.unchecked or depends_on_gap) and not is_cut:
             doubting = [finding for finding in doubting if not finding.meaning.is_acceptable]
         if is_violated and not refuting and entry.unchecked:

@@ -31,6 +31,7 @@ _MODULES = frozenset(
         "momlint.findings.locations",
         "momlint.findings.meaning",
         "momlint.findings.root_causes",
+        "momlint.findings.settings",
         "momlint.findings.summary",
         "momlint.source.gaps",
         "momlint.findings.verdict",
