@@ -199,11 +199,12 @@ def test_mirrormaker_needs_the_replicas_of_its_topics() -> None:
     with deployed(design) as site:
         site.require("east", *site.writes("orders", "before"))
         # A worker creates its topics in this order, so no run profits from an earlier one.
-        for name in ("offset", "status", "config"):
+        for name, topic in {"offset": "mm2-offsets", "status": "mm2-status", "config": "mm2-configs"}.items():
             site.design = design.without("mirror", f"{name}.storage.replication.factor")
             site.start_mirrors()
-            wait_until(lambda: "InvalidReplicationFactorException" in site.project.log(worker), f"the {name} topic")
+            wait_until(lambda: "while trying to create topic" in site.project.log(worker), f"the {name} topic")
             site.kill([worker])
+            assert f"{topic}.east.internal" not in site.require("west", "topics")
             assert not site.records("west", "orders")
 
         site.design = design.without("mirror", "replication.factor")
