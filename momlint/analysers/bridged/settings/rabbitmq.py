@@ -64,7 +64,9 @@ class _RabbitDesign:
         default_sizes: dict[int, int] = {}
         for sender, keys_of in self._sent.items():
             most = max(keys_of)
-            for link in self._links_from[sender].values() if most > 1 else ():
+            if most == 1:
+                continue
+            for link in self._links_from[sender].values():
                 scope = SettingScope("link", (link.id,))
                 if is_shovel(link):
                     yield from facts.RABBITMQ_SHOVEL_QUEUE.needed(scope, facts.SHOVEL_QUEUE)
