@@ -9,7 +9,6 @@ from typing import Final
 from momlint.base.name_groups import MAX_PATTERNS
 from momlint.base.phrasing import LISTED
 from momlint.findings.settings import Setting, SettingScope
-from momlint.model.facts.nats_settings import SOURCES
 from momlint.report.entries import Names
 from momlint.report.worded import MAX_LABEL, Item, sentence
 
@@ -72,7 +71,9 @@ def _item(setting: Setting, names: Names, *, is_union: bool = False) -> Item:
     if setting.is_minimum:
         text += " or more"
     if kind == "stream":
-        stream = "a separate stream that copies" if setting.condition == SOURCES else "the stream that listens to"
+        stream = (
+            "a separate stream that copies" if setting.condition == "jetstream-source" else "the stream that listens to"
+        )
         text += f" for {stream} {names.topics(subjects)}" if subjects else " for one stream"
     elif kind in ("topic", "queue") and subjects:
         noun = f"the {kind}{'s' if len(subjects) > 1 else ''}" if kind == "topic" else f"each {kind} of"

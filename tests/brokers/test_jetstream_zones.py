@@ -94,7 +94,7 @@ def test_only_the_proved_design_survives(
 SAMPLE = 0, 6
 PAIRS = [pytest.param(seed, marks=() if seed in SAMPLE else pytest.mark.release) for seed in range(0, 40, 2)]
 #: The rejected designs that may work on real servers, with the reason for their finding.
-MAY_WORK: dict[int, str] = {}
+MAY_WORK = {5: "the publishers lose their own origin, but another one acknowledges their messages across a leaf link"}
 
 
 @pytest.mark.parametrize("seed", PAIRS)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.analysers.stores.test_streams import SITE, US_TO_EU, stretched
+from tests.analysers.stores.stream_designs import SITE, US_TO_EU, stretched
 from tests.comparison.estates import compared, start_from
 from tests.support.repositories import check, write
 from tests.support.verdicts import items_under

@@ -103,7 +103,9 @@ CASES = {
     "brokers.roles": MEMBERS
     % ("kafka", "roles: [broker, controller]", "roles: [<<broker|controller>>]", "replicas: 2"),
     "topics.replicas": MEMBERS % ("kafka", "", "", "<<replicas: 3>>"),
-    "topics.placement": MEMBERS % ("nats", "", "", "replicas: 1, <<placement: k>>"),
+    "topics.placement": "routing: {product: nats}, brokers: {x: {cluster: k}, y: {cluster: j}}, "
+    "links: [{between: [k, j], kind: gateway}], "
+    "topics: {u: {publishers: [k], subscribers: [k], replicas: 1, <<placement: j>>}}",
     "topics.min_insync_replicas": MEMBERS % ("kafka", "", "", "<<min_insync_replicas: 2>>"),
     "brokers.site": "brokers: {a: {<<site: north>>}}",
     "brokers.tags": "brokers: {a: {<<tags: [gold]>>}}",

@@ -155,8 +155,10 @@ class RequiredStores:
 
     def _streams(self, requirement: Requirement) -> Iterable[HeldStream]:
         entries = self.entries_of(requirement)
+        if not entries:
+            return ()
         streams: dict[HeldStream, None] = {}
-        for pair in self.stream_routes.sample_pairs(requirement, stored_subject(entries)) if entries else ():
+        for pair in self.stream_routes.sample_pairs(requirement, stored_subject(entries)):
             streams.update(dict.fromkeys(self.stream_routes.of(entries, *pair).streams))
         return streams
 

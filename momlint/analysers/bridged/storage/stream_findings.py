@@ -168,8 +168,10 @@ class StreamFindings:
             subject = stored_subject(entries)
             if subject is not None and len(subject.origins) > 1:
                 stored[subject.subject] = subject
+        if not stored:
+            return
         index = TopicIndex(stored, "nats")
-        for requirement in requirements if stored else ():
+        for requirement in requirements:
             text = requirement.topic.filter if requirement.publication is None else requirement.publication.name
             for subject_text in index.overlapping(text):
                 regions = routes.regions(stored[subject_text])
