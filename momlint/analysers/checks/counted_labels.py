@@ -11,9 +11,9 @@ from collections.abc import Collection, Iterator
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.analysers.checks.label_spellings import is_placeholder, spellings_of_one_label
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.model.topology.label_slips import is_placeholder, spellings_of_one_label
 from momlint.model.topology.sections.selector_text import ATTRIBUTE
 from momlint.model.topology.short_forms.cell_spellings import folded
 from momlint.model.topology.written_nodes import label_place

@@ -11,11 +11,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import lru_cache
 from math import comb, prod
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.base.phrasing import joined, listed
+from momlint.findings import Place
 
 ElementKind: TypeAlias = Literal["link", "broker", "group"]
 ElementNoun: TypeAlias = Literal["link", "broker", "group", "site", "zone", "cluster"]
@@ -113,6 +115,67 @@ class ToleratedCase(NamedTuple):
         """Count the combinations that the case covers, including the empty one, given the numbers of elements."""
         totals = {"link": links, "broker": brokers, "group": groups}
         return prod(subsets(len(limit.pool(totals[limit.kind])), limit.most) for limit in self)
+
+
+@dataclass(frozen=True, slots=True)
+class Tolerate:
+    """A fault-tolerance requirement: the most links, brokers and groups (with sites) that may fail at once.
+
+    These numbers are only upper bounds if the requirement has `alternatives`. `cases` states the failures exactly.
+    `place` is None if the requirement does not come from a file.
+    """
+
+    links: int = 0
+    brokers: int = 0
+    groups: int = 0
+    place: Place | None = field(default=None, compare=False)
+    #: The number of brokers whose process or container may be recreated.
+    restarts: int = 0
+    #: The failures of Kubernetes nodes and zones. Each of these keys is checked on its own.
+    machines: int = 0
+    zones: int = 0
+    drains: int = 0
+    #: The values of ``failures.domains``.
+    fewest_machines: int | None = None
+    fewest_zones: int | None = None
+    #: The cases of a requirement that has several, or that has ``among``, ``sites`` or ``clusters``.
+    alternatives: tuple[ToleratedCase, ...] = ()
+    #: The first use of each key.
+    key_places: Mapping[str, Place] = field(default_factory=dict, compare=False)
+    #: The first item that states each case, or ``tolerate`` itself if that is no list.
+    case_places: Mapping[ToleratedCase, Place] = field(default_factory=dict, compare=False)
+    #: The brokers that a failure may cut off, with everything that they run.
+    unprotected: frozenset[int] = frozenset()
+    #: The brokers that each item of ``failures.unprotected`` selects.
+    unprotected_entries: Mapping[Place, Sequence[int]] = field(default_factory=dict, compare=False)
+
+    @property
+    def cases(self) -> tuple[ToleratedCase, ...]:
+        """Return the limits on simultaneous failures. Each case must hold by itself."""
+        links, brokers = FailureLimit("link", self.links), FailureLimit("broker", self.brokers)
+        return self.alternatives or (ToleratedCase(links, brokers, FailureLimit("group", self.groups)),)
+
+    def place_of(self, key: str) -> Place | None:
+        """Return the place of one of its keys."""
+        return self.key_places.get(key)
+
+    def place_requiring(self, failed: Sequence[tuple[ElementKind, int]]) -> Place | None:
+        """Return the key that covers some failed elements, or its case if they need several keys."""
+        for case, place in self.case_places.items():
+            if keys := case.keys_covering(failed):
+                return place.below(keys[0]) if len(keys) == 1 else place
+        return None
+
+    @property
+    def domain_counts(self) -> dict[str, int]:
+        """Return those of ``machines``, ``zones`` and ``drains`` that are required, with their values."""
+        counts = {"machines": self.machines, "zones": self.zones, "drains": self.drains}
+        return {key: count for key, count in counts.items() if count}
+
+    @property
+    def has_failures(self) -> bool:
+        """Return whether the requirement covers a failure scenario. A restart is not one."""
+        return bool(self.links or self.brokers or self.groups)
 
 
 def subsets(items: int, most: int) -> int:

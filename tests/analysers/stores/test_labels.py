@@ -2,7 +2,7 @@
 
 import pytest
 
-from momlint.model.topology.label_slips import is_placeholder, spellings_of_one_label
+from momlint.analysers.checks.label_spellings import is_placeholder, spellings_of_one_label
 from tests.analysers.stores.designs import SAFE, check, design, faults, outcome
 from tests.support.verdicts import items_under, verdict_text
 

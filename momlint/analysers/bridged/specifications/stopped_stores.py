@@ -9,10 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import reduce
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
+from momlint.analysers.bridged.model.needs import Need
 from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, Scenario
@@ -84,7 +84,8 @@ class StoppedStoreSearch:
         relay, topology = self._relay, self._relay.topology
         syntax = topology.syntax
         named = dict.fromkeys(atom.filter for atom in atoms(self._formula) if isinstance(atom, TopicMatches))
-        sources = [(topic, None) for topic in topology.topics if topic.publishers and not topic.incomplete]
+        sources: list[tuple[Topic, Need | None]] = []
+        sources += ((topic, None) for topic in topology.topics if topic.publishers and not topic.incomplete)
         listed = (need for need in relay.published if need.entry is None and need.pattern is not None)
         sources += ((Topic(need.name, need.place, (need.broker,), ()), need) for need in listed)
         for topic, publication in sources:
@@ -92,7 +93,10 @@ class StoppedStoreSearch:
             dividing = [text for text in dividing if not covers(text, topic.filter, syntax)]
             parts = [part for text in dividing for part in common_filters(topic.filter, text, syntax)]
             conditions: dict[str, Formula] = {part: TopicMatches(part) for part in parts}
-            conditions[topic.filter] = reduce(_and_not, parts, TopicMatches(topic.filter))
+            rest: Formula = TopicMatches(topic.filter)
+            for text in parts:
+                rest = BooleanOperation("&", rest, Not(TopicMatches(text)))
+            conditions[topic.filter] = rest
             subscribers = tuple(Subscriber(broker, topic.place) for broker in topic.subscribers)
             for text, condition in conditions.items():
                 key = f"{topic.name} ({len(self._messages)})"
@@ -177,7 +181,3 @@ class StoppedStoreSearch:
         stop = StoppedStore(held, MemberFailure(failure.members), self._stoppers.exposure(held))
         findings.add(stop, [Topic("", self._spec.place, (), ())])
         return findings.drafts()[0]
-
-
-def _and_not(formula: Formula, text: str) -> Formula:
-    return BooleanOperation("&", formula, Not(TopicMatches(text)))

@@ -209,7 +209,7 @@ def _cluster_limit(
     # A selector may match plain brokers too, but each written one must match a cluster.
     selected: dict[Place, list[int]] = {}
     for position, name in enumerate([entry.among] if isinstance(entry.among, str) else entry.among):
-        place = among.below(context.source_index(among.document, among.path, position))
+        place = Place(among.document, (*among.path, context.source_index(among.document, among.path, position)))
         number = by_name.get(name)
         if number is None:
             broker = brokers.look_up(name, place.document, place.path)
