@@ -68,6 +68,10 @@ RESULTS = {
         design('"stock.>": {publishers: [us, eu], subscribers: [eu], replicas: 3, durable: true}'),
         "MOM820",
     ),
+    "restarts": (
+        design(f"orders: {{{AT_US}, replicas: 3, durable: true}}", failures="tolerate: {restarts: 1}"),
+        "proved",
+    ),
     "any cluster": (stretched(US_TO_EU % ", placement: xr", failures=SITE.replace("sites", "clusters")), "MOM504"),
     "durable depots": (with_depots(SCANS % ", durable: true", ", durable: true"), "proved"),
     "a depot that reads itself needs its link": (

@@ -155,7 +155,9 @@ class _Search:
     def _stores_of(self, requirement: Requirement, subscriber: Subscriber) -> list[tuple[Cluster, Store]]:
         """Return the queue or the topics that a subscriber reads, or else its broker's store for subscribers."""
         clusters = self._relay.topology.clusters
-        written = self._required.written(requirement._replace(publishers=(), subscribers=(subscriber,)))
+        # In a NATS design, the publishers decide which streams a subscriber reads.
+        publishers = requirement.publishers if self._required.are_streams else ()
+        written = self._required.written(requirement._replace(publishers=publishers, subscribers=(subscriber,)))
         if stores := [(clusters[held.cluster], held.store) for held in written]:
             return stores
         cluster = self._cluster_of.get(self._relay.names[subscriber.broker])
