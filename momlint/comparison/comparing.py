@@ -28,7 +28,7 @@ from momlint.comparison.opened_files import OpenedFiles
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs
 from momlint.comparison.proofs.former import FormerProofs, topology_file_of
 from momlint.comparison.proofs.losses import PROOF_LOST
-from momlint.comparison.uncompared import changed_submodules, moved_part
+from momlint.comparison.uncompared import changed_submodules, moved_part, table_not_compared
 from momlint.comparison.versions import FileVersions
 from momlint.deployments.changes.comparison import DeploymentChanges
 from momlint.findings import Finding, Problem, Report
@@ -36,6 +36,7 @@ from momlint.lint import FileResult, Options, merge
 from momlint.lint.failures import guarded
 from momlint.lint.results import add_problem
 from momlint.lint.units import lint_unit
+from momlint.model.topology.table_limit import MAX_ROWS
 from momlint.model.units import Unit
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY
@@ -153,8 +154,10 @@ class BaseComparison:
         """Build the report from the results of the units and the effects of the change."""
         own, results = self._result, [*results]
         results += self._check_shrunken(results, options)
+        with paused():
+            options, reduced = self._with_changed_rows(results, options)
         versions = FileVersions(partial(self._text_of, options.workspace()))
-        texts = ChangedTexts(self._edited_files(options.max_bytes), versions.text_of)
+        texts = ChangedTexts(self._edited_files(options.max_bytes), versions.text_of, reduced)
         with paused():
             found = self._changes.find_breaks(self._copy, results)
             found.append(guarded(partial(self._find_weaker_promises, options), self.arguments.paths[0], options))
@@ -196,6 +199,33 @@ class BaseComparison:
                     self._accept_lost_routes(result, versions, options)
         return merge([*results, own], options)
 
+    def _with_changed_rows(self, results: Sequence[FileResult], options: Options) -> tuple[Options, set[str]]:
+        """Let both revisions read only the changed rows of large tables. Return the new options, and the tables."""
+        by_class = [result for result in results if result.rows_by_class and result.file in options.edited_topologies]
+        reduced: set[str] = set()
+        if self._copy is None or not by_class:
+            return options, reduced
+        from momlint.comparison.changed_rows import changed_rows
+        from momlint.lint.classes.conditions import Dependent
+
+        for result in by_class:
+            file = result.file or ""
+            if file not in self._copy.kinds:
+                continue
+            try:
+                if any(other is not result and not _tables_of(result).isdisjoint(other.sources) for other in results):
+                    raise Dependent("another file shares one of its tables")
+                rows = changed_rows(file, result, self._copy, options)
+            except Dependent as error:
+                if result.rows_by_class > MAX_ROWS:  # The comparison reads a smaller table as a whole.
+                    add_problem(self._result, table_not_compared(file, str(error)), os.curdir, options)
+                continue
+            options = replace(options, piped={**options.piped, **rows.new, **rows.old})
+            self._copy.workspace = self._copy.workspace._replace(contents={**self._copy.workspace.contents, **rows.old})
+            result.sources |= rows.sources
+            reduced.update(rows.sources)
+        return options, reduced
+
     def _accept_lost_routes(self, result: FileResult, versions: FileVersions, options: Options) -> None:
         """Remove the lost routes that a new comment or ``ignore`` entry accepts, also at their changed lines."""
         lost = [finding for finding in result.findings if finding.code == PROOF_LOST]
@@ -236,6 +266,7 @@ class BaseComparison:
         if not options.finds_root_causes:
             return FileResult()
         old_units = self._changes.old_units
+        checked = [entry for entry in checked if not entry.result.rows_by_class]  # Their slices have found the causes.
         if subjects := [*subjects_of(checked, proofs, old_units, texts, options.workspace())]:
             from momlint.comparison.causes.check import ChangedLines
 
@@ -387,6 +418,10 @@ class BaseComparison:
             if Path(candidate).is_relative_to(top):
                 return relative_name(candidate)
         raise UsageError(f"--base: {path} is outside the repository {top}")
+
+
+def _tables_of(result: FileResult) -> set[str]:
+    return {file for file in result.sources if not file.lower().endswith((".yaml", ".yml", ".json"))}
 
 
 def _with_units(results: Sequence[FileResult], units: Sequence[Unit]) -> list[CheckedUnit]:

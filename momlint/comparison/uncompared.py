@@ -1,4 +1,4 @@
-"""Reports the changed paths that ``check --base`` cannot compare: submodules, and parts of a divided folder."""
+"""Reports the changed paths that ``check --base`` cannot compare: submodules, parts of a folder, and large tables."""
 
 from __future__ import annotations
 
@@ -36,6 +36,12 @@ def changed_submodules(
             if name not in new:
                 help_ = "review what the removed submodule deployed"
             yield Problem("MOM848", span, phrase("submodule-not-compared", path=path), help_, file=file)
+
+
+def table_not_compared(file: str, why: str) -> Problem:
+    """Describe a topology file whose tables are too large to compare as a whole, and cannot be reduced."""
+    help_ = "review the removed and edited rows yourself, or divide the change"
+    return Problem("MOM848", _START, phrase("table-not-compared", why=why), help_, file=file)
 
 
 def moved_part(path: str, former: str, file: str) -> Problem:

@@ -101,6 +101,8 @@ class FileResult:
     had_extra_copies: bool = False
     #: Whether an input error has ended the check of a topology before its search.
     is_stopped: bool = False
+    #: The rows of its largest table if it was checked by class, or else 0.
+    rows_by_class: int = 0
     #: These are as in `momlint.findings.verdict.DeploymentState`.
     values: tuple[str, ...] = ()
     guesses: tuple[tuple[str, str], ...] = ()

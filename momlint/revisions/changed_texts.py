@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import cache, cached_property
 
 from momlint.base.old_files import old_name
@@ -14,9 +14,13 @@ from momlint.source.decoding import Text
 
 
 class ChangedTexts:
-    """The texts of a change. `read` takes a name or an `old_name`, and returns None if there is no such version."""
+    """The texts of a change. `read` takes a name or an `old_name`, and returns None if there is no such version.
 
-    def __init__(self, edited: EditedFiles, read: Callable[[str], Text | None]) -> None:
+    The `reduced` files are large tables of which `read` returns only some rows. They have no hunks.
+    """
+
+    def __init__(self, edited: EditedFiles, read: Callable[[str], Text | None], reduced: Collection[str] = ()) -> None:
+        self._reduced = reduced
         self.edited = edited
         self._read = read
         self.hunks = cache(self._hunks)
@@ -45,7 +49,7 @@ class ChangedTexts:
 
     def _hunks(self, file: str) -> list[Hunk]:
         """Return the hunks that undo the change of a file."""
-        if file not in self.edited.paths:
+        if file not in self.edited.paths or file in self._reduced:
             return []
         return hunks_of(file, self.former_lines(file), self.lines(file))
 

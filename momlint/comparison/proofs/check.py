@@ -123,7 +123,7 @@ class LostProofs:
     def _checked_in_part(self, unit: Unit, result: FileResult, former_unit: Unit) -> FormerProof | None:
         """Return the base's result from a check of the affected topics, if the change needs no comparison of routes."""
         opened = self._files.known(unit)
-        if opened is None:
+        if opened is None or result.rows_by_class:
             return None
         from momlint.lint.trials.narrowing import narrowing_of
 

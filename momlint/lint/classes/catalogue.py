@@ -20,8 +20,9 @@ from momlint.lint.classes.units import Stems, Units
 from momlint.model.topology.files import IncludedFiles, directory, is_pattern, join
 from momlint.model.topology.includes import DocumentReader, filled_documents
 from momlint.model.topology.loaded import LoadedTopology
-from momlint.model.topology.short_forms.row_tables import MAX_ROWS, TableFiles, wanted_columns
+from momlint.model.topology.short_forms.row_tables import TableFiles, wanted_columns
 from momlint.model.topology.syntaxes import Syntax, has_wildcards
+from momlint.model.topology.table_limit import MAX_ROWS
 from momlint.source.doubtful_rows import is_error_value
 from momlint.source.large_tables import LargeCsv, LargeParquet, LargeTable, TablePart
 from momlint.source.parquet_table import InvalidParquet, ParquetReader, is_parquet

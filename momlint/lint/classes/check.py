@@ -42,10 +42,13 @@ def check_by_class(file: str, options: Options, services: FleetServices, check: 
         has_findings = any(_is_fault(finding) for checked in slices for finding in checked.result.findings)
         with_causes = has_findings and len(units) <= MAX_UNITS_WITH_CAUSES
         if units or (with_causes and options.finds_root_causes):
-            cuts = catalogue.cut(_divided(units, options), options if with_causes else None)
+            # The comparison of `--base` leaves the search for causes to the slice.
+            searching = replace(options, edited_topologies=frozenset())
+            cuts = catalogue.cut(_divided(units, options), searching if with_causes else None)
             slices = [checked.without(faulty) for checked in slices]
             slices += (one._replace(is_repeat=True) for one in _checked(catalogue, cuts, {}, services, check))
     result = combined(catalogue, slices)
+    result.rows_by_class = max(len(rows.positions) for rows in catalogue.rows)
     result.sources |= catalogue.sources(_located_units(slices, result.findings) if result.findings else None)
     return result
 

@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 
+#: The most rows that the loader takes from one file or folder.
+MAX_ROWS = 100_000
 #: The key of `Access.kept` that has the rows of a Parquet table starts with this text, and ends with its path.
 KEPT_ROWS = "rows"
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from momlint.lint.classes import catalogue
+from tests.deployments.changes.effects.histories import commit
 from tests.lint.classes.registries import check_file, differences, write_registry
 from tests.support.repositories import run
 
@@ -54,6 +55,35 @@ def test_a_baseline_hides_no_new_topic_of_a_failing_class():
     assert run("check", "--baseline", "known.json", "topology.yaml")[0] == 0
     write_rows(20_000, topics="old,west,east\nnew,west,east\nplain,east,east\n")
     assert run("check", "--baseline", "known.json", "topology.yaml")[0] == 1
+
+
+def compared(edits):
+    """Commit a registry with an unused column, replace a text in some files, and return the findings of the change."""
+    write_rows(20_000)
+    Path("topics.csv").write_text(Path("topics.csv").read_text().replace("\n", ",private\n"))
+    commit()
+    for file, (old, new) in edits.items():
+        assert old in Path(file).read_text()
+        Path(file).write_text(Path(file).read_text().replace(old, new))
+    output = run("check", "--base", "HEAD", "--verbose", "--also", "json=report.json", "topology.yaml")[1]
+    assert ",private" not in output
+    findings = json.loads(Path("report.json").read_text())["findings"]
+    return [(finding["code"], finding["severity"], finding["message"]) for finding in findings]
+
+
+def test_a_removed_row_is_a_weaker_promise():
+    findings = compared({"topics.csv": ("\nt500,east,west,private", ""), "allow.csv": ("\nt500,east,west", "")})
+    assert [(code, "t500" in message) for code, _, message in findings] == [("MOM857", True)]
+
+
+def test_a_doubtful_row_ends_the_proof_of_the_base():
+    findings = compared({"topics.csv": ("\nt500,", "\n# t500,")})
+    assert ("MOM113", "error") in [finding[:2] for finding in findings]
+
+
+def test_a_removed_filter_fails_the_change():
+    findings = compared({"allow.csv": ("\nt500,east,west", "")})
+    assert [(code, "t500" in message) for code, _, message in findings] == [("MOM803", True)]
 
 
 def test_the_refusal_of_a_large_table_says_what_prevents_classes():

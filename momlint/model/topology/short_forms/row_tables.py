@@ -16,7 +16,7 @@ from momlint.model.topology.rows import Use
 from momlint.model.topology.short_forms.detecting import entries_with_tables
 from momlint.model.topology.short_forms.ranges import as_cell, missing_commas, range_mistakes
 from momlint.model.topology.short_forms.row_doubts import listed_topics, remove_error_values, skipped_rows
-from momlint.model.topology.table_limit import KEPT_ROWS, STOP_AT_ROWS, LargeTables
+from momlint.model.topology.table_limit import KEPT_ROWS, MAX_ROWS, STOP_AT_ROWS, LargeTables
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode, Source
 from momlint.source.conflict_markers import CONFLICT_HELP, conflict_markers
@@ -27,8 +27,6 @@ from momlint.source.tables import MappingTable, Table
 
 T = TypeVar("T")
 
-#: The most rows in one file or folder.
-MAX_ROWS = 100_000
 #: The most keys in one list of mappings. Every row gets a cell for each.
 _MAX_KEYS = 200
 #: The keys of an entry in which a row replaces no variable.

@@ -203,7 +203,9 @@ class _RowReader:
         model = self._model(values)
         if isinstance(model, _Mistake):
             return model
-        return _without_labels(model, {use.path[0] for use in empty} & {*LABEL_KEYS, "arrives_as", "placement"}, values)
+        return _without_labels(
+            model, {str(use.path[0]) for use in empty} & {*LABEL_KEYS, "arrives_as", "placement"}, values
+        )
 
     def _lacks_end(self, values: Mapping[str, str]) -> bool:
         if self._entry.place.section != "links":
