@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.base.read_cache import real_path
 from momlint.lint.classes.catalogue import Catalogue, Unreadable
 from momlint.lint.classes.combining import CheckedSlice
-from momlint.lint.classes.conditions import Dependent
+from momlint.model.topology.table_limit import Dependent
 from momlint.source.large_tables import CsvPart
 
 if TYPE_CHECKING:

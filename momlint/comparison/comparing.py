@@ -36,7 +36,7 @@ from momlint.lint import FileResult, Options, merge
 from momlint.lint.failures import guarded
 from momlint.lint.results import add_problem
 from momlint.lint.units import lint_unit
-from momlint.model.topology.table_limit import MAX_ROWS
+from momlint.model.topology.table_limit import MAX_ROWS, Dependent
 from momlint.model.units import Unit
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY
@@ -206,7 +206,6 @@ class BaseComparison:
         if self._copy is None or not by_class:
             return options, reduced
         from momlint.comparison.changed_rows import changed_rows
-        from momlint.lint.classes.conditions import Dependent
 
         for result in by_class:
             file = result.file or ""

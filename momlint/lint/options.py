@@ -16,6 +16,7 @@ from momlint.findings import (
     RENAMED_RULES,
 )
 from momlint.findings.baseline import Baseline
+from momlint.model.topology.table_limit import LARGE_ROWS
 from momlint.source.workspace import RenderSettings, Workspace
 
 if TYPE_CHECKING:
@@ -95,7 +96,7 @@ class Options:
     #: As in `Request`.
     only_keys: frozenset[str] | None = None
     #: A table of topics or filters with this many rows is checked by class, in slices; see `momlint.lint.classes`.
-    rows_for_classes: int | None = 20_000
+    rows_for_classes: int | None = LARGE_ROWS
     units_per_slice: int = 2_000
 
     def workspace(self, contents: Mapping[str, bytes] | None = None) -> Workspace:

@@ -28,7 +28,7 @@ from momlint.lint.results import FileResult, with_understanding
 from momlint.lint.searches import find_root_causes, lead_to_conflict_markers, lead_to_corrections
 from momlint.lint.undeployed import as_undeployed, is_undeployed
 from momlint.model.opened import Opened
-from momlint.model.topology.table_limit import LargeTables, stopping_at
+from momlint.model.topology.table_limit import Dependent, LargeTables, stopping_at
 from momlint.model.units import Unit
 
 #: The services of a check that runs without workers.
@@ -53,7 +53,7 @@ def check_unit(unit: Unit, options: Options, services: FleetServices = ALONE) ->
 def _check_large_tables(file: str, options: Options, services: FleetServices) -> FileResult:
     """Check one topic of each class. If the topics may depend on each other, check the file as a whole."""
     from momlint.lint.classes.check import check_by_class
-    from momlint.lint.classes.conditions import Dependent, with_reason
+    from momlint.lint.classes.conditions import with_reason
 
     try:
         return check_by_class(file, options, services, check_opened)

@@ -32,7 +32,8 @@ class CsvPart(NamedTuple):
 
     def data(self) -> bytes:
         """Return the content of a file with only these records."""
-        pieces, next_line = [], 1
+        pieces: list[str] = []
+        next_line = 1
         for line, record in sorted(self.records.items()):
             text = _LINE_BREAK.sub("\n", record).removesuffix("\n") + "\n"
             pieces += "\n" * (line - next_line), text

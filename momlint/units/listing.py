@@ -61,12 +61,23 @@ def files_of(unit: Unit, workspace: Workspace) -> set[str]:
 
 def _parts(topology: str, workspace: Workspace) -> list[str]:
     """Return a topology file with its includes, rows, broker configuration files and recovery tables."""
+    from momlint.model.topology.table_limit import LARGE_ROWS, LargeTables, stopping_at
     from momlint.units.opening import preview_topology
 
     files = [topology]
     data = b"" if topology == STDIN else as_utf8(workspace.topology_access(topology).read(topology))
     if any(key in data for key in (b"include", b"config", b"recovery")) or _TABLE_NAME.search(data):
-        opened = preview_topology(topology, workspace)
+        try:
+            with stopping_at(LARGE_ROWS):
+                opened = preview_topology(topology, workspace)
+        except LargeTables:
+            from momlint.model.topology.named_files import includes_and_tables
+            from momlint.source.readers import read_any
+
+            access = workspace.topology_access(topology)
+            if (named := includes_and_tables(read_any(access.read(topology), topology), access)) is not None:
+                return named
+            opened = preview_topology(topology, workspace)
         files += [
             file
             for lowered in opened.joined.values()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.analysers.bridged.deliveries.respelling import Speller
@@ -10,49 +10,17 @@ from momlint.analysers.bridged.matching.language import Language
 from momlint.base.name_patterns import VARIABLE, substitute
 from momlint.base.regex import expression_in
 from momlint.base.spelling import WORD
-from momlint.findings import Place
-from momlint.lint.classes.conditions import Dependent
 from momlint.lint.classes.signatures import StemMatcher
 from momlint.model.topology.syntaxes import has_wildcards
+from momlint.model.topology.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.lint.classes.units import Stems, Units
     from momlint.model.topology import LoadedTopology
+    from momlint.model.topology.table_layout import WrittenTopic
 
 #: MirrorMaker renames these topics even with the identity policy, and only if an entry requires them.
 _HEARTBEATS: Final = "heartbeats"
-
-
-class WrittenTopic(NamedTuple):
-    """An entry of ``topics`` whose name comes from no large table."""
-
-    filter: str
-    arrives_as: str
-    has_publishers: bool
-    forbids: bool
-
-
-def written_topics(network: LoadedTopology, large_files: Collection[str]) -> list[WrittenTopic]:
-    """Return those entries as the file has them. Resolution replaces some by their overlaps with other entries."""
-    written = []
-    for number, checked in enumerate(network.checked):
-        for key, entry in ((checked.model and checked.model.topics) or {}).items():
-            match = network.origins.match_at(Place(number, ("topics", key)))
-            row = match and match.row
-            if (
-                row
-                and row.entry.table.file in large_files
-                and VARIABLE.search(row.model.topic or str(row.entry.place.path[-1]))
-            ):
-                continue
-            if entry is None:
-                written.append(WrittenTopic(key, "", has_publishers=False, forbids=False))
-            else:
-                forbids = bool(entry.never or entry.never_others)
-                written.append(
-                    WrittenTopic(entry.topic or key, entry.arrives_as or "", bool(entry.publishers), forbids)
-                )
-    return written
 
 
 class _Roles(NamedTuple):
@@ -96,7 +64,9 @@ class Anchors:
 
     def _roles_of(self, pattern: bytes) -> _Roles:
         """Read the rows of a pattern. Raise `Dependent` if one of them gives a name with another stem."""
-        declared, forbidden, listed, wide_heads = [], [], [], []
+        declared: list[str] = []
+        listed: list[str] = []
+        forbidden, wide_heads = [], []
         for rows, values, prefix in self._units.rows_of(pattern):
             for user in rows.layout.users:
                 if not user.heads or not user.selects(values):
@@ -108,9 +78,8 @@ class Anchors:
                     (declared if user.section == "topics" else listed).append(text + prefix)
                 if user.forbidding is not None and (not user.forbidding or any(map(values.get, user.forbidding))):
                     forbidden.append(declared[-1])
-                head = user.arrival_head
-                if head and all(map(values.get, VARIABLE.findall(head))):
-                    text = substitute(head, values)
+                if user.arrival_head and all(map(values.get, VARIABLE.findall(user.arrival_head))):
+                    text = substitute(user.arrival_head, values)
                     if not text.endswith(self._stems.separator):
                         raise Dependent(f"`{text}` in `arrives_as` ends inside a level")
                     if not self._stems.is_prefix(text):
@@ -142,13 +111,14 @@ class Anchors:
         A subscription adds up the routes from all topics. A filter that matches only a few names may hold only with the
         rows of all of them.
         """
-        filters = set()
+        filters: set[str] = set()
         for topic in self._written:
             is_finite = self._topology.syntax == "kafka" and ("*" not in topic.filter or expression_in(topic.filter))
             if is_finite or self._stems.levels or topic.arrives_as or not topic.has_publishers:
                 filters.update(filter(self._is_wide, (topic.filter, topic.arrives_as)))
         if filters:
-            yield from filter(StemMatcher(self._language, filters, self._stems).matching, self._units.numbers)
+            matcher = StemMatcher(self._language, filters, self._stems)
+            yield from (stem for stem in self._units.numbers if matcher.matching(stem))
 
     def _with_roles(self) -> Iterator[tuple[str, _Roles]]:
         for stem, pattern in zip(self._units.numbers, self._patterns, strict=False):
@@ -193,7 +163,9 @@ class Anchors:
                     yield from (self._stems.split(key)[1], self._stems.split(respelling.key)[1], *others)
                     words.update(WORD.findall(key))
         # A word that any filter has counts as intended.
-        for stem, roles in self._with_roles() if words else ():
+        for stem, roles in self._with_roles():
+            if not words:
+                return
             if roles.is_listed and (known := words.intersection(WORD.findall(stem))):
                 words -= known
                 yield stem

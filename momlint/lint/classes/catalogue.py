@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 import numpy as np
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access
-from momlint.lint.classes.anchors import Anchors, written_topics
-from momlint.lint.classes.conditions import MAX_TABLE_ROWS, Dependent, require_known_keys, require_whole_levels
-from momlint.lint.classes.layout import layout_of
+from momlint.lint.classes.anchors import Anchors
+from momlint.lint.classes.conditions import MAX_TABLE_ROWS, require_known_keys, require_whole_levels
 from momlint.lint.classes.rows import MissingColumn, TableRows
 from momlint.lint.classes.signatures import Signer
 from momlint.lint.classes.slices import Slice
 from momlint.lint.classes.units import Stems, Units
-from momlint.model.topology.files import IncludedFiles, directory, is_pattern, join
+from momlint.model.topology.files import IncludedFiles, is_pattern
 from momlint.model.topology.includes import DocumentReader, filled_documents
 from momlint.model.topology.loaded import LoadedTopology
 from momlint.model.topology.short_forms.row_tables import TableFiles, wanted_columns
 from momlint.model.topology.syntaxes import Syntax, has_wildcards
-from momlint.model.topology.table_limit import MAX_ROWS
+from momlint.model.topology.table_layout import layout_of, written_topics
+from momlint.model.topology.table_limit import MAX_ROWS, Dependent
 from momlint.source.doubtful_rows import is_error_value
 from momlint.source.large_tables import LargeCsv, LargeParquet, LargeTable, TablePart
 from momlint.source.parquet_table import InvalidParquet, ParquetReader, is_parquet
@@ -118,12 +118,7 @@ class Catalogue:
         self.needs_folder = False
         for checked in loaded.checked:
             self.needs_folder |= any(map(is_pattern, (checked.model and checked.model.include) or ()))
-        by_file: dict[str, list[WrittenEntry]] = {}
-        for key, entries in TableFiles(loaded.documents, access).users(loaded.checked).items():
-            if isinstance(key, str):
-                folder = directory(loaded.documents[entries[0].place.document][0].file)
-                by_file[join(folder, entries[0].model.for_each)] = entries
-        return by_file
+        return TableFiles(loaded.documents, access).users_of_files(loaded.checked)
 
     def _open_tables(self, entries: Mapping[str, Sequence[WrittenEntry]]) -> None:
         is_default = self._options.max_bytes == MAX_MEGABYTES * MEGABYTE

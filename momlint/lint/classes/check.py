@@ -11,9 +11,10 @@ from momlint.base.spreading import spread
 from momlint.findings import Finding, Proof, Severity
 from momlint.lint.classes.catalogue import Catalogue, Cut, Unreadable
 from momlint.lint.classes.combining import CheckedSlice, combined, input_error_of
-from momlint.lint.classes.conditions import Dependent, require_plain_run
+from momlint.lint.classes.conditions import require_plain_run
 from momlint.lint.classes.slices import Check
 from momlint.lint.merging import reported_alone
+from momlint.model.topology.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
@@ -46,7 +47,7 @@ def check_by_class(file: str, options: Options, services: FleetServices, check: 
             searching = replace(options, edited_topologies=frozenset())
             cuts = catalogue.cut(_divided(units, options), searching if with_causes else None)
             slices = [checked.without(faulty) for checked in slices]
-            slices += (one._replace(is_repeat=True) for one in _checked(catalogue, cuts, {}, services, check))
+            slices += (repeat._replace(is_repeat=True) for repeat in _checked(catalogue, cuts, {}, services, check))
     result = combined(catalogue, slices)
     result.rows_by_class = max(len(rows.positions) for rows in catalogue.rows)
     result.sources |= catalogue.sources(_located_units(slices, result.findings) if result.findings else None)
@@ -104,11 +105,11 @@ def _faulty_units(catalogue: Catalogue, checked: CheckedSlice) -> Iterator[int]:
 
 def _located_units(slices: Sequence[CheckedSlice], findings: Collection[Finding]) -> set[int]:
     """Return the units whose rows a report may show."""
-    lines = {}
+    lines: dict[tuple[str, int], int] = {}
     for checked in slices:
         if checked.result.findings:
             lines.update(checked.lines)
-    units = set()
+    units: set[int] = set()
     for finding in findings:
         units.update(lines[location] for location in CheckedSlice.locations_of(finding) if location in lines)
     # A root cause may be at any row of the slice that has found it.

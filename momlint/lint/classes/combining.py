@@ -12,9 +12,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.findings import Affected, CheckedRequirement, Finding, RequirementId, Severity
-from momlint.lint.classes.conditions import Dependent
 from momlint.lint.classes.proofs import combined_proof
 from momlint.lint.results import FileResult
+from momlint.model.topology.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.lint.classes.catalogue import Catalogue
@@ -77,7 +77,7 @@ class CheckedSlice(NamedTuple):
 
 def input_error_of(slices: Sequence[CheckedSlice]) -> CheckedRequirement | None:
     """Return a requirement that the first input error has left unchecked, if a slice has such an error."""
-    errors = []
+    errors: list[CheckedRequirement] = []
     for checked in slices:
         errors += (entry for entry in checked.result.proof.requirements[:1] if entry.input_error is not None)
     return min(errors, key=lambda entry: entry.input_error[1:] if entry.input_error else (), default=None)
@@ -101,13 +101,15 @@ def combined(catalogue: Catalogue, slices: Sequence[CheckedSlice]) -> FileResult
         raise Dependent("the number of its links depends on their filters")
     requirements = _requirements(finished, is_whole=is_whole)
     if error is not None:
-        requirements = [one._replace(unchecked=error.unchecked, input_error=error.input_error) for one in requirements]
+        requirements = [
+            entry._replace(unchecked=error.unchecked, input_error=error.input_error) for entry in requirements
+        ]
     findings = _findings(slices, finished)
     if is_stopped:
         # The ordinary check ends before its search.
         stopped = {finding for checked in slices if checked.result.is_stopped for finding in checked.result.findings}
         findings = [finding for finding in findings if finding in stopped or finding.code.startswith(("MOM1", "MOM9"))]
-        requirements = [one._replace(violated=frozenset(), undecided="") for one in requirements]
+        requirements = [entry._replace(violated=frozenset(), undecided="") for entry in requirements]
     summary = replace(
         first.summary,
         topics=sum(requirement.alike for requirement in requirements),

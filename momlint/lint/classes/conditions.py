@@ -10,6 +10,7 @@ from pydantic import BaseModel
 
 from momlint.analysers.bridged.matching.tokenising import ends_within, has_dollar_topics
 from momlint.base.phrasing import fields_of, reason_of
+from momlint.model.topology.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.lint.options import Options
@@ -40,10 +41,6 @@ _KNOWN_FIELDS: Final = {
     "SplitTakeoverEntry": "publishers subscribers",
     "IgnoreEntry": "code file about",
 }
-
-
-class Dependent(Exception):
-    """The topics of a file cannot be checked by class. The argument is a clause that says why."""
 
 
 def with_reason(result: FileResult, reason: str) -> FileResult:
@@ -77,9 +74,9 @@ def require_known_keys(documents: Sequence[ValidatedDocument]) -> None:
         # The model lacks the keys whose values come from a column.
         for variables in checked.typed_variables.values():
             for variable in variables:
-                section, _, key, *inner = variable.path
+                section, _, field, *inner = variable.path
                 model = {"brokers": "BrokerEntry", "links": "LinkEntry", "topics": "TopicEntry"}[str(section)]
-                if key not in _KNOWN_FIELDS[model].split() or (inner and key != "max_latency_ms"):
+                if field not in _KNOWN_FIELDS[model].split() or (inner and field != "max_latency_ms"):
                     raise Dependent(f"a column fills the key `{variable.path[-1]}`")
 
 

@@ -7,17 +7,17 @@ from dataclasses import fields
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from momlint.findings import CheckedRequirement, Proof, ProvedStatement
-from momlint.findings.guarantees import EntryGuarantee, Guarantees, LevelGuarantee
+from momlint.findings.guarantees import EntryGuarantee, Guarantees, LevelGuarantee, UnprotectedEnds
 from momlint.findings.settings import Acknowledgement, Setting
 from momlint.findings.verdict import MAX_EXEMPTIONS, LevelScope, Trusted, add_credits
 from momlint.lint.checks import unselected_rows
-from momlint.lint.classes.conditions import Dependent
+from momlint.model.topology.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.lint.classes.catalogue import Catalogue
     from momlint.lint.classes.slices import SliceResult
 
-Record = TypeVar("Record", Guarantees, EntryGuarantee)
+Record = TypeVar("Record", Guarantees, EntryGuarantee, UnprotectedEnds)
 
 #: The scopes of settings whose names are topics.
 _NAMING_TOPICS: Final = ("producer", "consumer", "topic", "queue", "stream")
@@ -130,7 +130,7 @@ def _guarantees(parts: Sequence[Guarantees], requirements: Sequence[CheckedRequi
     return _merged(
         parts,
         levels=tuple(levels),
-        unprotected=ends[0]._make(map(_union, zip(*ends, strict=True))) if ends else None,
+        unprotected=_merged(ends) if ends else None,
         settled=tuple(condition for condition in parts[0].settled if all(condition in part.settled for part in parts)),
     )
 

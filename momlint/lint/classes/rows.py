@@ -1,4 +1,4 @@
-"""Reads a large table into three numbers for each row: its position, its name and its shape (see `layout`)."""
+"""Reads a large table into three numbers for each row: its position, its name and its shape (see `Layout`)."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from typing import Final
 import numpy as np
 
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
-from momlint.lint.classes.conditions import Dependent
-from momlint.lint.classes.layout import Layout
+from momlint.model.topology.table_layout import Layout
+from momlint.model.topology.table_limit import Dependent
 from momlint.source.large_tables import LargeTable
 
 #: The other rows of its table decide whether such a cell is a thousand or a little over one.
@@ -91,17 +91,16 @@ class TableRows:
         plain = np.flatnonzero(self.is_plain)
         by_shape = plain[np.argsort(self.shape_numbers[plain], kind="stable")]
         shapes, starts, counts = np.unique(self.shape_numbers[by_shape], return_index=True, return_counts=True)
-        candidates: dict[tuple[object, ...], list[int]] = {}
+        candidates: dict[tuple[int, tuple[str, ...]], list[int]] = {}
         for shape, start, count in zip(shapes.tolist(), starts.tolist(), counts.tolist(), strict=True):
             values = self.shapes[shape]
             for number, user in enumerate(self.layout.users):
                 if user.selects(values):
-                    rows = candidates.setdefault((number, *(values[name] for name in user.network)), [])
+                    rows = candidates.setdefault((number, tuple(values[name] for name in user.network)), [])
                     rows += by_shape[start : start + min(count, 2)].tolist()
         # The reader takes only the last row for a row of totals.
         chosen = {len(self.positions) - 1} if len(self.positions) else set()
-        for (number, *_), rows in candidates.items():
-            assert isinstance(number, int)
+        for (number, _), rows in candidates.items():
             chosen.update(sorted(rows)[: 2 if self.layout.users[number].section == "topics" else 1])
         return sorted(chosen)
 

@@ -13,6 +13,7 @@ from momlint.lint.failures import guarded
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
 from momlint.model.topology.table_limit import KEPT_ROWS
+from momlint.model.topology.written_nodes import written_path
 from momlint.source.collector import collecting_afterwards
 from momlint.source.large_tables import CsvPart, TablePart
 from momlint.units.opening import open_bytes
@@ -70,8 +71,9 @@ class Slice(NamedTuple):
         def run() -> FileResult:
             opened, options = self.open()
             loaded = opened.topologies[0]
-            for topic in loaded.topology.topics if loaded.topology else ():
-                entries[topic.name] = str(loaded.origins.written(topic.place).path[-1])
+            topics = loaded.topology.topics if loaded.topology else ()
+            for topic in topics:
+                entries[topic.name] = str(written_path(loaded, topic.place)[-1])
                 filters[topic.name] = topic.filter
                 if topic.durable:
                     durable.add(topic.name)

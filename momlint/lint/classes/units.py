@@ -113,7 +113,8 @@ class Units:
         """Yield the rows of the units with one of the `patterns`."""
         for code in np.frombuffer(pattern, np.int64).tolist():
             shape, prefix = divmod(code, len(self._prefix_texts))
-            yield UnitRow(*self._shapes[shape], self._prefix_texts[prefix])
+            rows, values = self._shapes[shape]
+            yield UnitRow(rows, values, self._prefix_texts[prefix])
 
     def positions_of(self, groups: Sequence[Collection[int]]) -> list[list[dict[int, int]]]:
         """Return the unit at each position of the rows of some groups of units, for each table and each group."""

@@ -15,6 +15,29 @@ from momlint.source.collector import collector_paused
 from momlint.source.parquet_table import is_parquet, parquet_files
 
 
+def _files_of_table(path: str, access: Access) -> list[str]:
+    return parquet_files(path, access) if is_parquet(path) else [path]
+
+
+def includes_and_tables(source: Source, access: Access) -> list[str] | None:
+    """Return the includes and tables of a file, without reading any row. Return None if it also names other files."""
+    files = IncludedFiles(access, None, None)
+    names: list[str] = []
+    for number, document in enumerate(filled_documents(source)):
+        loader = Loader(source, number, document, files)
+        DocumentReader(loader.loaded, files).add(source, document)
+        for (part, _), checked in zip(loader.loaded.documents, loader.checked, strict=True):
+            failures = checked.model and checked.model.failures
+            if loader.is_manifest() or checked.messages or (failures and failures.recovery):
+                return None
+            for _, entry in entries_with_tables(checked):
+                if isinstance(entry.for_each, str):
+                    path = join(directory(part.file), entry.for_each)
+                    names += path.rstrip("/"), *_files_of_table(path, access)
+        names += (included.file for included in loader.loaded.sources)
+    return names
+
+
 def read_named_files(source: Source, access: Access) -> bool:
     """Read the includes, rows and messages of each document through `access`.
 
@@ -32,7 +55,7 @@ def read_named_files(source: Source, access: Access) -> bool:
                 if isinstance(entry.for_each, str):
                     with suppress(OSError, ValueError):  # Loading the topology reports the error.
                         path = join(folder, entry.for_each)
-                        for file in parquet_files(path, access) if is_parquet(entry.for_each) else [path]:
+                        for file in _files_of_table(path, access):
                             access.read(file)
             recovery = checked.model and checked.model.failures and checked.model.failures.recovery
             if isinstance(recovery, RecoveryFileEntry):

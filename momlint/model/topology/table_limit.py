@@ -8,6 +8,8 @@ from contextvars import ContextVar
 
 #: The most rows that the loader takes from one file or folder.
 MAX_ROWS = 100_000
+#: A table of topics or filters with this many rows is large, and is checked by class.
+LARGE_ROWS = 20_000
 #: The key of `Access.kept` that has the rows of a Parquet table starts with this text, and ends with its path.
 KEPT_ROWS = "rows"
 
@@ -16,6 +18,10 @@ STOP_AT_ROWS: ContextVar[int | None] = ContextVar("rows at which the loader stop
 
 class LargeTables(Exception):
     """A table that fills topics or the filters of links has at least the rows of `stopping_at`."""
+
+
+class Dependent(Exception):
+    """The topics of a file cannot be checked by class. The argument is a clause that says why."""
 
 
 @contextmanager

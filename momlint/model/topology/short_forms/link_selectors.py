@@ -153,7 +153,8 @@ class _LinkExpander:
         filters: dict[tuple[object, ...], FilterEntry] = {}
         for uses_rows, run in groupby(range(len(shared)), of_rows.__contains__):
             written = [(position, expansion.place(*self._path, "topics", position)) for position in run]
-            for row in group.members if uses_rows else [group]:
+            rows = group.members if uses_rows else [group]
+            for row in rows:
                 for position, entry_place in written:
                     item = shared[position]
                     if uses_rows:

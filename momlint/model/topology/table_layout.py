@@ -8,13 +8,15 @@ cells of all other used columns are the *shape* of a row.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.base.name_patterns import VARIABLE, Bindings
-from momlint.lint.classes.conditions import Dependent
+from momlint.findings import Place
+from momlint.model.topology.loaded import LoadedTopology
 from momlint.model.topology.rows import Condition, Use
 from momlint.model.topology.short_forms.row_tables import WrittenEntry
+from momlint.model.topology.table_limit import Dependent
 
 #: The values of these keys of a topic decide the failures and the claims of the whole check.
 _LEVEL_KEYS = ("tolerate", "durable")
@@ -125,3 +127,35 @@ def _user(entry: WrittenEntry, names: dict[tuple[str | int, ...], str], core: st
         is_always = any(not VARIABLE.search(str(item)) for item in items)
         forbidding = [] if is_always else [name for item in items for name in VARIABLE.findall(str(item))]
     return User(section, where, network, list(heads.values()), arrival_head, forbidding)
+
+
+class WrittenTopic(NamedTuple):
+    """An entry of ``topics`` whose name comes from no large table."""
+
+    filter: str
+    arrives_as: str
+    has_publishers: bool
+    forbids: bool
+
+
+def written_topics(network: LoadedTopology, large_files: Collection[str]) -> list[WrittenTopic]:
+    """Return those entries as the file has them. Resolution replaces some by their overlaps with other entries."""
+    written = []
+    for number, checked in enumerate(network.checked):
+        for key, entry in ((checked.model and checked.model.topics) or {}).items():
+            match = network.origins.match_at(Place(number, ("topics", key)))
+            row = match and match.row
+            if (
+                row
+                and row.entry.table.file in large_files
+                and VARIABLE.search(row.model.topic or str(row.entry.place.path[-1]))
+            ):
+                continue
+            if entry is None:
+                written.append(WrittenTopic(key, "", has_publishers=False, forbids=False))
+            else:
+                forbids = bool(entry.never or entry.never_others)
+                written.append(
+                    WrittenTopic(entry.topic or key, entry.arrives_as or "", bool(entry.publishers), forbids)
+                )
+    return written
