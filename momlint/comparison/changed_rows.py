@@ -11,9 +11,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.read_cache import real_path
+from momlint.base.table_limit import Dependent
 from momlint.lint.classes.catalogue import Catalogue, Unreadable
 from momlint.lint.classes.combining import CheckedSlice
-from momlint.model.topology.table_limit import Dependent
 from momlint.source.large_tables import CsvPart
 
 if TYPE_CHECKING:

@@ -23,6 +23,7 @@ from momlint.base.phrasing import Phrase
 from momlint.base.read_cache import real_path
 from momlint.base.recording import paused
 from momlint.base.shell_words import shell_word
+from momlint.base.table_limit import MAX_ROWS, Dependent
 from momlint.comparison.causes.subjects import subjects_of
 from momlint.comparison.opened_files import OpenedFiles
 from momlint.comparison.proofs.check import CheckedUnit, LostProofs
@@ -36,7 +37,6 @@ from momlint.lint import FileResult, Options, merge
 from momlint.lint.failures import guarded
 from momlint.lint.results import add_problem
 from momlint.lint.units import lint_unit
-from momlint.model.topology.table_limit import MAX_ROWS, Dependent
 from momlint.model.units import Unit
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY

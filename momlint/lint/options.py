@@ -11,12 +11,12 @@ from momlint.analysers.catalogue import is_selected, rule_name, rule_names, sele
 from momlint.analysers.interface import EngineChoice, Request
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access
 from momlint.base.globs import matches
+from momlint.base.table_limit import LARGE_ROWS
 from momlint.findings import (
     OWN_FAULT,
     RENAMED_RULES,
 )
 from momlint.findings.baseline import Baseline
-from momlint.model.topology.table_limit import LARGE_ROWS
 from momlint.source.workspace import RenderSettings, Workspace
 
 if TYPE_CHECKING:

@@ -17,6 +17,7 @@ from functools import partial
 from typing import Final
 
 from momlint.analysers.interface import FleetServices
+from momlint.base.table_limit import Dependent, LargeTables, stopping_at
 from momlint.findings import Report
 from momlint.lint.deployment_passes import apply, deployment_passes
 from momlint.lint.duplicate_advice import offer_allowing_duplicates
@@ -28,7 +29,6 @@ from momlint.lint.results import FileResult, with_understanding
 from momlint.lint.searches import find_root_causes, lead_to_conflict_markers, lead_to_corrections
 from momlint.lint.undeployed import as_undeployed, is_undeployed
 from momlint.model.opened import Opened
-from momlint.model.topology.table_limit import Dependent, LargeTables, stopping_at
 from momlint.model.units import Unit
 
 #: The services of a check that runs without workers.

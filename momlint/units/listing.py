@@ -8,6 +8,7 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
 from momlint.base.read_cache import real_path
+from momlint.base.table_limit import LARGE_ROWS, LargeTables, stopping_at
 from momlint.model.units import Deployment, Unit
 from momlint.readers import interface
 from momlint.readers.inputs.discovery.discover import STDIN, fallback_kind, kind_on_disk
@@ -61,7 +62,6 @@ def files_of(unit: Unit, workspace: Workspace) -> set[str]:
 
 def _parts(topology: str, workspace: Workspace) -> list[str]:
     """Return a topology file with its includes, rows, broker configuration files and recovery tables."""
-    from momlint.model.topology.table_limit import LARGE_ROWS, LargeTables, stopping_at
     from momlint.units.opening import preview_topology
 
     files = [topology]

@@ -10,9 +10,9 @@ from momlint.analysers.bridged.matching.language import Language
 from momlint.base.name_patterns import VARIABLE, substitute
 from momlint.base.regex import expression_in
 from momlint.base.spelling import WORD
+from momlint.base.table_limit import Dependent
 from momlint.lint.classes.signatures import StemMatcher
 from momlint.model.topology.syntaxes import has_wildcards
-from momlint.model.topology.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.lint.classes.units import Stems, Units

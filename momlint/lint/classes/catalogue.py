@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 import numpy as np
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access
+from momlint.base.table_limit import MAX_ROWS, Dependent
 from momlint.lint.classes.anchors import Anchors
 from momlint.lint.classes.conditions import MAX_TABLE_ROWS, require_known_keys, require_whole_levels
 from momlint.lint.classes.rows import MissingColumn, TableRows
@@ -22,7 +23,6 @@ from momlint.model.topology.loaded import LoadedTopology
 from momlint.model.topology.short_forms.row_tables import TableFiles, wanted_columns
 from momlint.model.topology.syntaxes import Syntax, has_wildcards
 from momlint.model.topology.table_layout import layout_of, written_topics
-from momlint.model.topology.table_limit import MAX_ROWS, Dependent
 from momlint.source.doubtful_rows import is_error_value
 from momlint.source.large_tables import LargeCsv, LargeParquet, LargeTable, TablePart
 from momlint.source.parquet_table import InvalidParquet, ParquetReader, is_parquet

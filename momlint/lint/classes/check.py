@@ -8,13 +8,13 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.spreading import spread
+from momlint.base.table_limit import Dependent
 from momlint.findings import Finding, Proof, Severity
 from momlint.lint.classes.catalogue import Catalogue, Cut, Unreadable
 from momlint.lint.classes.combining import CheckedSlice, combined, input_error_of
 from momlint.lint.classes.conditions import require_plain_run
 from momlint.lint.classes.slices import Check
 from momlint.lint.merging import reported_alone
-from momlint.model.topology.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices

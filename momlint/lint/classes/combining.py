@@ -11,10 +11,10 @@ from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+from momlint.base.table_limit import Dependent
 from momlint.findings import Affected, CheckedRequirement, Finding, RequirementId, Severity
 from momlint.lint.classes.proofs import combined_proof
 from momlint.lint.results import FileResult
-from momlint.model.topology.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.lint.classes.catalogue import Catalogue

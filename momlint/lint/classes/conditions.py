@@ -10,7 +10,7 @@ from pydantic import BaseModel
 
 from momlint.analysers.bridged.matching.tokenising import ends_within, has_dollar_topics
 from momlint.base.phrasing import fields_of, reason_of
-from momlint.model.topology.table_limit import Dependent
+from momlint.base.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.lint.options import Options
@@ -88,8 +88,10 @@ def _unknown_keys(value: object) -> Iterator[str]:
                 yield type(value).model_fields[name].alias or name
             elif name != "for_each":
                 yield from _unknown_keys(getattr(value, name))
-    elif isinstance(value, dict | list):
-        for item in value.values() if isinstance(value, dict) else value:
+    elif isinstance(value, dict):
+        yield from _unknown_keys(list(value.values()))
+    elif isinstance(value, list):
+        for item in value:
             yield from _unknown_keys(item)
 
 

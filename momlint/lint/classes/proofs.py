@@ -6,12 +6,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import fields
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
+from momlint.base.table_limit import Dependent
 from momlint.findings import CheckedRequirement, Proof, ProvedStatement
 from momlint.findings.guarantees import EntryGuarantee, Guarantees, LevelGuarantee, UnprotectedEnds
 from momlint.findings.settings import Acknowledgement, Setting
 from momlint.findings.verdict import MAX_EXEMPTIONS, LevelScope, Trusted, add_credits
 from momlint.lint.checks import unselected_rows
-from momlint.model.topology.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.lint.classes.catalogue import Catalogue

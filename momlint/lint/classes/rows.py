@@ -11,8 +11,8 @@ from typing import Final
 import numpy as np
 
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
+from momlint.base.table_limit import Dependent
 from momlint.model.topology.table_layout import Layout
-from momlint.model.topology.table_limit import Dependent
 from momlint.source.large_tables import LargeTable
 
 #: The other rows of its table decide whether such a cell is a thousand or a little over one.

@@ -7,8 +7,8 @@ from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from momlint.analysers.bridged.matching.language import Language
+from momlint.base.table_limit import Dependent
 from momlint.model.topology.syntaxes import has_wildcards
-from momlint.model.topology.table_limit import Dependent
 
 if TYPE_CHECKING:
     from momlint.lint.classes.units import Stems

@@ -9,10 +9,10 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.base.read_cache import ReadCache
+from momlint.base.table_limit import KEPT_ROWS
 from momlint.lint.failures import guarded
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult
-from momlint.model.topology.table_limit import KEPT_ROWS
 from momlint.model.topology.written_nodes import written_path
 from momlint.source.collector import collecting_afterwards
 from momlint.source.large_tables import CsvPart, TablePart

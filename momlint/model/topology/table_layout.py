@@ -12,11 +12,11 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 from momlint.base.name_patterns import VARIABLE, Bindings
+from momlint.base.table_limit import Dependent
 from momlint.findings import Place
 from momlint.model.topology.loaded import LoadedTopology
 from momlint.model.topology.rows import Condition, Use
 from momlint.model.topology.short_forms.row_tables import WrittenEntry
-from momlint.model.topology.table_limit import Dependent
 
 #: The values of these keys of a topic decide the failures and the claims of the whole check.
 _LEVEL_KEYS = ("tolerate", "durable")

@@ -352,7 +352,7 @@ class Links:
 
     def _advice_for_parallel(self, link: Link, earlier: Link) -> str:
         """Return the help for parallel links. Two rows of one entry most likely mean one link with two filters."""
-        match, other = (self._context.origins.match_of(one.place) for one in (link, earlier))
+        match, other = (self._context.origins.match_of(parallel.place) for parallel in (link, earlier))
         if not (match and other and match.row and match.entry == other.entry) or match.row.members:
             return _ONE_LINK
         uses = [use for use in match.row.entry.uses if use.variable in match.row.values]

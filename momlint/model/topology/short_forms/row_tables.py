@@ -10,13 +10,13 @@ from typing import Any, NamedTuple, TypeVar
 from momlint.base.access import Access, Refused
 from momlint.base.name_patterns import VARIABLE
 from momlint.base.phrasing import phrase, reason_of
+from momlint.base.table_limit import KEPT_ROWS, MAX_ROWS, STOP_AT_ROWS, LargeTables
 from momlint.findings import Draft, Place, Problem
 from momlint.model.topology.files import directory, is_address, join
 from momlint.model.topology.rows import Use
 from momlint.model.topology.short_forms.detecting import entries_with_tables
 from momlint.model.topology.short_forms.ranges import as_cell, missing_commas, range_mistakes
 from momlint.model.topology.short_forms.row_doubts import listed_topics, remove_error_values, skipped_rows
-from momlint.model.topology.table_limit import KEPT_ROWS, MAX_ROWS, STOP_AT_ROWS, LargeTables
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode, Source
 from momlint.source.conflict_markers import CONFLICT_HELP, conflict_markers
