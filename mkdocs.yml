@@ -34,6 +34,7 @@ nav:
   - Tutorial: tutorial.md
   - Topology files:
       - Build an estate: guides/build-an-estate.md
+      - Check a topic registry: guides/check-a-topic-registry.md
       - Survive the loss of a zone: guides/survive-the-loss-of-a-zone.md
       - Survive a long outage: guides/survive-a-long-outage.md
       - The language: reference/topology-files.md

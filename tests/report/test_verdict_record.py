@@ -75,7 +75,7 @@ def test_json_has_the_whole_record() -> None:
 
 
 def test_json_has_a_key_for_every_field_of_the_record() -> None:
-    published = in_json(with_requirements(HELD._replace(clients=(RequiredClient("meter", "publishers"),))))
+    published = in_json(with_requirements(HELD._replace(clients=(RequiredClient("meter", "publishers"),), alike=2)))
     absent_if_empty = {"exemptions", "unprotected", "service_levels", "limits", "settings", "acknowledgements"}
     assert set(published) >= set(Verdict._fields) - absent_if_empty
     assert {*published["properties"][0], "solver", "trusted", "is_decided_by_solver"} == set(PropertyState._fields)

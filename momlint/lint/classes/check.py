@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
 
-#: The expected CPU seconds of one unit (bench/parallel/bench_tables.py).
+#: The expected CPU seconds of one unit. They only decide how the slices are scheduled.
 SECONDS_PER_UNIT: Final = 1.5e-3
 #: The search for causes reads a slice again for each edit, so it runs only if the failing units are this few.
 MAX_UNITS_WITH_CAUSES: Final = 500
