@@ -73,7 +73,7 @@ def compared(edits):
 
 def test_a_removed_row_is_a_weaker_promise():
     findings = compared({"topics.csv": ("\nt500,east,west,private", ""), "allow.csv": ("\nt500,east,west", "")})
-    assert [(code, "t500" in message) for code, _, message in findings] == [("MOM857", True)]
+    assert [(code, "1 route from `east` to `west`" in message) for code, _, message in findings] == [("MOM857", True)]
 
 
 def test_a_doubtful_row_ends_the_proof_of_the_base():
@@ -81,6 +81,7 @@ def test_a_doubtful_row_ends_the_proof_of_the_base():
     assert ("MOM113", "error") in [finding[:2] for finding in findings]
 
 
+@pytest.mark.release
 def test_a_removed_filter_fails_the_change():
     findings = compared({"allow.csv": ("\nt500,east,west", "")})
     assert [(code, "t500" in message) for code, _, message in findings] == [("MOM803", True)]
