@@ -146,7 +146,11 @@ def missing_in_mosquitto(design: ProvedDesign, network: Network, folder: Path) -
         missing = 0
         for (topic, _), subscriber in subscribers.items():
             for publisher in design.topics[topic]["publishers"]:
-                missing += len({*payloads(design, topic, publisher)} - site.flush(publisher, topic, subscriber))
+                sent, received, earlier = {*payloads(design, topic, publisher)}, set(), None
+                # One probe may not be the last to arrive, so probe until two in turn bring nothing new.
+                while received != earlier and not sent <= received:
+                    earlier, received = received, site.flush(publisher, topic, subscriber)
+                missing += len(sent - received)
         return missing
 
 
