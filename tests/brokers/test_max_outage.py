@@ -221,8 +221,7 @@ async def after_nats_outage(site: LimitedStreams, sent: Sequence[str], hubs: Seq
 def test_nats_holds_the_outage_at_the_computed_limits(hubs: list[str], tmp_path: Path) -> None:
     """Each subject has a stream of its own, which gets the limit of the link. The outage stops the hub."""
     brokers = {"van": {}} | {name: {"cluster": "hub"} if len(hubs) > 1 else {} for name in hubs}
-    keys = {"replicas": len(hubs)} if len(hubs) > 1 else {}
-    topics = {subject: entry(["van"], ["hub"], 4, **keys) for subject in ("orders.>", "refunds.>")}
+    topics = {subject: entry(["van"], ["hub"], 4, replicas=len(hubs)) for subject in ("orders.>", "refunds.>")}
     design = sized("nats", brokers, [{"between": ["van", "hub"], "kind": "leaf", "durable": True}], topics)
     verdict = momlint.check_text(text_of(design), "topology.yaml").verdict
     assert verdict.status == "proved"
