@@ -217,6 +217,8 @@ def _add_stream_keys(design, draw):
             other = topics[wide if reader is topics[narrow] else narrow]
             other["replicas"] = other.get("replicas", 3)
             del reader["publishers"]
+            if len({*other["publishers"], *reader["subscribers"]}) == 1:
+                reader.pop("durable", None)  # The entry is then a subscription, which cannot have this key.
         elif form == "crossing":
             topics["shop.*.eu"], topics["shop.paid.*"] = topics.pop(wide), topics.pop(narrow)
     for entry in topics.values():

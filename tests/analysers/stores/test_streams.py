@@ -72,6 +72,14 @@ RESULTS = {
         design(f"orders: {{{AT_US}, replicas: 3, durable: true}}", failures="tolerate: {restarts: 1}"),
         "proved",
     ),
+    "an overlap within a depot needs its link": (
+        with_depots(
+            '"orders.>": {publishers: [us], subscribers: [depot-1], replicas: 3, durable: true}\n'
+            "  orders.paid: {publishers: [depot-1], subscribers: [depot-1]}",
+            ", durable: true",
+        ),
+        "MOM820",
+    ),
     "any cluster": (stretched(US_TO_EU % ", placement: xr", failures=SITE.replace("sites", "clusters")), "MOM504"),
     "durable depots": (with_depots(SCANS % ", durable: true", ", durable: true"), "proved"),
     "a depot that reads itself needs its link": (

@@ -208,6 +208,8 @@ class StoreCheck:
             after: dict[Hashable, _Use] = {}
             for route in routes:
                 topic, fault = route.requirement.topic, streams.fault(route)
+                if streams.routes.working.path(route.publisher, route.subscriber) is None:
+                    continue  # The search for lost messages reports the route, or exempts it.
                 if fault is None:
                     findings.check_budget(route, streams)
                     needed = required.with_own_stores(required.of_streams(streams.needs(route).streams))

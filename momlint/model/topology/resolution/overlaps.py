@@ -88,7 +88,10 @@ class _Overlaps:
         self.sharing: dict[str, Sharing] = {}
         self._context = context
         self._syntax = topology.syntax
-        self._moving = topology.takeover.keys()
+        self._moving: Container[int] = topology.takeover.keys()
+        if topology.product == "nats" and any(topic.replicas for topic in topology.topics):
+            # Even a route within one broker may pass a stream in another cluster.
+            self._moving = range(len(topology.brokers))
         self._unwanted = topology.unwanted_publishers
         self._sources: dict[str, dict[Place, _Source]] = {}
         for topic in topology.topics:
@@ -148,8 +151,8 @@ def _is_local(entry: Topic) -> bool:
 def _routes_from(source: _Source, topic: Topic, moving: Container[int]) -> Topic | None:
     """Return an entry with the publishers of `source`, without the routes that either entry requires or forbids.
 
-    A route within one broker matters if ``takeover`` is `moving` its ends. It also matters if the new entries replace
-    `topic`, because its subscriber must not get a second copy.
+    A route within one broker matters if ``takeover`` is `moving` its ends, or a stream its messages. It also matters if
+    the new entries replace `topic`, because its subscriber must not get a second copy.
     """
     own = set(topic.publishers)
     publishers = tuple(broker for broker in source.publishers if broker not in own)
