@@ -201,7 +201,8 @@ class Reference:
             if self._is_subscription(subscriber) or (publisher.key is None and not is_renamed):
                 requirements += self._subscribed(publisher, subscriber, topics)
             elif not is_renamed and self._shares(self.entry_of(publisher), subscriber):
-                common = filter(subscriber.filter.matches, topics)
+                # Entries overlap as written, so a leading wildcard shares no topic that starts with a dollar.
+                common = filter(subscriber.filter.matches, filter(publisher.filter.matches, topics))
                 requirements += [Requirement(publisher, subscriber, topic, keeps_name=True) for topic in common]
         return requirements
 
@@ -515,6 +516,10 @@ class Reference:
         for placed in self._single_moves(places) if self.prohibitions or self.confined else ():
             for fault in Scenario(self, frozenset(), placed=placed).leaks():
                 yield fault._replace(kind=f"standby-{fault.kind}")
+
+    def undefined_kinds(self):
+        """Return the kinds of fault that this file may have although `faults` yields none of them."""
+        return set()
 
     def _outage_faults(self, failures):
         """Yield the faults of the ``durable`` routes. The `failures` may have left links at their standbys."""

@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 import momlint
-from tests.reference.bridged import WARNINGS, faults_of
+from tests.reference.bridged import WARNINGS
+from tests.reference.clusters import all_faults, reference_of
 from tests.support.reductions import forced_reductions
 
 #: The code and severity of a finding → the kinds of fault that it can report.
@@ -16,6 +17,7 @@ KINDS = {
     ("MOM409", "error"): {"stranded"},
     ("MOM502", "error"): {"loss", "cut"},
     ("MOM503", "error"): {"cut"},
+    ("MOM504", "error"): {"store"},
     ("MOM506", "error"): {"cut"},
     ("MOM510", "warning"): {"core-cut"},
     ("MOM601", "error"): {"budget"},
@@ -56,6 +58,16 @@ HIDDEN_BY = {
     "undeclared-loop": {"loop"},
     "unknown-durability": {"not-durable"},
 }
+#: The kinds of fault that keep each property from holding. Delivery after a failure counts as fault tolerance.
+REFUTING = {
+    "loop-freedom": {"loop", "undeclared-loop"},
+    "duplicate-freedom": {"duplicate"},
+    "forbidden-delivery": {"leak", "standby-leak"},
+    "budgets": {"budget"},
+    "durability": {"not-durable", "unknown-durability", "empty-standby"},
+    "specifications": {"specification"},
+}
+UNDELIVERED = {"loss", "cut", "core-cut", "stranded", "store"}
 
 
 def text_of(document):
@@ -138,17 +150,18 @@ def entry_states(document, report):
 
 def disagreements(document, report):
     """Return one line for each way in which a report differs from the reference. Equal causes give equal lines."""
-    faults = [*faults_of(document)]
+    faults = [*all_faults(document)]
     expected, reported = {fault.kind for fault in faults}, reported_kinds(report)
     lines = [f"failure: {failure}" for failure in report.failures]
-    has_advice = bool(advice_of(report))
+    undefined = reference_of(document).undefined_kinds() & reported
+    has_advice = bool(advice_of(report) or undefined)
     # The warning about a standby that leads a declared message into a loop also covers that loop's other topics.
     if any(finding.code in LOOP_RULES and finding.reason == "after-failover" for finding in report.findings):
         reported.add("undeclared-loop")
     for finding in report.findings:
         name = f"{finding.code} {finding.severity.value}"
         if kinds_of(finding):
-            lines += [] if kinds_of(finding) & expected else [f"false {name}"]
+            lines += [] if kinds_of(finding) & (expected | undefined) else [f"false {name}"]
         elif finding.severity != "note" and finding.code not in (*advice_of(report), UNDECIDED):
             lines.append(f"unexpected {name}")
     is_proved = report.verdict.status is momlint.Status.PROVED
@@ -167,7 +180,17 @@ def disagreements(document, report):
         if is_undecided(report) and "doubted" in states:
             states.add("undecided")
         lines += _entry_disagreements(kinds, kinds - warnings, states, bool(faults) or has_advice)
-    return [*dict.fromkeys(lines)]
+    return [*dict.fromkeys([*lines, *_property_disagreements(report, faults)])]
+
+
+def _property_disagreements(report, faults):
+    """Yield a line for each property that holds, although the reference has a fault of its kind."""
+    holding = {entry.name.value for entry in report.verdict.properties if entry.state == "holds"}
+    for fault in faults:
+        refuted = {name for name, kinds in REFUTING.items() if fault.kind in kinds}
+        if fault.kind in UNDELIVERED:
+            refuted.add("fault-tolerance" if fault.failed else "delivery")
+        yield from (f"{name} holds despite {fault.kind}" for name in refuted & holding)
 
 
 def _entry_disagreements(kinds, errors, states, may_be_doubted):

@@ -34,6 +34,8 @@ from tests.reference.bridged_topics import SEPARATORS
 
 #: An edit that breaks a sound file is tried again this many times.
 TRIES = 8
+#: After this many edits that break nothing, a file gets a subscriber that no link reaches.
+MAX_HARMLESS_EDITS = 40
 TWINS = "edge4", "edge5"
 
 
@@ -316,7 +318,7 @@ FAILURE_EDITS = [
 # Edits of the specifications and custom rules
 
 
-def _specification(document, rng):
+def add_specification(document, rng):
     """Add a formula about the messages of a publisher."""
     reference = Reference(document)
     publisher = rng.choice(reference.checked_publishers)
@@ -339,23 +341,23 @@ def tag_entry(document, rng):
     return {"topics": {"tags": ["pii"]}}
 
 
-def _stays_within(document, rng):
+def add_stays_within(document, rng):
     outside = any_broker(document, rng)
     for name, broker in document["brokers"].items():
         broker["tags"] = ["overseas" if name == outside else "home"]
     document.setdefault("rules", {})["stays-within"] = tag_entry(document, rng) | {"brokers": {"tags": ["home"]}}
 
 
-def _hops_within(document, rng):
+def add_hops_within(document, rng):
     between = {"between": "sites"} if rng.random() < 0.3 else {}
     limit = {"at_most": rng.choice([1, 1, 2, 2, 3])}
     document.setdefault("rules", {})["hops-within"] = tag_entry(document, rng) | limit | between
 
 
-PROMISE_EDITS = [(_specification, 0.25), (_stays_within, 0.2), (_hops_within, 0.2)]
+PROMISE_EDITS = [(add_specification, 0.25), (add_stays_within, 0.2), (add_hops_within, 0.2)]
 
 
-def after_edit(document, rng, edit, *, sound):
+def after_edit(document, rng, edit, *, sound, reference_of=Reference):
     """Return a copy after an edit, if the edit can make it `sound` or faulty as asked. Otherwise return None.
 
     If `sound` is None, either will do.
@@ -365,7 +367,7 @@ def after_edit(document, rng, edit, *, sound):
         try:
             edit(edited, rng)
             # A faulty file is judged in full, so that it is not too large for the reference.
-            faults = Reference(edited).faults()
+            faults = reference_of(edited).faults()
             is_sound = next(faults, None) is None if sound else not [*faults]
         except TooLarge:
             continue
@@ -441,9 +443,18 @@ def _first_file(seed):
     edits += [edit for edit, _ in PROMISE_EDITS] * 4
     if TWINS[-1] in document["brokers"]:
         edits += [_odd_twin] * 10 * len(edits)
-    while True:
+    return with_fault(document, rng, edits)
+
+
+def with_fault(document, rng, edits):
+    """Return a sound file after one of some edits has made it faulty. A file near the reference's limit takes none."""
+    for _ in range(MAX_HARMLESS_EDITS):
         if faulty := after_edit(document, rng, rng.choice(edits), sound=False):
             return faulty
+    document = copy.deepcopy(document)
+    document["brokers"]["island"] = {}
+    document.setdefault("subscriptions", []).append({"at": "island", "filter": spelt(document, "#")})
+    return document
 
 
 def _narrowed_core(document, rng):
@@ -462,12 +473,12 @@ def _any_failure(document, rng):
 COMBINATIONS = [
     [_renamed_sites, _narrowed_core],
     [_renamed_sites, remove_link],
-    [add_standbys, _any_failure, _stays_within],
-    [add_deduplication, _any_failure, _hops_within],
+    [add_standbys, _any_failure, add_stays_within],
+    [add_deduplication, _any_failure, add_hops_within],
     [add_deduplication, add_further_link, _hop_budget],
     [_forged_entry, _subscription, _entry_without_publishers],
     [_renamed_entry, _secret_entry, _never],
-    [_colour, _specification],
+    [_colour, add_specification],
 ]
 
 

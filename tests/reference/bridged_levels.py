@@ -18,6 +18,7 @@ from tests.reference.bridged_generator import (
     generate,
     switched_on,
     tag_entry,
+    with_fault,
 )
 from tests.reference.bridged_networks import (
     add_further_link,
@@ -120,7 +121,7 @@ def _moving_level(document, rng):
             other["returns"] = False
 
 
-def _survives(document, rng):
+def add_survives(document, rng):
     counts = rng.choice([{"links": 1}, {"links": 1}, {"brokers": 1}, {"brokers": 1}, {"groups": 1}])
     if "groups" in counts and "groups" not in document:
         add_group(document, rng)
@@ -135,12 +136,12 @@ LEVEL_EDITS = [
     (_own_level, 0.6),
     (_moving_level, 0.15),
     (_overlapping_level, 0.25),
-    (_survives, 0.2),
+    (add_survives, 0.2),
 ]
 #: One of these makes a file faulty.
 _BREAKING_EDITS = [
     *[_own_level] * 12,
-    *[_moving_level, _overlapping_level, _survives] * 8,
+    *[_moving_level, _overlapping_level, add_survives] * 8,
     *[remove_link, add_further_link] * 3,
     *(edit for edit, _ in CLIENT_EDITS + FAILURE_EDITS * 2),
 ]
@@ -183,7 +184,6 @@ def _without_idle_takeover(document):
 def with_levels(seed):
     """Return a file in which an entry has ``tolerate``. An even seed gives a sound one, and the next adds one fault."""
     document, rng = copy.deepcopy(_sound_file(seed // 2)), random.Random(f"faulty levels {seed}")
-    while seed % 2:
-        if faulty := after_edit(document, rng, rng.choice(_BREAKING_EDITS), sound=False):
-            return _without_idle_takeover(faulty)
+    if seed % 2:
+        document = with_fault(document, rng, _BREAKING_EDITS)
     return _without_idle_takeover(document)

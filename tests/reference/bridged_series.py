@@ -13,12 +13,12 @@ from pathlib import Path
 from typing import NamedTuple
 
 from momlint.base.errors import UsageError
-from tests.reference.bridged import faults_of
 from tests.reference.bridged_comparison import check, disagreements, is_undecided, text_of
 from tests.reference.bridged_flow import TooLarge
 from tests.reference.bridged_generator import combined, features_of, is_reduced
 from tests.reference.bridged_levels import with_levels
 from tests.reference.bridged_mixed import generate
+from tests.reference.clusters import all_faults
 from tests.reference.confirmations import confirmation_of
 from tests.reference.shrinking import shrunk
 
@@ -28,7 +28,7 @@ def smallest(document, seed, line, compare):
 
     def still_differs(smaller):
         try:
-            next(faults_of(smaller), None)
+            next(all_faults(smaller), None)
         except (KeyError, IndexError, TypeError, ValueError, TooLarge):
             return False  # The removal has left no valid file.
         try:
@@ -50,7 +50,7 @@ def describe(document, seed):
     print(text_of(document), end="")
     if document.get("rules"):
         print(f"# rules: {document['rules']}")
-    for fault in {(fault.kind, fault.entry): fault for fault in reversed([*faults_of(document)])}.values():
+    for fault in {(fault.kind, fault.entry): fault for fault in reversed([*all_faults(document)])}.values():
         print(f"# reference: {fault}")
     report = check(document, reduced=is_reduced(seed))
     states = {requirement.topic: requirement.state.value for requirement in report.verdict.requirements}

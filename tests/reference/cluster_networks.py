@@ -9,18 +9,23 @@ ROUTING = {
     "nats": {"syntax": "nats", "guard": {"split_horizon": "connection"}},
     "rabbitmq": {"syntax": "amqp", "product": "rabbitmq"},
 }
+_OF_MEMBERS = "cluster", "zone", "rack", "roles"
 
 
 def folded(design):
     """Return the network of a design. Its failures and groups still name members."""
     product = design["routing"]["product"]
-    brokers = {broker.get("cluster", name): {} for name, broker in design["brokers"].items()}
+    brokers = {}
+    for name, broker in design["brokers"].items():
+        # The members of a cluster agree about the keys that decide how it forwards.
+        brokers[broker.get("cluster", name)] = {key: value for key, value in broker.items() if key not in _OF_MEMBERS}
     links = design.get("links", [])
     if product == "kafka":
         links = [*map(_flow, links)]
     elif product == "nats":
         links = [link for link in links if link["kind"] == "leaf"] + _gateways(brokers, links)
-    return design | {"routing": ROUTING[product], "brokers": brokers, "links": links}
+    written = {key: value for key, value in design["routing"].items() if key != "product"}
+    return design | {"routing": ROUTING[product] | written, "brokers": brokers, "links": links}
 
 
 def _flow(link):

@@ -19,6 +19,7 @@ from itertools import combinations, product
 from typing import NamedTuple
 
 from tests.reference.bridged import ROLES, SHORT_FORMS, Fault, Reference, Scenario, as_list
+from tests.reference.bridged_flow import connection_of
 from tests.reference.cluster_networks import folded
 from tests.reference.cluster_stores import clusters_of
 from tests.reference.jetstream import JetStream, contains
@@ -32,6 +33,20 @@ class Outage(NamedTuple):
     down: frozenset = frozenset()
     #: Those that are down because their zone is.
     in_lost_zones: frozenset = frozenset()
+
+
+def reference_of(document):
+    """Return the reference for any bridged file."""
+    has_clusters = any("cluster" in broker for broker in document["brokers"].values())
+    return ClusterReference(document) if has_clusters else Reference(document)
+
+
+def all_faults(document):
+    """Yield the faults of any bridged file, with the two kinds that even a sound one may have."""
+    reference = reference_of(document)
+    yield from reference.faults()
+    yield from reference.fragile_specifications()
+    yield from reference.undeclared_loops()
 
 
 def faults_of(design):
@@ -55,6 +70,7 @@ class ClusterReference(Reference):
     def _expanded(self, names):
         """Return the members, plain brokers and links that some names of groups, clusters or those stand for."""
         groups = self.document.get("groups", {})
+        connections = {link["id"]: connection_of(link) for link in self.document["links"]}
         down = set()
         for name in names:
             if name in groups:
@@ -62,7 +78,7 @@ class ClusterReference(Reference):
             elif name in self.clusters:
                 down |= self.clusters[name].members
             else:
-                down.add(name)
+                down.add(connections.get(name, name))
         return frozenset(down)
 
     def _sharing(self, label):
@@ -84,7 +100,7 @@ class ClusterReference(Reference):
                 "clusters": [self._expanded([name]) for name in limits.get("among", self.clusters)],
                 "brokers": [{name} for name in sorted(self._expanded(limits.get("among", self.servers)))],
                 "groups": [self._expanded([group]) for group in self.document.get("groups", {})],
-                "links": [{link["id"]} for link in self.document["links"]],
+                "links": [{name} for name in dict.fromkeys(map(connection_of, self.document["links"]))],
             }
             choices = [_unions(units[kind], limits.get(kind, 0)) for kind in units]
             for in_lost_zones, *others in product(*choices):
@@ -97,7 +113,7 @@ class ClusterReference(Reference):
         return [*dict.fromkeys([Outage(), *colours, *self._tolerated_by(key)])]
 
     def _tolerated_by(self, key):
-        return self.outages_within(self.entries[key].get("tolerate", self.failures.get("tolerate", [])))
+        return self.outages_within(self.entries.get(key, {}).get("tolerate", self.failures.get("tolerate", [])))
 
     def lost_in(self, down):
         """Return the links and whole brokers that are lost. A cluster is lost only with its last member."""
@@ -133,18 +149,41 @@ class ClusterReference(Reference):
         if self.jetstream and self.jetstream.has_conflict():
             yield Fault("impossible-stream")
             return
-        for key in self.entries:
+        # The key None stands for the items of ``subscriptions``.
+        for key in (*self.entries, None):
             routes = [route for route in self.requirements if route.subscriber.key == key]
             for outage, route in product(self.outages_of(key), routes):
                 for kind, broker in self._violations(route, outage):
                     # As in `bridged`, a plain broker that fails with its targets is a fault of the whole file.
                     is_of_file = kind == "stranded" and broker not in {*self.clusters, *outage.in_lost_zones}
                     entry = None if is_of_file else key
+                    if kind == "store":
+                        entry = self._storing_key(route)
                     yield Fault(kind, entry, tuple(sorted(outage.down)), route.publisher.home, route.topic, broker)
-        yield from (fault for fault in super().faults() if fault.kind != "stranded")
+        yield from (
+            fault for fault in super().faults() if fault.kind != "stranded" or fault.broker not in self.clusters
+        )
+
+    def _interruptions(self, failing):
+        rule = self.rules["survives"]
+        for outage, route in product(self.outages_within(rule), self._routes_of(rule)):
+            for kind, broker in self._violations(route, outage):
+                if kind == "store":
+                    yield Fault("interruption", None, tuple(sorted(outage.down)), broker=broker)
+        yield from super()._interruptions(failing)
+
+    def undefined_kinds(self):
+        """A specification must also hold while a store is stopped. The reference does not define that."""
+        outages = {outage for key in (*self.entries, None) for outage in self.outages_of(key)}
+        for outage, cluster, entry in product(outages, self.clusters.values(), [{}, *self.entries.values()]):
+            if self.specifications and not cluster.is_writable(entry, outage.down):
+                return {"specification", "fragile-specification"}
+        return set()
 
     def _outage_faults(self, failures):
-        return ()  # `_durability_violations` judges the products of these designs.
+        # `_durability_violations` judges the standbys, and the links of the other products.
+        if self.product == "rabbitmq":
+            yield from (fault for fault in super()._outage_faults(failures) if fault.kind != "empty-standby")
 
     def _violations(self, route, outage):
         """Yield the kind and the broker of each fault that a route has in an outage."""
@@ -186,14 +225,19 @@ class ClusterReference(Reference):
         """Return the clusters at which a store of a route would refuse a write."""
         unwritable = set()
         for name, cluster in self.clusters.items():
-            entries = [self.entry_of(route.subscriber)]
+            entries = [self.entries.get(self._storing_key(route), {})]
             if self.product == "kafka":
                 entries = self._kafka_topics(route, scenario, name)
             for entry in entries:
-                is_refused = name in entry["publishers"] and cluster.refuses(entry)
+                is_refused = name in entry.get("publishers", ()) and cluster.refuses(entry)
                 if is_refused or not cluster.is_writable(entry, down):
                     unwritable.add(name)
         return unwritable
+
+    def _storing_key(self, route):
+        """Return the entry that states a route's replicas. An item of ``subscriptions`` has those of its publisher."""
+        has_replicas = "replicas" in self.entry_of(route.publisher)
+        return route.subscriber.key or (route.publisher.key if has_replicas else None)
 
     def _kafka_topics(self, route, scenario, cluster):
         """Yield the numbers that a route's topic may have at a cluster, under each name that it has there."""
@@ -289,7 +333,7 @@ class ClusterReference(Reference):
         home = route.subscriber.home
         _, target = ends
         has_all_clients = {*entry.get("publishers", ()), *entry["subscribers"]} == {home}
-        needs_copy = self.product == "kafka" or home in self.clusters or has_all_clients
+        needs_copy = self.syntax == "kafka" or home in self.clusters or has_all_clients
         if needs_copy and target not in (home, None):
             to_standby = route._replace(subscriber=route.subscriber._replace(home=target))
             if not self._scenario(without_backlog).delivers(to_standby):

@@ -3,13 +3,13 @@
 import copy
 
 
-def _paths(value, path=()):
-    """Yield the path of each key and item, the outer ones first."""
+def _paths(value, kept, path=()):
+    """Yield the path of each key and item, the outer ones first. Skip the keys that are `kept`."""
     if isinstance(value, dict | list):
-        keys = [*value] if isinstance(value, dict) else range(len(value))
+        keys = [key for key in value if key not in kept] if isinstance(value, dict) else range(len(value))
         yield from ((*path, key) for key in keys)
         for key in keys:
-            yield from _paths(value[key], (*path, key))
+            yield from _paths(value[key], kept, (*path, key))
 
 
 def _without(document, path):
@@ -21,11 +21,11 @@ def _without(document, path):
     return smaller
 
 
-def shrunk(document, keeps_property):
-    """Remove keys and items one at a time, until each removal would lose the property."""
+def shrunk(document, keeps_property, kept=()):
+    """Remove keys and items one at a time, until each removal would lose the property. The `kept` keys stay."""
     position, is_smaller = 0, False
     while True:
-        paths = [*_paths(document)]
+        paths = [*_paths(document, kept)]
         if position >= len(paths):
             if not is_smaller:
                 return document

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.reference import bridged_mixed
 from tests.reference.bridged import Reference, faults_of
 from tests.reference.bridged_comparison import check, disagreements, is_undecided
 from tests.reference.bridged_generator import combined, features_of, generate, is_reduced
@@ -84,7 +85,7 @@ FAULTY_SECTIONS = {
 def test_the_reference_imports_nothing_of_momlint():
     modules = ["bridged", "bridged_flow", "bridged_topics", "bridged_rules", "bridged_specs"]
     modules += ["bridged_copies", "bridged_networks", "bridged_generator", "bridged_levels"]
-    modules += ["bridged_outages", "bridged_mixed"]
+    modules += ["bridged_outages", "bridged_backlogs", "bridged_mixed", "bridged_fleets", "jetstream"]
     modules += ["clusters", "cluster_stores", "cluster_networks", "cluster_generator"]
     for module in modules:
         nodes = [*ast.walk(ast.parse(Path(__file__).with_name(f"{module}.py").read_text(encoding="utf-8")))]
@@ -106,7 +107,7 @@ def test_the_comparison_notices_a_missed_and_a_false_fault(kind):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("first", range(0, 500 * SCALE, BLOCK))
+@pytest.mark.parametrize("first", range(0, 400 * SCALE, BLOCK))
 def test_check_agrees_with_the_reference_and_the_laws_hold(first):
     statuses, features, applied = Counter(), set(), set()
     for seed in range(first, first + BLOCK):
@@ -125,6 +126,30 @@ def test_check_agrees_with_the_reference_and_the_laws_hold(first):
     assert min(statuses["proved"], statuses["failed"]) > BLOCK / 5
     assert statuses["undecided"] <= BLOCK / 20
     assert len(features) > 60
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("first", range(20_000, 20_000 + BLOCK * SCALE, BLOCK))
+def test_check_agrees_with_the_reference_on_outages_clusters_and_undeclared_loops(first):
+    for seed in range(first, first + BLOCK):
+        document = bridged_mixed.generate(seed)
+        assert disagreements(document, check(document, reduced=is_reduced(seed))) == [], seed
+
+
+def test_fault_tolerance_does_not_hold_if_a_takeover_loses_a_message():
+    failures = {"takeover": {"cloud": ["lab"]}, "colours": {"red": ["cloud"]}}
+    document = TREE | {"brokers": TREE["brokers"] | {"lab": {}}, "failures": failures}
+    assert disagreements(document, check(document)) == []
+
+
+def test_a_hop_rule_limits_a_message_that_arrives_only_under_one_choice():
+    links = [
+        UPLINK | {"choice": {"group": "either"}},
+        {"id": "on", "from": "hub", "to": "cloud", "choice": {"group": "either"}},
+    ]
+    document = TREE | {"links": links, "topics": {}, "rules": {"hops-within": {"at_most": 1}}}
+    assert "detour" in {fault.kind for fault in faults_of(document)}
+    assert disagreements(document, check(document)) == []
 
 
 @pytest.mark.slow

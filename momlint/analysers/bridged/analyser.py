@@ -227,7 +227,7 @@ def _unfinished(context: BridgedContext, checked: Collection[Property]) -> froze
         unfinished.add(Property.DUPLICATE_FREEDOM)
     # The later checks skip a route that does not deliver.
     undelivered = {key for key, codes in context.ledger.violated.items() if not codes.isdisjoint(("MOM803", "MOM502"))}
-    if any(draft.code == "MOM803" and not draft.warned for draft in context.delivery_drafts):
+    if context.has_loss:
         unfinished.add(Property.FAULT_TOLERANCE)
     for topic in context.topology.topics:
         if topic.name in undelivered and topic.durable and context.ledger.violates(topic.name, "MOM803"):

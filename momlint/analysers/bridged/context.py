@@ -49,6 +49,8 @@ class BridgedContext:
         self.duplicating: set[str] = set()
         #: Whether a declared message loops. The search then leaves out the duplicates over the links of that loop.
         self.has_loop = False
+        #: Whether a message is lost, in normal operation or in a colour.
+        self.has_loss = False
         #: The result for the requirements in normal operation, unless a limit has ended their check.
         self.verdict: DeliveryVerdict | None = None
         self.is_stopped = False
@@ -148,6 +150,7 @@ class BridgedContext:
             self.followed.limit_confirmations()
         is_reduced = self.followed and (self.followed.reduction or self.followed.classes.merges)
         self.has_loop |= any(draft.code in ("MOM801", "MOM807") and not draft.warned for draft in drafts)
+        self.has_loss |= any(draft.code == "MOM803" and not draft.warned for draft in drafts)
         if self.with_clients:
             drafts = self._about_clients(drafts)
         for draft in drafts:

@@ -68,3 +68,20 @@ def test_other_failovers_are_unknown(route: str, lines: str, spare: str, tmp_pat
     report = check(tmp_path, route, lines, spare=spare)
     assert "durability-unknown" in {finding.reason for finding in report.findings}
     assert report.verdict.status is Status.INCOMPLETE
+
+
+@pytest.mark.parametrize("second_is_durable", ["true", "false"])
+def test_the_links_of_one_connection_leave_their_hub_together(second_is_durable: str) -> None:
+    uplink = "from: site, to: hub, connection: up, alternatives: {hub: [spare]}"
+    text = f"""\
+momlint: 1
+routing: {{product: mosquitto, guard: {{once: true}}}}
+brokers: [site, hub, spare]
+links:
+  - {{id: first, {uplink}, durable: true}}
+  - {{id: second, {uplink}, durable: {second_is_durable}}}
+topics:
+  t: {{publishers: [site], subscribers: [hub], durable: true}}
+"""
+    (finding,) = (finding for finding in momlint.check_text(text).findings if finding.code == "MOM820")
+    assert finding.data["standby"] == "spare"

@@ -166,7 +166,17 @@ def test_the_verdict_does_not_credit_z3_for_a_shortcut(monkeypatch, name):
     assert [entry.solver for entry in verdict.properties if entry.name == Property.FAULT_TOLERANCE] == ["partial"]
 
 
-@pytest.mark.parametrize("text", [FLEET, SHARED_SITE.replace("site: town-17", "site: yard")], ids=["never", "tolerate"])
+def test_z3_gets_credit_only_for_a_reduced_network_if_an_index_has_left_out_filters():
+    verdict = check(FLEET).verdict
+    assert verdict.status == "proved"
+    assert (Trusted.REDUCED_NETWORK,) in {entry.trusted for entry in verdict.properties}
+
+
+@pytest.mark.parametrize(
+    "text",
+    [FLEET.replace("10..21", "10..11"), SHARED_SITE.replace("site: town-17", "site: yard")],
+    ids=["never", "tolerate"],
+)
 def test_z3_confirms_all_of_a_small_fleet(text):
     verdict = check(text).verdict
     assert verdict.status == "proved"

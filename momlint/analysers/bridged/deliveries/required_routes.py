@@ -181,9 +181,25 @@ class RequiredRoutes:
                     self._verdict.late.append(Trip.of_class(self._requirement, followed, source, broker, path))
                 if len(claims.too_far) < MAX_CONFIRMED:
                     claims.too_far.append(ArrivalClaim((source,), (spots,), arrives=False))
+            self._judge_optional_hops(followed, number, publishers.possible ^ publishers.certain)
         self._judge_latency(followed, certain)
         self._judge_kept_copies(followed, within_hops)
         self._confirm(followed, reach, claims)
+
+    def _judge_optional_hops(self, followed: Followed, number: int, publishers: int) -> None:
+        """Record the `publishers` that reach a subscription only under some choices, and never within ``max_hops``.
+
+        A rule limits such a route although nothing requires it. A required route already fails as lost.
+        """
+        limit = self._requirement.topic.max_hops
+        if not publishers or limit is None or self._requirement.subscription is None:
+            return
+        spots = followed.accepted[number]
+        too_far = publishers & ~origins_at(followed.arrivals.within(limit)[0], spots)
+        if too_far and self._record_too_far(number, too_far):
+            source = next(members_of(too_far))
+            path = followed.arrivals.paths_from(source).to_nearest(spots)
+            self._verdict.late.append(Trip.of_class(self._requirement, followed, source, spots[0][0], path))
 
     def _subscribers_to_judge(self, followed: Followed) -> Iterable[int]:
         """Return all subscribers. Once there are enough examples, omit those for which a class can change nothing."""

@@ -215,7 +215,8 @@ def _without_accepted(
     accepted = outcomes.accepted_loops
     if accepted is None:
         return [], cycles
-    recorded, others = [], []
+    recorded: list[_Cycle] = []
+    others: list[_Cycle] = []
     for cycle in cycles:
         if cycle.key not in reported:
             (recorded if accepted.is_recorded(cycle.faults) else others).append(cycle)
@@ -230,7 +231,8 @@ def _without_accepted(
         if not commented or not reported.isdisjoint(shown.connections):
             remaining += group
             continue
-        suppressed, rest = [], []
+        suppressed: list[_Cycle] = []
+        rest: list[_Cycle] = []
         for cycle in group:
             is_suppressed = cycle.key == shown.key or place_of(cycle.relay, cycle.last()) in commented
             (suppressed if is_suppressed else rest).append(cycle)
@@ -462,7 +464,7 @@ def _duplicate(
         if place_of(relay, step) not in seen:
             seen.add(place_of(relay, step))
             related.append(RelatedDraft(place_of(relay, step), "another copy arrives over this link"))
-    faults = {}
+    faults: dict[object, RouteSet] = {}
     for other, _ in group:
         steps = [*set(other.ways[0]).symmetric_difference(other.ways[1])]
         faults.update((fault[:3], fault) for fault in faults_on(outcomes.classes, other.analysed.topic_class, steps))

@@ -28,6 +28,7 @@ from momlint.analysers.bridged.solver.cross_check import CrossCheck
 from momlint.analysers.bridged.storage.backlogs import standbys_of
 from momlint.analysers.bridged.storage.durability import (
     MAX_FINDINGS,
+    Hazard,
     OutageCheck,
     moving_backlogs,
     other_picks,
@@ -48,7 +49,7 @@ _Visit: TypeAlias = Callable[[Requirement, Followed, Mapping[int, int]], None]
 
 
 class _Move(NamedTuple):
-    """Arcs that use `standby` instead of their first broker. No message crosses more than one of them."""
+    """Arcs that use `standby` instead of their first broker. A message crosses only those of one connection."""
 
     standby: int
     arcs: Sequence[int]
@@ -107,7 +108,7 @@ def check_moved_backlogs(
         for move in _moves(relay, movable_arcs, connections):
             assumed.add("standby-backlog")
             arc_index_by_end = {_fixed_end(relay.arcs[index], at_head=move.at_head): index for index in move.arcs}
-            moved, visit = _moved(picked, move), None
+            moved, visit = _moved(picked, move, _lost_beside(relay, move, outages)), None
             if overflows is not None:
                 down = {connections[index] for index in move.arcs}
                 visit = partial(overflows.add, OutageCheck(moved, outages, cross_check), down=down)
@@ -140,8 +141,19 @@ def _fixed_end(arc: Arc, *, at_head: bool) -> int:
     return arc.tail if at_head else arc.head
 
 
-def _moved(relay: Relay, move: _Move) -> Relay:
-    changed = {}
+def _lost_beside(relay: Relay, move: _Move, outages: Hazard) -> list[int]:
+    """Return the arcs that are down with those of a move, at the same fixed end, and that keep no messages."""
+    ends = {(outages.connections[index], _fixed_end(relay.arcs[index], at_head=move.at_head)) for index in move.arcs}
+    lost = []
+    for index, arc in enumerate(relay.arcs):
+        is_beside = (outages.connections[index], _fixed_end(arc, at_head=move.at_head)) in ends
+        if is_beside and all(stated.state == "lost" for stated in outages.durability[index]):
+            lost.append(index)
+    return lost
+
+
+def _moved(relay: Relay, move: _Move, lost: Sequence[int]) -> Relay:
+    changed: dict[int, Arc | None] = dict.fromkeys(lost)
     for index in move.arcs:
         arc = relay.arcs[index]
         tail, head = (arc.tail, move.standby) if move.at_head else (move.standby, arc.head)
@@ -153,7 +165,8 @@ def _moves(relay: Relay, movable_arcs: Sequence[int], connections: Sequence[Hash
     """Yield the moves to check. `connections` holds the connection of each arc of the relay.
 
     A *leaf* is a broker that has one movable arc, and passes no messages between it and another connection. Its arc
-    carries only its own messages, so all leaves with the same standby share one move. Every other arc moves alone.
+    carries only its own messages, so all leaves with the same standby share one move. The other arcs move with those
+    of their own connection.
     """
     for at_head in (True, False):
         # The connections that may bring a broker the messages for such an arc, or take on those from it.
@@ -161,12 +174,12 @@ def _moves(relay: Relay, movable_arcs: Sequence[int], connections: Sequence[Hash
         for arc, connection in zip(relay.arcs, connections, strict=True):
             adjoining[arc.head if at_head else arc.tail].add(connection)
         movable_count = Counter(_fixed_end(relay.arcs[index], at_head=at_head) for index in movable_arcs)
-        groups: dict[tuple[int, int | None], list[int]] = defaultdict(list)
+        groups: dict[tuple[int, Hashable], list[int]] = defaultdict(list)
         for index in movable_arcs:
             arc = relay.arcs[index]
             fixed_end, moving_end = (arc.tail, arc.head) if at_head else (arc.head, arc.tail)
             is_leaf = movable_count[fixed_end] == 1 and adjoining[fixed_end] <= {connections[index]}
-            group = None if is_leaf else index  # The leaves share the group None.
+            group = None if is_leaf else connections[index]  # The leaves share the group None.
             picks = picked_ends(relay, relay.topology.links[arc.link], moving_end)
             for standby in standbys_of(relay, arc, moving_end):
                 if standby not in picks:
