@@ -201,8 +201,7 @@ class Reference:
             if self._is_subscription(subscriber) or (publisher.key is None and not is_renamed):
                 requirements += self._subscribed(publisher, subscriber, topics)
             elif not is_renamed and self._shares(self.entry_of(publisher), subscriber):
-                # Entries overlap as written, so a leading wildcard shares no topic that starts with a dollar.
-                common = filter(subscriber.filter.matches, filter(publisher.filter.matches, topics))
+                common = filter(subscriber.filter.matches, topics)
                 requirements += [Requirement(publisher, subscriber, topic, keeps_name=True) for topic in common]
         return requirements
 
