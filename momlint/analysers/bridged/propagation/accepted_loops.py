@@ -39,8 +39,10 @@ class AcceptedLoops(NamedTuple):
 
 def accepted_loops(loaded: LoadedTopology, relay: Relay, acceptance: Acceptance) -> AcceptedLoops:
     """Return what the user has accepted of the loops of one topology."""
+    if not acceptance.lines:
+        return AcceptedLoops(frozenset(), acceptance.recorded)
     places = set()
-    for arc in relay.arcs if acceptance.lines else ():
+    for arc in relay.arcs:
         for entry in arc.entries:
             for file, span, _ in (loaded.locate(entry.place), loaded.locate_entry(entry.place)):
                 if (file, span.start.line) in acceptance.lines:
