@@ -36,6 +36,7 @@ NOT_COVERED = "outage-during-failure"
 HIDDEN_BY = {
     "core-cut": {"loss", "cut", "stranded"},
     "empty-standby": {"loss"},
+    "partial-loss": {"loss"},
 }
 
 

@@ -116,6 +116,13 @@ def test_z3_refutes_a_wrong_count_of_copies(name, monkeypatch):
     assert [finding.code for finding in check(design).findings if finding.severity != "note"] == ["MOM902"]
 
 
+@pytest.mark.parametrize(("product", "seed"), [("kafka", 476), ("kafka", 597), ("nats", 443), ("nats", 675)])
+def test_check_agrees_about_rare_shapes(product, seed):
+    """These have a subscription to one mirrored topic, a standby without a path, and an overlap within one broker."""
+    design = generate(product, seed)
+    assert disagreements(design, check(design)) == [], text_of(design)
+
+
 @pytest.mark.parametrize("seed", seeds(40))
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_check_agrees_with_the_reference(product, seed):

@@ -19,6 +19,7 @@ from momlint.analysers.bridged.model.topic_stores import TopicStores, has_topic_
 from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY, EntryStore, store_at, stored_subject
 from momlint.model.facts.designed_streams import StoredSubject
 from momlint.model.facts.stores import Cluster, Store, StoreSetting
+from momlint.model.topology.covering import covers, is_filter
 from momlint.model.topology.resolved import QueueSubscriber, Topic
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.model.topology.takeover import targets_of
@@ -52,6 +53,16 @@ class ClusterStore(NamedTuple):
         """Return a value that is equal for the stores of one cluster with the same stated and effective numbers."""
         store = self.store
         return self.cluster, store.copies, store.needs, store.requested_copies, store.requested_needs
+
+
+def _published_name(subscribed: str, published: str) -> str:
+    """Narrow a `published` Kafka filter to the one topic that a subscription reads, such as ``east.orders``."""
+    if is_filter(subscribed, "kafka"):
+        return published
+    words = subscribed.split(".")
+    endings = (".".join(words[start:]) for start in range(len(words)))
+    names = [name for name in endings if covers(published, name, "kafka")]
+    return names[0] if len(names) == 1 else published
 
 
 class RequiredStores:
@@ -177,6 +188,8 @@ class RequiredStores:
         publication = requirement.publication
         key = requirement.entry if publication is None else publication.entry
         text = requirement.topic.filter if publication is None else publication.name
+        if requirement.subscription is not None and requirement.part is not None:
+            text = _published_name(requirement.subscription.name, text)
         sharing = self._relay.topology.sharing.get(key or "")
         own = numbers.entry(key or WITHOUT_ENTRY) or numbers.entry((sharing and sharing.source) or WITHOUT_ENTRY)
         assert own is not None
