@@ -217,11 +217,16 @@ async def after_nats_outage(site: LimitedStreams, sent: Sequence[str], hubs: Seq
 
 
 @release
-@pytest.mark.parametrize("hubs", [["hub"], ["hub-1", "hub-2", "hub-3"]], ids=["one-server", "cluster"])
-def test_nats_holds_the_outage_at_the_computed_limits(hubs: list[str], tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "vans",
+    [{"van": {}}, {f"van-{number}": {"cluster": "van"} for number in (1, 2, 3)}],
+    ids=["from-a-server", "from-a-cluster"],
+)
+def test_nats_holds_the_outage_at_the_computed_limits(vans: dict, tmp_path: Path) -> None:
     """Each subject has a stream of its own, which gets the limit of the link. The outage stops the hub."""
-    brokers = {"van": {}} | {name: {"cluster": "hub"} if len(hubs) > 1 else {} for name in hubs}
-    topics = {subject: entry(["van"], ["hub"], 4, replicas=len(hubs)) for subject in ("orders.>", "refunds.>")}
+    hubs = ["hub-1", "hub-2", "hub-3"]
+    brokers = vans | {name: {"cluster": "hub"} for name in hubs}
+    topics = {subject: entry(["van"], ["hub"], 4, replicas=3) for subject in ("orders.>", "refunds.>")}
     design = sized("nats", brokers, [{"between": ["van", "hub"], "kind": "leaf", "durable": True}], topics)
     verdict = momlint.check_text(text_of(design), "topology.yaml").verdict
     assert verdict.status == "proved"
