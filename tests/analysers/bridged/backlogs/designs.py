@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import subprocess
+
 import momlint
 from momlint.findings import Finding, Report
-from tests.comparison.test_base import commit, git
+from tests.support.repositories import write
 
 FLEET = """\
 momlint: 1
@@ -39,8 +41,10 @@ def checked(text: str) -> Report:
 
 def start_repository(files: dict[str, str]) -> None:
     """Make the working directory a repository whose first commit has some files."""
-    git("init", "--initial-branch=main")
-    commit(files)
+    write(files)
+    git = "git", "-c", "user.name=test", "-c", "user.email=test@example.org"
+    for arguments in ("init --initial-branch=main", "add --all", "commit --message start"):
+        subprocess.run([*git, *arguments.split()], check=True, capture_output=True)
 
 
 def only(report: Report, code: str) -> Finding:
