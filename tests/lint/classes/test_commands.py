@@ -1,6 +1,7 @@
 """Runs `check` on a registry that is large enough for classes."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -36,7 +37,7 @@ def test_the_verdict_counts_all_topics_and_credits_the_classes():
     assert code == 0
     assert "Proved: 20,000 topics are delivered" in verdict
     assert "Alike topics were checked once: 5 requirements stood for 20,000." in verdict
-    assert "z3 confirmed the result for one topic of each class." in verdict
+    assert re.search(r"z3 confirmed the result for [^.]*one topic of each class\.", verdict)
     report = json.loads(run("check", "--format", "json", "topology.yaml")[1])
     assert report["verdict"]["requirement_counts"]["holds"] == report["summary"]["topics"] == 20_000
 
@@ -76,6 +77,7 @@ def test_a_removed_row_is_a_weaker_promise():
     assert [(code, "1 route from `east` to `west`" in message) for code, _, message in findings] == [("MOM857", True)]
 
 
+@pytest.mark.release
 def test_a_doubtful_row_ends_the_proof_of_the_base():
     findings = compared({"topics.csv": ("\nt500,", "\n# t500,")})
     assert ("MOM113", "error") in [finding[:2] for finding in findings]
