@@ -119,6 +119,7 @@ class _Collector:
             unprotected=self._unprotected(),
             lost_holders=self._lost_holders(),
             settled=self._settled(),
+            clusters=tuple(sorted(self._clusters)),
         )
 
     def _written_entries(self) -> list[tuple[str, list[Topic]]]:

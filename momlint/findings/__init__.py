@@ -507,8 +507,6 @@ class Proof:
     named_queues: int = 0
     #: Describes each checked key of ``machines``, ``zones`` and ``drains``, with the number of its required routes.
     domain_outages: dict[str, int] = field(default_factory=dict)
-    #: Describes the `scenarios` of each topology whose delivery was checked. The text is empty if it has none.
-    scenario_descriptions: frozenset[str] = frozenset()
     #: The messages of the findings whose exemptions the user has accepted.
     accepted: tuple[str, ...] = ()
     #: The milliseconds of the slowest route that has a latency budget.

@@ -106,6 +106,8 @@ class Guarantees(NamedTuple):
     lost_holders: tuple[str, ...] = ()
     #: The assumed conditions that the topology file settles.
     settled: tuple[str, ...] = ()
+    #: Those of the `brokers` that are declared clusters.
+    clusters: tuple[str, ...] = ()
 
 
 class TopologySize(NamedTuple):

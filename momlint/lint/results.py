@@ -220,7 +220,6 @@ def add_proof(total: Proof, part: Proof) -> None:
     for outage, routes in part.domain_outages.items():
         total.domain_outages[outage] = total.domain_outages.get(outage, 0) + routes
     total.reaching += part.reaching
-    total.scenario_descriptions |= part.scenario_descriptions
     total.of_declared_topics |= part.of_declared_topics
     total.allowing_duplicates |= part.allowing_duplicates
     total.assumed_details |= part.assumed_details

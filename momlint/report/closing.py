@@ -129,7 +129,10 @@ def _settings(report: Report, names: Names) -> tuple[Item, ...]:
         return ()
     from momlint.report.settings import setting_items
 
-    return tuple(setting_items(report.verdict.settings, names))
+    items = setting_items(report.verdict.settings, names)
+    if report.proof.topology_sizes:
+        items.append(Item("These settings add to the values in the topology file, which you must apply too."))
+    return tuple(items)
 
 
 def _no_proof(report: Report, names: Names) -> WordedVerdict:

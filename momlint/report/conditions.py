@@ -202,7 +202,8 @@ _OF_DURABILITY: Final = {
         "Any other message that a link forwards takes room in its queue",
     ),
     "links-catch-up": Wording(
-        "Each link delivers its backlog before the next outage, and subscribers keep reading",
+        "The queue limits are for one link being down at a time. Each link delivers its backlog before the next "
+        "outage, and subscribers keep reading",
         "The sums cover one outage, which starts with empty queues",
     ),
     "no-byte-limit": Wording(
@@ -238,7 +239,8 @@ _OF_DURABILITY: Final = {
         "Otherwise it keeps nothing for that subscriber",
     ),
     "takeover-backlog": Wording(
-        "Subscribers are already subscribed at their `takeover` target when queued messages arrive there",
+        "Subscribers are already subscribed at their `takeover` target when queued messages arrive there. Create "
+        "their persistent sessions or queues there beforehand",
         "A broker drops a message that has no subscriber",
     ),
 }

@@ -41,6 +41,10 @@ class Names:
         return NameGroups({broker for topology in self._topologies for broker in topology.brokers})
 
     @cached_property
+    def _clusters(self) -> set[str]:
+        return {cluster for topology in self._topologies for cluster in topology.clusters}
+
+    @cached_property
     def _expanded(self) -> dict[str, EntryGuarantee]:
         """Return the written entry of each requirement that a ``for_each`` has made."""
         expanded = {}
@@ -71,8 +75,10 @@ class Names:
         return [*names]
 
     def brokers(self, names: Sequence[str]) -> str:
-        """List a few brokers, or count many and give their patterns."""
-        return self.listed(names) if self.is_full else self._groups.described(names)
+        """List a few brokers or clusters, or count many and give their patterns."""
+        if self.is_full:
+            return self.listed(names)
+        return self._groups.described(names, "cluster" if self._clusters.issuperset(names) else "broker")
 
     def any_broker(self, names: Sequence[str]) -> str:
         """Like `brokers`, for one of them."""
@@ -198,12 +204,18 @@ class _EntryWording:
                 noun = "records" if topology.syntax == "kafka" else "messages"
                 inside = self._names.listed(clusters)
                 yield f"acknowledged {noun} survive inside {inside}, unless a whole cluster is lost"
+                if len(clusters) > 1:
+                    yield f"each cluster keeps only the {noun} that it has received"
 
     def entry(self, line: _Line) -> Item:
         topology, level, entry = line
-        clauses = [entry.failover] if entry.failover else []
+        clauses = []
         if entry.arrives_as and entry.subscribers:
-            clauses.insert(0, f"subscribers read it as {entry.arrives_as}")
+            clauses.append(f"subscribers read it as {entry.arrives_as}")
+            if topology.syntax == "kafka" and "*" in entry.arrives_as:
+                clauses.append("in a regular expression, write `.*` for `*`")
+        if entry.failover:
+            clauses.append(entry.failover)
         if entry.topics:
             clauses += self._further_scope(level, "it is")
         if limits := _described_limits(entry, has_failures=level.scope.has_failures):
@@ -297,10 +309,10 @@ def _count(entry: EntryGuarantee) -> str:
     if matches == 1:
         return f"({topic}) " if topic else ""
     if topic and entry.topics <= 1:
-        return f"({topic}, {matches:,} matches) "
+        return f"({topic}, {matches:,} matches of `for_each`) "
     if entry.topics >= matches:
         return f"({counted(entry.topics, 'topic')}) "
-    return f"({matches:,} matches) "
+    return f"({matches:,} matches of `for_each`) "
 
 
 def _route(topology: Guarantees, entry: EntryGuarantee) -> str:

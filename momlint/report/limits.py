@@ -46,7 +46,10 @@ LIMITS: Final = {
     "replayed-backlogs": "After a failover, a hub may send its backlog again, so that subscribers get duplicates",
     "further-standbys": "Messages may loop if a link moves to a standby address without a covered failure",
     "undeclared-loops": "Topics that the file does not declare may loop. The search for them exceeded its limit",
-    "never-yields": "The `never` of {subjects} does not apply to routes that another entry or a subscription requires",
+    "never-yields": (
+        "The `never` of {subjects} has one exception: it allows the routes that another entry or a subscription "
+        "requires"
+    ),
     "stores-of-subscriptions": (
         "A failure may stop the queues, topics or streams behind `subscriptions`. List them in `topics` to check that"
     ),
@@ -119,7 +122,7 @@ def _during_failover(report: Report, names: Names) -> Iterator[str]:
     if keys := [*dict.fromkeys(entry.key for level in levels for entry in level.entries if entry.topics)]:
         yield (
             f"Messages of {names.listed(keys)} may be lost if they are sent during a failure, before brokers and "
-            "clients have reconnected."
+            "clients have reconnected. Delivery then resumes."
         )
 
 
@@ -131,11 +134,16 @@ def _with_lost_broker(report: Report, names: Names) -> Iterator[str]:
             continue
         keys = names.listed([entry.key for entry in entries])
         is_kafka = topology.syntax == "kafka"
-        lost = f"records of {keys} that it has not yet mirrored" if is_kafka else f"messages of {keys} that wait there"
+        if is_kafka:
+            lost = f"records of {keys} that only it holds, such as those not yet mirrored"
+        else:
+            lost = f"messages of {keys} that wait there"
         yield f"If {names.any_broker(topology.lost_holders)} is lost, so are the {lost}."
         if any(entry.failover for entry in entries):
             if is_kafka:
-                yield "Consumers' offsets are not checked. After a failover, consumers may read records again."
+                yield "Consumers' offsets are not checked. After a failover, consumers may repeat or skip records."
+            elif topology.syntax == "mqtt":
+                yield "Sessions do not move in a failover, so subscribers may get a message again or miss one."
             else:
                 yield "Subscribers lose their position in a failover, so they may get a message again or miss one."
 

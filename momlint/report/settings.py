@@ -13,7 +13,13 @@ from momlint.report.entries import Names
 from momlint.report.worded import MAX_LABEL, Item, sentence
 
 #: The label of each kind of setting that belongs to no broker.
-_LABELS: Final = {"producer": "Publishers", "consumer": "Consumers", "mirror": "MirrorMaker", "link": "Links"}
+_LABELS: Final = {
+    "producer": "Publishers",
+    "consumer": "Consumers",
+    "mirror": "MirrorMaker",
+    "link": "Links",
+    "stream": "Streams",
+}
 #: The labels that a product has its own words for. A setting without a product belongs to MQTT itself.
 _PRODUCT_LABELS: Final = {
     "": {"consumer": "Subscribers"},
@@ -22,6 +28,14 @@ _PRODUCT_LABELS: Final = {
 }
 #: The products whose configuration has a space between a name and its value.
 _WITHOUT_EQUALS_SIGN: Final = frozenset({"mosquitto"})
+#: Where a setting goes, by its product and name, if neither its label nor its name says so.
+_PLACES: Final = {
+    ("mosquitto", "qos-level"): "as the QoS field of each `topic` line",
+    ("rabbitmq", "queue-type"): "in the federation upstream",
+    ("rabbitmq", "src-queue"): "in the shovel",
+}
+#: The features of `Setting.only_with` that "only with" does not explain.
+_PURPOSES: Final = {"restarts": "to keep queues across a restart"}
 #: If more brokers need one setting, each for its own topics, they share a line.
 _MOST_LINES: Final = 3
 
@@ -93,8 +107,10 @@ def _item(setting: Setting, names: Names, *, is_union: bool = False) -> Item:
         text += f" at {names.brokers(brokers)}"
     if is_union:
         text += ", wherever each exists"
+    if place := _PLACES.get((setting.product, setting.name)):
+        text += f", {place}"
     if setting.only_with:
-        text += f", only with {setting.only_with}"
+        text += f", {_PURPOSES.get(setting.only_with, f'only with {setting.only_with}')}"
     if remarks := _remarks(setting):
         text += f" ({'; '.join(remarks)})"
     if names.is_full and setting.reason:

@@ -26,6 +26,7 @@ links:
 failures: {tolerate: {brokers: 1, among: [left, right]}}
 topics:
 """
+BESIDE_THE_FILE = "These settings add to the values in the topology file, which you must apply too."
 
 
 def verdict_of(text: str, *, verbose: bool = False) -> str:
@@ -47,8 +48,11 @@ def test_a_design_has_its_count_its_entry_and_its_lists() -> None:
         "west         `min.insync.replicas=2` for the topics `east.orders` and `orders` (the default is 1)" in settings
     )
     assert items_under("Not covered", output)[0] == (
-        "If `east` is lost, so are the records of `orders` that it has not yet mirrored."
+        "If `east` is lost, so are the records of `orders` that only it holds, such as those not yet mirrored."
     )
+    assert "In a regular expression, write `.*` for `*`." in entry
+    assert entry.endswith("Each cluster keeps only the records that it has received.")
+    assert settings[-1] == BESIDE_THE_FILE
 
 
 def test_an_assumption_is_omitted_if_a_setting_states_it_or_the_file_settles_it() -> None:
@@ -177,12 +181,21 @@ def test_a_setting_says_where_it_goes_when_it_matters_and_whether_it_is_new() ->
     )
     report.verdict = report.verdict._replace(settings=settings)
     assert items_under("You must set", render(report)) == [
-        "shop-*  `persistence true`, only with restarts (the default is false)",
+        "shop-*  `persistence true`, to keep queues across a restart (the default is false)",
         "hq      `size=5` or more for each queue of `sales/{n}` (new in this change; the default is 3)",
+        BESIDE_THE_FILE,
     ]
-    persistence, size = items_under("You must set", render(report, verbose=True))
+    persistence, size, _ = items_under("You must set", render(report, verbose=True))
     assert "`shop-5` and `shop-6`" in persistence
     assert size.endswith("(new in this change; the default is 3). Three are few.")
+
+
+def test_a_setting_calls_many_clusters_clusters() -> None:
+    report = momlint.check_text(KAFKA.replace("[east, west]", "[east, west, a, b, c, d]"), engine="graph")
+    streams = SettingScope("stream", (), ("a", "b", "c", "d", "east", "west"))
+    report.verdict = report.verdict._replace(settings=(Setting(streams, "subjects", "x", None, "jetstream-origin"),))
+    line, _ = items_under("You must set", render(report))
+    assert line.startswith("Streams  `subjects=x` for one stream at 6 clusters (")
 
 
 @pytest.mark.parametrize("width", [None, 50, 72])

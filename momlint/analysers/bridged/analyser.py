@@ -175,7 +175,6 @@ class _BridgedAnalysis:
                 required_routes=context.required_routes,
                 slowest_ms=context.slowest_ms,
                 scenarios=context.scenarios,
-                scenario_descriptions=frozenset([context.scenario_description] if checked[Property.DELIVERY] else []),
                 domain_outages=dict(context.domain_outages),
                 service_levels=scopes,
                 exempt_routes=context.ledger.exempt.total(),

@@ -58,7 +58,6 @@ class BridgedContext:
         self.slowest_ms = 0.0
         #: The number of failure scenarios.
         self.scenarios = 0
-        self.scenario_description = ""
         self.durable_routes = 0
         self.writable_stores = 0
         #: Describes each checked outage of machines or zones, with the number of the routes that must survive it.

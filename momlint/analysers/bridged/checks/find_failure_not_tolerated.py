@@ -7,7 +7,6 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.context import BridgedContext
-from momlint.base.phrasing import listed
 from momlint.findings import Draft
 from momlint.findings.verdict import Limit
 from momlint.model.topology.service_levels import has_service_levels
@@ -34,8 +33,7 @@ def _failures(context: BridgedContext) -> list[Draft]:
     context.assumed.update(context.topology.assumed_returns)
     context.undecided[:] = dict.fromkeys(context.undecided)
     if has_service_levels(context.topology):  # The verdict gives the tolerated failures of each level.
-        names = [colour.name for colour in context.topology.colours if colour.has_failures and not colour.incomplete]
-        context.scenarios, context.scenario_description = len(names), listed(names) if names else ""
+        context.scenarios = sum(colour.has_failures and not colour.incomplete for colour in context.topology.colours)
     return drafts
 
 
@@ -64,6 +62,6 @@ def _in_level(context: BridgedContext, screened: ScreenedLevels, search: LevelSe
             context.ask(subject, check)
         if failures.has_skipped_moves:
             context.not_covered.add(Limit("further-standbys"))
-        context.scenarios, context.scenario_description = failures.scenarios, failures.description
+        context.scenarios = failures.scenarios
         context.looping |= failures.looping
     return failures.drafts

@@ -45,14 +45,13 @@ from momlint.analysers.bridged.model.scenarios import (
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
 from momlint.analysers.ledger import Ledger
-from momlint.analysers.scopes import tolerated_loss
 from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import ReplayError
-from momlint.base.phrasing import listed, phrase
+from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.findings.verdict import Property, Trusted
 from momlint.model.topology.membership import has_members_or_zones
-from momlint.model.topology.resolved import Tolerate, Topology
+from momlint.model.topology.resolved import Tolerate
 
 #: The most tolerated failures in one job. A finding can make the later ones needless.
 _MAX_PREVIEWS = 128
@@ -118,12 +117,6 @@ class Failures:
     def scenarios(self) -> int:
         """Return the number of failure scenarios."""
         return tolerance_of(self._relay).failures + sum(not is_tolerated(scenario) for scenario in self.colours)
-
-    @property
-    def description(self) -> str:
-        """Name the failure scenarios for the verdict."""
-        names = [scenario.colour.name for scenario in self.colours if scenario.colour and not is_tolerated(scenario)]
-        return _described_failures(self._relay.topology, names)
 
     def checks(
         self, spread: ColourSpread | None, fails_run: Callable[[Draft], bool]
@@ -573,13 +566,3 @@ def _is_leaf(scenario: Scenario, pruner: Pruner) -> bool:
         all(broker in pruner.leaves and not scenario.moved.is_taken_over(broker) for broker in group)
         for group in brokers
     )
-
-
-def _described_failures(topology: Topology, scenarios: Sequence[str]) -> str:
-    """Describe the failures that ``tolerate`` combines, and name the other failure scenarios."""
-    parts = []
-    if loss := tolerated_loss(topology):
-        parts.append(loss)
-    if scenarios:
-        parts.append(listed(scenarios))
-    return "; ".join(parts)
