@@ -89,7 +89,7 @@ LARGE, OVERRIDE = 10_000_000, "producer.override.max.request.size"
         ((LARGE, LARGE), {"connector": {OVERRIDE: "${env:SIZE}"}}, False),
         ((LARGE, LARGE), {"worker": {"producer.max.request.size": LARGE}}, False),
         ((LARGE, LARGE), {"worker": {"producer.max.request.size": LARGE}, "connector": {OVERRIDE: 2_000_000}}, True),
-        ((LARGE, None), {}, False),
+        ((LARGE, None), {}, True),
         ((LARGE, None), {"connector": {OVERRIDE: LARGE}}, True),
         ((1_048_588, 1_048_588), {}, False),
     ],

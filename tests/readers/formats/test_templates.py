@@ -41,7 +41,7 @@ def test_a_template_is_an_alternative_to_its_rendered_copy():
 
 def test_a_jinja_loop_keeps_its_location():
     write({"a.conf.j2": "connection c\naddress b\n{% for t in 'xy' %}\ntopic {{ t }} sideways\n{% endfor %}\n"})
-    assert {finding.span for finding in check().findings if "sideways" in finding.message} == {((4, 15), (4, 23))}
+    assert {finding.span for finding in check().findings if "direction" in finding.message} == {((4, 15), (4, 23))}
 
 
 @pytest.mark.parametrize(
