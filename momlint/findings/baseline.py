@@ -86,6 +86,14 @@ class Baseline:
         shown = _faults_of(finding)
         return None if shown is None else shown.first_beyond(self.faults[key])
 
+    def has_renamed_faults(
+        self, key: Key, finding: Finding, renamed: Mapping[str, str], replicas: Mapping[str, str]
+    ) -> bool:
+        """Return whether an entry has all faults of a finding, once its brokers have their current names."""
+        shown = _faults_of(finding)
+        accepted = self.faults[key].renamed(renamed).renamed(replicas)
+        return shown is None or shown.renamed(replicas).first_beyond(accepted) is None
+
     def key_with_more_faults(self, file: str, finding: Draft | Finding) -> Key | None:
         """Return the entry of a finding that has lost some faults, and so names another example. Or return None."""
         own_key = self.key(file, finding)

@@ -39,6 +39,16 @@ class ShownFaults(NamedTuple):
             routes[key] = publishers | routes.get(key, frozenset())
         return ShownFaults(self.topics | other.topics, routes, max(self.unlisted, other.unlisted))
 
+    def renamed(self, names: Mapping[str, str]) -> ShownFaults:
+        """Return the faults after some brokers have got other names."""
+        if not names:
+            return self
+        routes: dict[tuple[str, str], frozenset[str]] = {}
+        for (topic, subscriber), publishers in self.routes.items():
+            sources = frozenset(names.get(name, name) for name in publishers)
+            _add_routes(routes, topic, sources, [names.get(subscriber, subscriber)])
+        return self._replace(routes=routes)
+
     def first_beyond(self, accepted: ShownFaults) -> str | None:
         """Describe the first of these faults that is not `accepted`, or return None."""
         if accepted.routes or not accepted.unlisted:

@@ -62,11 +62,17 @@ class _Matcher:
         if finding.code in NEVER:
             return False
         for key in keys(finding):
-            if self.left.get(key) and self.baseline.new_fault(key, finding) is None:
+            if self.left.get(key) and self._has_faults(key, finding):
                 self.left[key] -= 1
                 self.report.known.append(finding)
                 return True
         return False
+
+    def _has_faults(self, key: Key, finding: Finding) -> bool:
+        if self.baseline.new_fault(key, finding) is None:
+            return True
+        names = self.names.get(finding.file)
+        return names is not None and self.baseline.has_renamed_faults(key, finding, names.renamed, names.replicas)
 
     def take_with_more_faults(self, finding: Finding) -> bool:
         """Like `take`, for an entry with all the faults of a finding. The parts of a former finding share its entry."""
@@ -81,7 +87,9 @@ class _Matcher:
 
     def with_new_fault(self, finding: Finding) -> Finding:
         """Say why a finding is reported although it has an entry. That entry is not outdated."""
-        for key in self.own_keys(finding) if self.baseline.faults else ():
+        if not self.baseline.faults:
+            return finding
+        for key in self.own_keys(finding):
             if (fault := self.baseline.new_fault(key, finding)) is not None:
                 self.left[key] = max(self.left[key] - 1, 0)
                 advice = f"the baseline has this finding, but not for {fault}"
