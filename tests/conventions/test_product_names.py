@@ -36,5 +36,6 @@ def test_few_files_outside_its_folder_name_rabbitmq() -> None:
     files = files_with("rabbit", SOURCE)
     outside = [file for file in files if not file.startswith("readers/products/rabbitmq/")]
     assert len(outside) < len(files)
-    assert len(outside) <= 14, outside
+    # A topology file can name the product, so its facts, settings and wording are among these.
+    assert len(outside) <= 20, outside
     assert [file for file in outside if file.startswith(("readers/formats/", "readers/inputs/"))] == []

@@ -41,7 +41,7 @@ _SPACED_KEY: Final = re.compile(rf"(?:^\s*+|(?<=\s)--)(?P<name>{_NAME})[ \t]|<(?
 #: The first value after a key. A line that has lost its end or a quote continues with other text.
 _FIRST_VALUE: Final = re.compile(r"""[ \t]*+\[?\\?["']?(?P<value>[^\s"'=<]++)(?![=])""")
 #: A key whose value holds variables. Their author chooses the names, so a name says nothing about its value.
-_ENVIRONMENT: Final = re.compile(r"""(?i:env|environment|vars|variables|literals|data)["']?\s*+[:=]""")
+_ENVIRONMENT: Final = re.compile(r"""(?i:env|environment|vars|variables|literals|(?<!meta)data)["']?\s*+[:=]""")
 #: Patterns whose group `name` names an element, a variable or a file.
 _REFERENCES: Final = (
     re.compile(r"\$[{(](?:env[:.])?(?P<name>[\w.:]*?\w)(?=[})\[(]|:?[-=?+]|:[^:]|,)"),

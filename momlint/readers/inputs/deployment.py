@@ -64,6 +64,7 @@ class _Read(NamedTuple):
 
 def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_optional: bool = False) -> OpenedDeployment:
     """Open a deployment. Raise `OSError` if one of its main files cannot be read."""
+    open_again = partial(open_deployment, workspace=workspace)
     description: Description | None = None
     versions: Mapping[str, Version] = {}
     if deployment.described_by is not None:
@@ -104,10 +105,10 @@ def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_option
     opened = _open(deployment, workspace, read, description, unchanged or _parts(deployment, read, None, description))
     opened.assuming = assuming
     if not skip_optional and any(map(has_optional_fragments, read.projects)):
-        opened.without_optional = partial(open_deployment, deployment, workspace, skip_optional=True)
+        opened.without_optional = partial(open_again, deployment, skip_optional=True)
     if description is not None:
         opened.may_hide_findings = description.may_hide_findings
-        opened.undescribed = partial(open_deployment, deployment._replace(is_supplement=True), workspace)
+        opened.undescribed = partial(open_again, deployment._replace(is_supplement=True))
     return opened
 
 

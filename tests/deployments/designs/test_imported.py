@@ -124,7 +124,7 @@ def test_another_environment_does_not_replace_a_removed_one(run):
 def test_the_deployment_is_relative_to_the_output(run):
     project("infra/live")
     assert run("import", "--design", "infra/live", "-o", "infra/design.yaml").code == 0
-    assert yaml.safe_load(Path("infra/design.yaml").read_text())["deployment"] == "live"
+    assert yaml.safe_load(Path("infra/design.yaml").read_text())["deployment"]["path"] == "live"
     assert verdict(check("infra/design.yaml")).startswith("Proved")
 
 
