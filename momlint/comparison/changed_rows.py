@@ -94,7 +94,8 @@ def _reduced(catalogue: Catalogue, stems: set[str | None]) -> tuple[dict[str, by
     """Return the content and the lines of each table with only some stems. None stands for the skipped rows."""
     units = [unit for unit, stem in enumerate(catalogue.units.stems) if stem in stems]
     slice_ = catalogue.cut([units])[0].slice
-    contents, sources = {}, {}
+    contents = {}
+    sources: dict[str, Sequence[str]] = {}
     for table in catalogue.tables:
         part = slice_.tables[table.file]
         if not isinstance(part, CsvPart):

@@ -68,9 +68,9 @@ class LinkSettings:
                 yield partial(self._limit, key)
         if self._sides.topology.has_choices or any(link.choice for link in designed):
             yield self._choice
-        for key in _OPTIONAL_KEYS:
-            if any(getattr(link, key) for link in designed):
-                yield partial(_optional, key)
+        for optional_key in _OPTIONAL_KEYS:
+            if any(getattr(link, optional_key) for link in designed):
+                yield partial(_optional, optional_key)
 
     def hop_limit(self, designed: Link) -> int | None:
         """Return the hop limit that the design states for a link, itself or through a ``guard``."""

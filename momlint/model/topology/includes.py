@@ -50,7 +50,7 @@ class DocumentReader:
         self._cycles = AlikeIncludes()
         self._beyond_limits = AlikeIncludes()
         #: The real paths of all included files, and of those in the current chain of includes.
-        self._included: set[str] = set()
+        self.included: set[str] = set()
         self._chain: list[str] = [files.access.identity(loaded.source.file)]
 
     def drafts(self) -> list[Draft]:
@@ -120,16 +120,16 @@ class DocumentReader:
                 message = phrase("circular-include", entry=entry, file=file)
             self._cycles.add(place, message, "a file may not include itself, nor a file that includes it")
             return False
-        if real_path in self._included:
+        if real_path in self.included:
             return False
-        if len(self._chain) > _DEEPEST or len(self._included) >= _MAX_FILES:
+        if len(self._chain) > _DEEPEST or len(self.included) >= _MAX_FILES:
             self._beyond_limits.add(place, phrase("includes-too-many"), f"at most {_DEEPEST} deep, {_MAX_FILES} in all")
             self.lost.update(SECTIONS)
             return False
         return True
 
     def _include_file(self, file: str, real_path: str, place: Place) -> None:
-        self._included.add(real_path)
+        self.included.add(real_path)
         try:
             source = self._files.read(file)
         except Refused as error:

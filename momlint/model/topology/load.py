@@ -23,7 +23,7 @@ Few files use every short form, so the expanders are imported only when a file n
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence, Set
 from typing import TYPE_CHECKING, TypeAlias
 
 from momlint.base.access import Access
@@ -138,6 +138,11 @@ class Loader:
         self._document = document
         self._files = files
         self._reader = DocumentReader(self.loaded, files)
+
+    @property
+    def included(self) -> Set[str]:
+        """Return the real paths of the files that the document includes."""
+        return self._reader.included
 
     def run(
         self, configure: Configure | None, kinds: Callable[[], Collection[str]] | None, link_design: LinkDesign | None

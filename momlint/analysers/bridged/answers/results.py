@@ -180,9 +180,9 @@ class ScenarioAnswers:
             clause = f"the client `{client.name}` {fault.why}"
             return Stop("client", client.broker, dest, location=fault.location, clause=clause, client=client)
         if result in ("stalled", "exempt"):
-            fault = self._checker.stream_fault(routes.route_from(publisher), self.scenario)
-            if fault is not None and fault.is_accepted == (result == "exempt"):
-                return Stop("store", dest, dest, location=fault.store.location, clause=fault.clause, store=fault.store)
+            lost = self._checker.stream_fault(routes.route_from(publisher), self.scenario)
+            if lost is not None and lost.is_accepted == (result == "exempt"):
+                return Stop("store", dest, dest, location=lost.store.location, clause=lost.clause, store=lost.store)
         if result == "stalled":
             store = self._checker.stopped_store(routes.route_from(publisher), self.scenario) or self.results.stores[key]
             location = store.location if store.copies_setting is None else store.copies_setting.location

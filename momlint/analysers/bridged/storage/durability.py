@@ -367,9 +367,9 @@ class OutageCheck:
                 yield _Weakness(path, step, lowering, earlier)
             for rerouted in self._rerouted_steps(step):
                 substitute = self.relay.arcs[self._substitutes[self.connection(rerouted)]]
-                link = self.relay.topology.links[substitute.link].id
-                advice = f"lead the link `{link}` to the subscriber too, or give the subscriber a link of its own"
-                taken = Durability("lost", phrase("goes-to-other-link", link=link), advice)
+                link = self.relay.topology.links[substitute.link]
+                advice = f"lead the link `{link.id}` to the subscriber too, or give the subscriber a link of its own"
+                taken = Durability("lost", phrase("goes-to-other-link", link=link.id), advice)
                 yield _Weakness(path, rerouted, rerouted, taken, after_notice=True)
             if durability.lowers_qos or durability.state == "unknown":
                 lowering = step

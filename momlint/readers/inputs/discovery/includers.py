@@ -69,7 +69,7 @@ class Includers:
         from momlint.source.readers import read_any
 
         for loader in read_documents(read_any(data, file), self._access(file)):
-            yield from loader.done
+            yield from loader.included
 
     def _access(self, file: str) -> Access:
         return Access.of(file, self._root, self._max_bytes)
