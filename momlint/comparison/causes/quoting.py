@@ -32,7 +32,7 @@ class Quoter:
     """
 
     def __init__(self, explanation: Explanation, texts: ChangedTexts, result: FileResult, opened: Opened) -> None:
-        self._values = ReadValues([opened, explanation.outcome.opened])
+        self._values = ReadValues([opened, explanation.outcome.opened], explanation.findings)
         self._is_about_login = has_refused_login(explanation.findings)
         renamed = explanation.rename.hunks[:1] if explanation.rename else ()
         hunks = (*explanation.hunks[: MAX_OTHERS + 1], *explanation.missed[:MAX_OTHERS], *renamed)

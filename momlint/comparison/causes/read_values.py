@@ -13,13 +13,15 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
-from momlint.findings.masking import mask_lines
+from momlint.findings.masking import mask, mask_lines
 from momlint.findings.masking.comparisons import unread_words
 from momlint.findings.masking.text import words_in
+from momlint.findings.meaning import FindingRole
 from momlint.model.read_names import Understanding
 from momlint.source.credentials import MIN_VALUE
 
 if TYPE_CHECKING:
+    from momlint.findings import Finding
     from momlint.model.network.broker import Broker
     from momlint.model.opened import Opened
 
@@ -37,10 +39,16 @@ _CAPITAL_NAME: Final = re.compile(r"""[\s"'-]*(?:export )?[A-Z][A-Z0-9_]*["']?\s
 
 
 class ReadValues:
-    """What the readers have found in some versions of one topology file or deployment."""
+    """What the readers have found in some versions of one topology file or deployment.
 
-    def __init__(self, versions: Iterable[Opened]) -> None:
+    `findings` are printed beside the lines. What one says about input that momlint has understood is no secret.
+    """
+
+    def __init__(self, versions: Iterable[Opened], findings: Iterable[Finding] = ()) -> None:
         self._names: set[str] = set()
+        for finding in findings:
+            if finding.meaning.role is FindingRole.FAULT:
+                self._names.update(mask(finding.message).split("`")[1::2])
         self._passwords: set[str] = set()
         self._topology_files: set[str] = set()
         self._configurations: set[str] = set()
@@ -69,7 +77,7 @@ class ReadValues:
         if is_read_sheet or file in self._topology_files:
             return SourceLines(lines, credentials)
         has_syntax = file in self._configurations or any(map(_PACKAGING.match, lines))
-        harmless = self._names - self._passwords
+        harmless = (self._names - self._passwords) | self.understanding.words
         starts = mask_lines(lines).starts
         for number in numbers:
             if 0 <= number < len(lines) and (not has_syntax or _is_variable(lines, number)):

@@ -14,7 +14,7 @@ from momlint.base.old_files import is_old, plain_name
 from momlint.findings import Finding
 from momlint.findings.masking.harmless import SWITCH, is_harmless
 from momlint.findings.masking.text import MASK
-from momlint.findings.masking.understood import excerpt_lines
+from momlint.findings.masking.understood import WORD, excerpt_lines, is_known
 from momlint.findings.masking.unread import texts_of
 from momlint.findings.meaning import FindingRole
 
@@ -146,10 +146,12 @@ def unread_words(line: str, read: Collection[str]) -> Iterator[tuple[int, int]]:
 
 
 def _is_read(word: str, read: Collection[str]) -> bool:
-    """Return whether a word is a read value, a choice, or an address that has only read parts."""
+    """Return whether a word is a read value or a choice, or has only read and known parts, as an address does."""
     if word in read or SWITCH.fullmatch(word) or _CHOICE.fullmatch(word):
         return True
-    return all(part in read for part in re.split("[:/]", re.sub(r"^\w+://", "", word)) if part)
+    parts = WORD.findall(word)
+    unread = [part for part in parts if part not in read]
+    return not unread or (len(unread) < len(parts) and all(map(is_known, unread)))
 
 
 def _parts(line: str, accepts: _Judge) -> Iterator[tuple[str, bool]]:
