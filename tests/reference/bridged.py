@@ -527,9 +527,12 @@ class Reference:
         queues = Queues(self)
         for placed in self.places if routes else ():
             normal = Scenario(self, frozenset(), placed=placed)
+            failing = set()
             for kind, route, connection in losses_in_outages(normal, routes):
+                failing.add(route)
                 yield route.fault(kind, (connection,), route.subscriber.home)
-            for kind, route, connection in overflows(normal, routes, queues):
+            surviving = [route for route in routes if route not in failing]
+            for kind, route, connection in overflows(normal, surviving, queues):
                 yield route.fault(kind, (connection,), route.subscriber.home)
             for route, target in empty_standbys(normal, routes, [Scenario(self, failed) for failed in failures]):
                 yield route.fault("empty-standby", (route.subscriber.home,), target)

@@ -10,12 +10,12 @@ It does not define the streams of NATS, in which a message takes room although t
 import re
 from collections import Counter, defaultdict
 from fractions import Fraction
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import count, product
 from math import inf
 
 from tests.reference.bridged_flow import Network, connection_of, ends_of
-from tests.reference.bridged_outages import Outage, losses_in_outages, phases_of
+from tests.reference.bridged_outages import Outage, faults_in_phases, phases_of
 
 SECONDS = {"s": 1, "min": 60, "h": 3600, "d": 86400}
 KEYS = "max_messages", "max_age"
@@ -59,6 +59,7 @@ class Queues:
         self._product = reference.document["routing"].get("product")
         #: The queues that a cycle feeds.
         self._endless = set()
+        self._backlogs = {}
 
     @cached_property
     def _traffic(self):
@@ -92,6 +93,11 @@ class Queues:
 
     def backlog(self, queue, outage):
         """Return the times at which the messages with a rate enter a queue in an outage, and whether others do too."""
+        if (queue, outage) not in self._backlogs:
+            self._backlogs[queue, outage] = self._filled(queue, outage)
+        return self._backlogs[queue, outage]
+
+    def _filled(self, queue, outage):
         rates = self._traffic[queue]
         if queue in self._endless:
             raise Endless
@@ -190,33 +196,23 @@ class LimitedOutage(Outage):
 def overflows(normal, routes, queues):
     """Yield the kind of fault, the route and the connection for each outage that fills a queue of a route, or may.
 
-    `normal` is a `Scenario` without failures. A route that does not survive with unlimited queues has another fault.
+    `normal` is a `Scenario` without failures. The `routes` survive every outage with unlimited queues.
     """
-    reference, document = normal.reference, normal.reference.document
-    routes = [route for route in routes if "max_outage" in reference.entry_of(route.subscriber)]
-    failing = {route for _, route, _ in losses_in_outages(normal, routes)}
-    routes = [route for route in routes if route not in failing and normal.delivers(route)]
-    connections = sorted({connection_of(link) for link in document["links"]})
-    networks = {}
-    for route, connection in product(routes, connections):
-        seconds = amount_of(reference.entry_of(route.subscriber)["max_outage"])
-        for kind, trusts_unknown in ("not-durable", True), ("unknown-durability", False):
-            key = seconds, connection, trusts_unknown
-            if key not in networks:
-                networks[key] = [*_limited_phases(normal, queues, *key)]
-            if not all(_arrives(normal.with_network(network), route, standby) for network, standby in networks[key]):
-                yield kind, route, connection
-                break
+    reference = normal.reference
+    by_length = defaultdict(list)
+    for route in routes:
+        entry = reference.entry_of(route.subscriber)
+        if "max_outage" in entry and normal.delivers(route):
+            by_length[amount_of(entry["max_outage"])].append(route)
+    connections = sorted({connection_of(link) for link in reference.document["links"]})
+    for seconds, connection in product(by_length, connections):
+        phases = partial(_limited_phases, normal, queues, seconds, connection)
+        for kind, route in faults_in_phases(normal, by_length[seconds], phases):
+            yield kind, route, connection
 
 
-def _limited_phases(normal, queues, seconds, connection, trusts_unknown):
+def _limited_phases(normal, queues, seconds, connection, *, trusts_unknown):
     phase = normal.reference.document, normal.network, connection
     for position, (_, standby) in enumerate(phases_of(*phase, trusts_unknown=trusts_unknown)):
         keywords = {"trusts_unknown": trusts_unknown, "is_noticed": position > 0, "standby": standby}
         yield LimitedOutage(queues, seconds, *phase, **keywords), standby
-
-
-def _arrives(scenario, route, standby):
-    home = route.subscriber.home
-    brokers = (home, *scenario.targets(home, "subscribers")) if standby else (home,)
-    return any(scenario.delivers(route._replace(subscriber=route.subscriber._replace(home=at))) for at in brokers)

@@ -9,10 +9,13 @@ each phase of the outage:
 | Noticed | Prefer links that work. A fallback takes over, and ``once`` uses the next parallel link |
 | At a standby | Have noticed it, and the links that push their backlog now send it to a standby address |
 
+Each phase has its own result. So a route may lose messages in one phase, and depend on an unknown in another.
+
 The outage happens in normal operation. It is not combined with other failures.
 """
 
 from collections import defaultdict
+from functools import partial
 from itertools import product
 
 from tests.reference.bridged_flow import Network, combinations_of, connection_of, group_of
@@ -131,14 +134,22 @@ def losses_in_outages(normal, routes):
     routes = [route for route in routes if normal.delivers(route)]
     connections = sorted({connection_of(link) for link in document["links"]}) if routes else []
     for connection in connections:
-        surviving = routes
-        for kind, trusts_unknown in ("not-durable", True), ("unknown-durability", False):
-            lost = []
-            for network, standby in phases_of(document, normal.network, connection, trusts_unknown=trusts_unknown):
-                scenario = normal.with_network(network)
-                lost += [route for route in surviving if not _arrives(scenario, route, has_moved=bool(standby))]
-            yield from ((kind, route, connection) for route in dict.fromkeys(lost))
-            surviving = [route for route in surviving if route not in lost]
+        phases = partial(phases_of, document, normal.network, connection)
+        for kind, route in faults_in_phases(normal, routes, phases):
+            yield kind, route, connection
+
+
+def faults_in_phases(normal, routes, phases):
+    """Return each kind of fault and route that some phase of one outage has. `phases` is like `phases_of`."""
+    faults = {}
+    both = zip(phases(trusts_unknown=True), phases(trusts_unknown=False), strict=True)
+    for (at_best, standby), (at_worst, _) in both:
+        for route in routes:
+            if not _arrives(normal.with_network(at_best), route, has_moved=bool(standby)):
+                faults["not-durable", route] = None
+            elif not _arrives(normal.with_network(at_worst), route, has_moved=bool(standby)):
+                faults["unknown-durability", route] = None
+    return [*faults]
 
 
 def _arrives(scenario, route, *, has_moved):

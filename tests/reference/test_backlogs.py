@@ -32,6 +32,24 @@ def test_the_reference_loses_the_message_that_does_not_fit():
     assert [fault.kind for fault in faults_of(ship(119))] == ["not-durable"]
 
 
+def test_a_loss_at_the_usual_address_does_not_hide_an_unknown_at_the_standby():
+    def kinds(max_messages):
+        document = ship(120)
+        document["brokers"] |= {"spare": {}, "hq": {}}
+        document["routing"] |= {"product": "rabbitmq", "syntax": "mqtt", "guard": {"hops": 2}}
+        document["links"][0] |= {"alternatives": {"shore": ["spare"]}, "returns": True}
+        document["links"] += [
+            {"id": "usual", "from": "shore", "to": "hq", "durable": True, "backlog": {"max_messages": max_messages}},
+            {"id": "unsized", "from": "spare", "to": "hq", "durable": True},
+        ]
+        document["topics"]["log"]["subscribers"] = ["hq"]
+        return {fault.kind for fault in faults_of(document)}
+
+    assert kinds(119) == {"not-durable", "unknown-durability"}
+    # The unknown is a second mistake, because it remains once the first is repaired.
+    assert kinds(120) == {"unknown-durability"}
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(30))
 def test_check_agrees_with_the_reference(seed):

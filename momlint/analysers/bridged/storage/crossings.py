@@ -2,6 +2,7 @@
 
 The count runs backwards over the graph of message states. The copies that follow from a state are the sum over its
 moves. Among the alternatives of a ``choice``, and among the addresses of a link, the highest count applies instead.
+With ``once``, a picked link replaces a later parallel one, so the two never count together.
 
 A hub with n connections has n states with n - 1 moves each. Its states therefore share two chains of partial sums, one
 over the connections before the one that split horizon bars, and one over those after it.
@@ -10,14 +11,16 @@ over the connections before the one that split horizon bars, and one over those 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import chain, product
 from typing import NamedTuple
 
 from momlint.analysers.bridged.search.arrivals import Arrivals
+from momlint.analysers.bridged.search.nodes import is_choice
 from momlint.analysers.bridged.search.states import Group, Junction, Move
 from momlint.analysers.bridged.storage.placements import Placement
 from momlint.analysers.bridged.storage.queue_counts import QueueCounts
-from momlint.base.components import strong_components
+from momlint.base.components import connected, strong_components
 from momlint.base.steps import add_steps
 
 
@@ -71,14 +74,13 @@ class _Sums:
 
     def _parts_by_barred_group(self, junction: Junction) -> dict[Group, list[int]]:
         """Return the nodes to add for the states of a junction, by the group of moves that they may not use."""
-        arcs = self._placement.relay.arcs
         plain: dict[Group, list[Move]] = {}
         chosen: list[Move] = []
         for move in junction.moves:
-            if arcs[move.passed.arc].choice is None:
-                plain.setdefault(move.group, []).append(move)
-            else:
+            if is_choice(self._placement.relay, move):
                 chosen.append(move)
+            else:
+                plain.setdefault(move.group, []).append(move)
         nodes = {group: self._of_links(moves) for group, moves in plain.items()}
         parts: dict[Group, list[int]] = {group: [] for group in junction.sizes}
         groups = [*(parts | nodes)]
@@ -88,12 +90,12 @@ class _Sums:
                 own.extend(node for group in nodes if group != barred for node in nodes[group])
         else:
             for order in (groups, reversed(groups)):
-                chain: list[int] = []
+                earlier: list[int] = []
                 for group in order:
                     if group in parts:
-                        parts[group] += chain
+                        parts[group] += earlier
                     if group in nodes:
-                        chain = [self._node(nodes[group] + chain)]
+                        earlier = [self._node(nodes[group] + earlier)]
         if chosen:
             for barred, own in parts.items():
                 own.extend(self._of_choices(move for move in chosen if move.group != barred))
@@ -109,16 +111,32 @@ class _Sums:
         return [self._maximum(nodes) for nodes in by_copy.values()]
 
     def _of_choices(self, moves: Iterable[Move]) -> list[int]:
-        """Return a node for each ``choice`` group of some moves."""
-        groups: dict[str, dict[str, list[Move]]] = defaultdict(lambda: defaultdict(list))
+        """Return a node for each ``choice`` group of some moves. The groups that ``once`` couples share a node."""
+        groups = self._placement.relay.forks.groups
+        # The first arc of a group stands for it.
+        moves_of: dict[int, list[Move]] = defaultdict(list)
+        coupled: list[tuple[int, int]] = []
         for move in moves:
-            choice = self._placement.relay.arcs[move.passed.arc].choice
-            assert choice is not None
-            groups[choice.group][choice.alternative].append(move)
+            deciding = (arc for arc in (move.passed.arc, *move.passed.unless) if arc in groups)
+            first, *others = (groups[arc].alternatives[0][0] for arc in deciding)
+            moves_of[first].append(move)
+            coupled += ((first, other) for other in others)
         nodes = []
-        for alternatives in groups.values():
-            nodes.append(self._maximum([self._node(self._of_links(own)) for own in alternatives.values()]))
+        for arcs in connected({*moves_of, *chain(*coupled)}, coupled):
+            offered = [move for arc in arcs for move in moves_of[arc]]
+            picks = product(*(groups[arc].alternatives for arc in arcs))
+            nodes.append(self._maximum([self._node(self._of_links(sent)) for sent in self._sent(offered, picks)]))
         return nodes
+
+    def _sent(self, offered: Iterable[Move], picks: Iterable[Iterable[Sequence[int]]]) -> Iterator[list[Move]]:
+        """Yield the moves that a copy takes under each of the `picks`, which have one alternative of each group."""
+        moves_on: dict[int, list[Move]] = defaultdict(list)
+        for move in offered:
+            moves_on[move.passed.arc].append(move)
+        always = [arc for arc in moves_on if arc not in self._placement.relay.forks.groups]
+        for alternatives in picks:
+            picked = {*always, *chain(*alternatives)}
+            yield [move for arc in picked for move in moves_on[arc] if picked.isdisjoint(move.passed.unless)]
 
     def evaluated(self, count: int) -> list[Crossings]:
         """Return the result of the first `count` states."""

@@ -18,6 +18,16 @@ def link(keys: str = "", ends: str = "from: a, to: b", most: object = "LIMIT") -
 
 
 ROOMY = "unlimited"
+
+
+def behind_once(*first_links: tuple[str, str]) -> str:
+    """Return a design in which `a` has ``once``, and links with some receivers and keys. All lead to ``c->d``."""
+    links = [link(f"id: l{nth}{keys}", f"from: a, to: {to}", ROOMY) for nth, (to, keys) in enumerate(first_links)]
+    links += [link(ends="from: b, to: c", most=ROOMY), link(ends="from: c, to: d")]
+    return design(links, [timed(goal="d")], "{a: {guard: {once: true}}, b: , c: , d: }", product="")
+
+
+UP, OUT = ", choice: {group: up}", ", choice: {group: out}"
 #: Designs in which `LIMIT` must be at least the given number.
 NEEDS = {
     # 1.1 x 3,600 is 3,960, although floating point gives slightly more.
@@ -63,6 +73,13 @@ NEEDS = {
         ),
         100,
     ),
+    # If `a` picks the first link, that replaces the third. Otherwise it sends to both `b` and `c`.
+    "once-after-a-choice": (behind_once(("b", UP), ("c", UP), ("b", "")), 200),
+    # Each pick replaces the plain link to the same broker.
+    "once-after-each-alternative": (behind_once(("b", UP), ("c", UP), ("b", ""), ("c", "")), 200),
+    # Of the two picked links, only the earlier one gets the message.
+    "once-between-two-choices": (behind_once(("b", UP), ("b", OUT), ("b", UP), ("b", OUT)), 100),
+    "once-after-an-optional-link": (behind_once(("b", ", choice: {group: up, optional: true}"), ("b", "")), 100),
     "standby-needs-room": (
         design(
             [link("alternatives: {b: [c]}", most=ROOMY), link("", "from: b, to: d", ROOMY), link("", "from: c, to: d")],
