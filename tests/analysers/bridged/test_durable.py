@@ -231,3 +231,13 @@ def test_the_next_link_of_once_must_deliver_too() -> None:
         "from: depot, to: hq, durable: true",
     )
     assert outage_faults(report) == ["fibre"]
+
+
+def test_an_unknown_at_one_address_does_not_hide_a_loss_at_another() -> None:
+    report = shop_to_hq(
+        "product: rabbitmq, syntax: mqtt, guard: {hops: 2}",
+        "id: last, from: shop, to: hq, durable: true, alternatives: {shop: [depot]}",
+        "id: detour, from: shop, to: depot, durable: false",
+    )
+    assert report.verdict.status == "failed"
+    assert {finding.data["link"] for finding in report.findings if finding.code == "MOM820"} == {"detour"}

@@ -206,7 +206,7 @@ def find_risks(
 ) -> Risks:
     """Find the routes of some requirements that one event of a hazard loses. Raises `TooLarge` or `ReplayError`.
 
-    The requirements without a risk are also checked under the `picks`, which come from `other_picks`.
+    The requirements without a certain loss are also checked under the `picks`, which come from `other_picks`.
     """
     risks = Risks(examples=[], links={}, avoided=set())
     examples: dict[Hashable, Risk] = {}
@@ -214,9 +214,10 @@ def find_risks(
         check = _checked(picked, requirements, hazard, cross_check, check_survivors)
         for setting, risk in check.risks.items():
             examples.setdefault(setting, risk)
-        risks.links.update(check.at_risk)
+        for key_and_state, link in check.at_risk.items():
+            risks.links.setdefault(key_and_state, link)
         risks.avoided.update(check.avoided)
-        failed = {key for key, _ in check.at_risk}
+        failed = {key for key, state in check.at_risk if state == "lost"}
         requirements = [requirement for requirement in requirements if requirement.topic.name not in failed]
         if not requirements:
             break
