@@ -146,10 +146,23 @@ def faults_in_phases(normal, routes, phases):
     for (at_best, standby), (at_worst, _) in both:
         for route in routes:
             if not _arrives(normal.with_network(at_best), route, has_moved=bool(standby)):
-                faults["not-durable", route] = None
+                if not (standby and _is_undelivered_at(standby, normal, route, at_best.connection)):
+                    faults["not-durable", route] = None
             elif not _arrives(normal.with_network(at_worst), route, has_moved=bool(standby)):
                 faults["unknown-durability", route] = None
     return [*faults]
+
+
+def _is_undelivered_at(standby, normal, route, connection):
+    """Return whether a connection may use a standby in normal operation too, and the route has another fault there."""
+    document, placed = normal.reference.document, dict(normal.network.placed)
+    for link in document["links"]:
+        for end, standbys in link.get("alternatives", {}).items():
+            if connection_of(link) == connection and standby in standbys:
+                placed[link["id"], end] = standby
+    if placed not in normal.reference.places:
+        return False
+    return not normal.with_network(Network(document, frozenset(), normal.network.subscriptions, placed)).delivers(route)
 
 
 def _arrives(scenario, route, *, has_moved):

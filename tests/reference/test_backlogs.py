@@ -4,6 +4,7 @@ import pytest
 
 from tests.reference.backlog_series import compare
 from tests.reference.bridged import faults_of
+from tests.reference.bridged_comparison import check, disagreements
 from tests.support.budget import seeds
 
 
@@ -50,8 +51,18 @@ def test_a_loss_at_the_usual_address_does_not_hide_an_unknown_at_the_standby():
     assert kinds(120) == {"unknown-durability"}
 
 
+@pytest.mark.parametrize(("returns", "kind"), [(True, "not-durable"), (False, "loss")])
+def test_a_standby_that_leads_nowhere_is_one_fault(returns, kind):
+    document = ship(120)
+    document["brokers"]["spare"] = {}
+    document["routing"] |= {"product": "rabbitmq", "syntax": "mqtt"}
+    document["links"][0] |= {"alternatives": {"shore": ["spare"]}, "returns": returns}
+    assert {fault.kind for fault in faults_of(document)} == {kind}
+    assert disagreements(document, check(document)) == []
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(30))
 def test_check_agrees_with_the_reference(seed):
-    _, _, disagreements = compare(seed)
-    assert disagreements == []
+    _, _, lines = compare(seed)
+    assert lines == []
