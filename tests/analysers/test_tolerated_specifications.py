@@ -141,7 +141,7 @@ links:
   - {{from: plant, to: hub, kind: shovel}}
   - {{from: hub, to: office, kind: shovel}}
 topics:
-  recipes: {{publishers: [plant], subscribers: [office]}}
+  recipes: {{publishers: [plant], subscribers: [office], replicas: 3}}
 failures: {{tolerate: {{zones: 1}}}}
 """
     report = check(text, "EF loc = office")

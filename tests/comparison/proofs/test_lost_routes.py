@@ -111,7 +111,9 @@ def test_a_duplicate_in_a_baseline_hides_no_new_one(run):
     run("baseline", "write", "--output", "known.json")
     assert blocks(compared(baseline="known.json")) == []
     append(FILE, SECOND_PATH)
-    assert blocks(compared(baseline="known.json")) == [f"{FILE}:13"]
+    report = compared(baseline="known.json")
+    # The accepted warning now has a further route, so the baseline no longer hides it.
+    assert (errors(report), blocks(report)) == (["MOM858"], [f"{FILE}:13", f"{FILE}:9"])
 
 
 def test_a_duplicate_in_another_document():
