@@ -39,6 +39,7 @@ import pyarrow as pa
 
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.base.phrasing import Phrase
+from momlint.findings.routes import PackedRoutes, RouteSet
 
 #: The column with the number of the unit.
 UNIT = "unit"
@@ -112,11 +113,8 @@ def column_of(kind: Any) -> ArrowColumn:
         return _TEXT
     if kind in _SCALARS:
         return ArrowColumn(_SCALARS[kind], partial(pa.array, type=_SCALARS[kind]), _values)
-    if kind is Any:
-        # Such values are only ever output as JSON.
-        return _converted(_TEXT, json.dumps, json.loads)
-    if arguments == (Phrase, str):
-        return _converted(_TEXT, lambda text: json.dumps(_phrase_data(text)), _phrase_from_json)
+    if as_json := _json_column(kind):
+        return as_json
     if arguments == (Phrase, str, type(None)):
         return _optional(column_of(Phrase | str))
     if arguments[:1] == (SourceLines,):
@@ -140,6 +138,19 @@ def column_of(kind: Any) -> ArrowColumn:
     if isinstance(kind, type) and (is_dataclass(kind) or hasattr(kind, "_fields")):
         return _struct(dict(_fields(kind)), kind)
     raise TypeError(f"{kind} has no Arrow type")
+
+
+def _json_column(kind: Any) -> ArrowColumn | None:
+    """Return the column of a type that has its own encoding in JSON, or None for any other type."""
+    arguments = get_args(kind)
+    if kind is Any:
+        # Such values are only ever output as JSON.
+        return _converted(_TEXT, json.dumps, json.loads)
+    if arguments == (Phrase, str):
+        return _converted(_TEXT, lambda text: json.dumps(_phrase_data(text)), _phrase_from_json)
+    if get_origin(kind) is Sequence and RouteSet in (arguments[0], *get_args(arguments[0])):
+        return _converted(_TEXT, _routes_to_json, _routes_from_json)
+    return None
 
 
 def _values(array: pa.Array) -> list[Any]:
@@ -190,6 +201,35 @@ def _lines_data(lines: Sequence[str]) -> tuple[Sequence[str], set[tuple[int, int
 def _lines_from_data(data: tuple[list[str], list[tuple[int, int]], list[str]]) -> Sequence[str]:
     lines, ranges, values = data
     return SourceLines(lines, FileCredentials(ranges, values)) if lines or ranges or values else ()
+
+
+def _routes_to_json(parts: Sequence[RouteSet | PackedRoutes]) -> str:
+    """Encode the routes of a finding. A bit set can exceed 64 bits, and the parts share their lists of brokers."""
+    numbers: dict[int, int] = {}
+    lists: list[list[str]] = []
+    items: list[tuple[object, ...]] = []
+    for part in parts:
+        if id(part.brokers) not in numbers:
+            numbers[id(part.brokers)] = len(lists)
+            lists.append([*part.brokers])
+        number = numbers[id(part.brokers)]
+        if isinstance(part, RouteSet):
+            items.append((number, f"{part.publishers:x}", part.topic, part.subscriber))
+        else:
+            items.append((number, part.pairs.hex()))
+    return json.dumps([lists, items])
+
+
+def _routes_from_json(text: str) -> tuple[RouteSet | PackedRoutes, ...]:
+    lists, items = json.loads(text)
+    brokers = [tuple(names) for names in lists]
+    parts: list[RouteSet | PackedRoutes] = []
+    for number, digits, *ends in items:
+        if ends:
+            parts.append(RouteSet(ends[0], ends[1], int(digits, 16), brokers[number]))
+        else:
+            parts.append(PackedRoutes(bytes.fromhex(digits), brokers[number]))
+    return tuple(parts)
 
 
 def _optional(inner: ArrowColumn) -> ArrowColumn:

@@ -26,6 +26,7 @@ from momlint.findings import (
     Summary,
     Witness,
 )
+from momlint.findings.routes import PackedRoutes, RouteSet
 from momlint.findings.verdict import Property
 from momlint.lint import FileResult
 from momlint.run.workers import columns
@@ -109,7 +110,16 @@ def test_the_schema_of_findings() -> None:
     position = pa.struct([("line", pa.int64()), ("column", pa.int64())])
     assert found.field("code").type == pa.string()
     assert found.field("span").type == pa.struct([("start", position), ("end", position)])
-    assert found.field("affected").type == pa.struct([("topics", pa.list_(pa.string())), ("pairs", pa.int64())])
+    affected = [("topics", pa.list_(pa.string())), ("pairs", pa.int64()), ("routes", pa.string())]
+    assert found.field("affected").type == pa.struct(affected)
+
+
+def test_the_routes_of_a_large_fleet_survive() -> None:
+    brokers = tuple(f"shop-{number}" for number in range(200))
+    routes = (RouteSet("sales/#", "hq", 1 << 199 | 1, brokers), PackedRoutes(bytes(range(8)), brokers), RouteSet("a"))
+    column = columns.column_of(Affected)
+    (restored,) = column.read(column.write([Affected(("sales/#",), 3, routes)]))
+    assert restored.routes == routes
 
 
 def test_another_schema_is_refused() -> None:
