@@ -33,7 +33,7 @@ _NUMBERED: Final = re.compile(r"([a-z]++)\d{1,2}")
 _NAME: Final = r"(?:[A-Za-z]++\d{0,2}+|\d{1,2}+)(?:[._/>-]++(?:[A-Za-z]++\d{0,2}+|\d{1,2}+))*+"
 #: A key with its separator. Text that follows another separator is a value.
 _KEY: Final = re.compile(
-    r"""(?:^|(?<=[\s{\[,;(?&]))(?<![:=] )(?<!\*[ ,;])\\?["']?(?:--?D?)?"""
+    r"""(?:^|(?<=[\s{\[,;(?&]))(?<![:=] )(?<!\*[ ,;])\\?["']?(?:--?D?|\$)?"""
     rf"""(?P<name>{_NAME})(?:\\?["'] *+[:=]|:(?=\s|$)| *+=(?=[^=]))"""
 )
 #: A key that only spaces separate from its value: a directive at the start of a line, an option or an XML element.

@@ -77,6 +77,7 @@ def test_an_unknown_word_is_masked(line, shown):
         "address ${MARROW_HOST}:{{ tulip.port }}",
         'resource "kafka_topic" "marrow" {',
         "  marrow:",
+        "  $marrowTulip: |",
         "metadata: {name: marrow}",
     ],
 )
