@@ -167,7 +167,7 @@ def test_a_changed_file_checks_its_whole_deployment(tmp_path: Path, hooks: tuple
     write_files(project, {"big/topology.yaml": GOOD + "include: ['*/*.yaml']\n"})
     run("git", "add", "--all", cwd=project)
     ran = pre_commit(project, "run", "--verbose")
-    assert ran.stdout.count("(401 topics) deliver") >= 2, ran.stdout
+    assert ran.stdout.count("401 topics are delivered") >= 2, ran.stdout
     assert "MOM104" not in ran.stdout
 
 

@@ -249,9 +249,13 @@ class RouteComparison:
             if not looser or identity in reported:
                 continue
             reported.add(identity)
-            word, reason = (_outage, "outage-shortened") if setting == _OUTAGE else (_number, "budget-loosened")
+            word = _outage if setting == _OUTAGE else _number
             steps = listed([f"from {word(low)} to {word(high)}" for low, high in changes], plain=True)
-            message = phrase(reason, key=key, setting=setting, steps=steps, routes=self._describe(looser))
+            routes = self._describe(looser)
+            if setting == _OUTAGE:
+                message = phrase("outage-shortened", key=key, setting=setting, steps=steps, routes=routes)
+            else:
+                message = phrase("budget-loosened", key=key, setting=setting, steps=steps, routes=routes)
             first = next(iter(changes.values()))
             location = location_of(first.loaded, first.topic.place)
             yield Weakening("looser-budget", message, location, f"{key} {setting}", _size(looser))
