@@ -29,7 +29,7 @@ def check(run, text, *options):
 def test_each_kind_of_note_takes_one_line_below_the_verdict(run):
     lines = check(run, RING).splitlines()
     assert lines[0] == "No findings in 1 file."
-    assert lines[: lines.index("Assumed:")][-2:] == [f"  {SINGLE_POINTS}", f"  {REROUTING}"]
+    assert lines[: lines.index("You must set:")][-2:] == [f"  {SINGLE_POINTS}", f"  {REROUTING}"]
 
 
 @pytest.mark.parametrize("option", ["--verbose", "--select=MOM4,MOM5", "--notes=full", "--fail-on=note"])
