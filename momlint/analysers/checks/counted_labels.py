@@ -62,7 +62,8 @@ class CountedLabels:
         """Return the brokers that have each label of a kind."""
         members = self._loaded.origins.members
         holders: dict[str, list[_Holder]] = defaultdict(list)
-        for broker in self._topology.brokers if with_plain else ():
+        plain_brokers = self._topology.brokers if with_plain else ()
+        for broker in plain_brokers:
             if broker.id not in members and getattr(broker, kind):
                 holders[getattr(broker, kind)].append(_Holder(broker.id, broker.place))
         for cluster in clusters:
@@ -123,7 +124,8 @@ class CountedLabels:
         mentions: set[_Mention] = set()
         for _, document in self._loaded.documents:
             root = document.find(())
-            for key, value in root.pairs() if isinstance(root, MappingNode) else ():
+            top_pairs = root.pairs() if isinstance(root, MappingNode) else ()
+            for key, value in top_pairs:
                 if key.text in ("links", "topics", "groups", "failures", "publications", "subscriptions"):
                     mentions.update(_mentions_in(value, key.text, ""))
         return mentions

@@ -52,7 +52,8 @@ def find_misspelt_labels(
         return  # An unreadable entry may have the label, or the selector that wants it.
     reported_sites = {fields_of(problem.message).get("cell", "") for problem in loaded.problems}
     has_selectors = loaded.origins.wanted_labels or policies
-    for key, holders in _labels_of(topology, loaded.origins).items() if has_selectors else ():
+    selectable = _labels_of(topology, loaded.origins).items() if has_selectors else ()
+    for key, holders in selectable:
         section, kind = key
         in_rules = {label.text for policy in policies for label in _labels_in(policy, key)}
         if section == "brokers":

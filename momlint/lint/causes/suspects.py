@@ -80,7 +80,8 @@ def _by_members_entry(estate: Estate, findings: Mapping[int, Finding]) -> dict[i
     """Join the stores that stop at the clusters of one ``for_each``, if one of them needs other members."""
     stopped = {index: finding for index, finding in findings.items() if finding.code == "MOM504"}
     explained: dict[int, Finding] = {}
-    for entry in estate.brokers if len(stopped) > 1 else ():
+    candidates = estate.brokers if len(stopped) > 1 else ()
+    for entry in candidates:
         for_each = entry.node.get("for_each") if isinstance(entry.node, MappingNode) else None
         clusters = {estate.names[broker] for broker in entry.members}
         own = {index: finding for index, finding in stopped.items() if finding.data.get("cluster") in clusters}

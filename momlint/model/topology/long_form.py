@@ -76,7 +76,8 @@ def _written_selector(selector: str) -> Any:
     if compound is None and not ATTRIBUTE.fullmatch(selector):
         return selector
     written: dict[str, Any] = {}
-    for part in compound.parts if compound else (selector,):
+    selector_parts = compound.parts if compound else (selector,)
+    for part in selector_parts:
         attribute = ATTRIBUTE.fullmatch(part)
         written[attribute[1] if attribute else "name"] = attribute[2] if attribute else part
     if compound and compound.excepted:

@@ -34,7 +34,7 @@ def messages(report):
     return [finding.message for finding in report.findings]
 
 
-def assert_proved(report, clause="the deployment matches its design"):
+def assert_proved(report, clause="deployment matches its design"):
     assert messages(report) == []
     assert report.verdict.status == "proved"
     assert clause in verdict(report)

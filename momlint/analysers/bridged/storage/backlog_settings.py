@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from momlint.analysers.bridged.storage.overflows import Overflows
 from momlint.analysers.bridged.storage.queues import Queues, Room
@@ -24,7 +24,8 @@ def backlog_settings(overflows: Overflows) -> Iterator[Setting]:
     for room, names in overflows.relied_on.values():
         if room.product is None or room.product not in QUEUE_RULES:
             continue
-        for key in ("max_messages",) if room.is_for_subscribers else LIMIT_KEYS:
+        keys: Sequence[LimitKey] = ("max_messages",) if room.is_for_subscribers else LIMIT_KEYS
+        for key in keys:
             default = queues.default_of(room.holder, room.product, key)
             value = _needed_value(queues, room, key, default)
             if value is None:

@@ -104,7 +104,9 @@ class Loads:
         number = self._number(queue)
         for group in self._groups.values():
             copies = {broker: crossings.copies.at(number) for broker, crossings in group.crossings.items()}
-            for traffic in group.members if any(copies.values()) else ():
+            if not any(copies.values()):
+                continue
+            for traffic in group.members:
                 publishers = [broker for broker in traffic.entry.publishers if copies.get(broker)]
                 if publishers and traffic.rate is None:
                     yield Share(traffic, publishers, None)
@@ -181,7 +183,9 @@ class Loads:
                 continue
             held = {broker: leaving[broker] for broker in _publishers(group)}
             for broker, origins in group.reached.items():
-                for origin in members_of(origins) if leaving[broker] & reading[stream] else ():
+                if not leaving[broker] & reading[stream]:
+                    continue
+                for origin in members_of(origins):
                     held[origin] |= leaving[broker]
             for origin, queues in held.items():
                 in_stream = Crossings(QueueCounts.ones(queues & reading[stream]))

@@ -245,7 +245,9 @@ class Queues:
         for arc in relay.arcs:
             link = relay.topology.links[arc.link]
             backlog = link.backlog_from(relay.names[arc.tail])
-            for key in LIMIT_KEYS if backlog is not None else ():
+            if backlog is None:
+                continue
+            for key in LIMIT_KEYS:
                 if (limit := _stated(backlog, link.id, key)) is not None:
                     yield from ((sender, key, limit) for sender in addresses_of(relay, arc, arc.tail))
 

@@ -23,7 +23,8 @@ def exposed_sessions(topology: Topology) -> Iterator[Cluster]:
     with_subscribers = {topology.brokers[broker].id for topic in durable for broker in topic.subscribers}
     with_subscribers.update(topology.brokers[end.broker].id for topic in durable for end in topic.queues)
     for takeover in (topology.takeover.get(broker) for topic in durable for broker in topic.subscribers):
-        with_subscribers.update(topology.brokers[target].id for target in (takeover.brokers if takeover else ()))
+        if takeover:
+            with_subscribers.update(topology.brokers[target].id for target in takeover.brokers)
     has_domains = topology.tolerate is not None and bool(topology.tolerate.domain_counts)
     outages = declared_outages(topology)
     for cluster in candidates:

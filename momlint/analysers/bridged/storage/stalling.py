@@ -57,13 +57,15 @@ class StoppersAnywhere(Stoppers):
         """Find the stoppers of some requirements' messages. A stopped cluster neither takes nor forwards them."""
         relay, clusters = self._relay, self._relay.topology.clusters
         for number, cluster in enumerate(clusters):
-            for stopper in self._of_cluster(number, cluster) if not cluster.is_designed else ():
-                self._add(stopper)
+            if not cluster.is_designed:
+                for stopper in self._of_cluster(number, cluster):
+                    self._add(stopper)
             # Core NATS needs no quorum.
             if has_topic_stores(cluster) and cluster.product != "nats":
                 self._add_at_cluster((ClusterStore(number, store) for store in cluster.own_stores), key=None)
         with_topics = tuple(Subscriber(broker, relay.topology.place) for broker in required.with_topics)
-        for requirement in requirements if with_topics else ():
+        passing = requirements if with_topics else ()
+        for requirement in passing:
             key, anywhere = requirement.topic.name, requirement
             if relay.topology.syntax == "kafka":
                 anywhere = requirement._replace(

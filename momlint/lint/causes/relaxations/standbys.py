@@ -34,7 +34,9 @@ def relaxations(estate: Estate, findings: Sequence[Finding]) -> Iterator[Relaxat
     cited.add((finding.file, finding.span.start.line))
     for takeover in written_values(estate.loaded, "failures", "takeover"):
         rated = Rated(estate.files, takeover, rating=1.0)
-        for entry in takeover.node.entries if isinstance(takeover.node, MappingNode) else ():
+        if not isinstance(takeover.node, MappingNode):
+            continue
+        for entry in takeover.node.entries:
             if (takeover.file, entry.key.span.start.line) not in cited:
                 continue
             others = [name for name in receivers if name not in (standby, entry.key.text)]

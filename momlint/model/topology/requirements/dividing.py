@@ -93,7 +93,9 @@ def divide(
     edges = [(home[0], number) for home in homes.values() for number in home]
     failing = _link_owners(documents, homes) | _member_owners(candidates) | owners
     for cluster, members in designed.items():
-        for member in members if cluster in failing else ():
+        if cluster not in failing:
+            continue
+        for member in members:
             failing.setdefault(member.name, failing[cluster])
     placed = (name for checked in documents for name, entry in _items(checked, ("brokers",)) if entry and entry.site)
     with_sites = sorted({number for name in placed for number in owners.get(name, ())})

@@ -88,7 +88,8 @@ def _backlog_overrides(links: Sequence[_Link]) -> list[tuple[_Link, list[_Link]]
     """Mark the one-way entries that only give two-way links a ``backlog`` as merged. Return each with those links."""
     candidates = [link for link in links if is_backlog_override(link.entry)]
     two_way: dict[frozenset[str], list[_Link]] = {}
-    for link in links if candidates else ():
+    overridable = links if candidates else ()
+    for link in overridable:
         if link.entry.between:
             two_way.setdefault(frozenset(link.ends), []).append(link)
     overrides = []

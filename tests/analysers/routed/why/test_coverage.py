@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import random
+import re
 from pathlib import Path
 
 import jsonschema
@@ -53,7 +54,7 @@ def test_only_required_pairs_count(run: Run) -> None:
     ran = run("check", "--coverage", str(CHECKOUT / "examples" / "triangle" / "topology.yaml"))
     assert ran.code == 0
     assert "6 of 12  3 of 3  4 of 4" in ran.out
-    idle = [line.split()[0].split(":")[-2] for line in ran.out.splitlines() if line.startswith("    ")]
+    idle = re.findall(r"(?m)^    \S+:(\d+):\d+", ran.out)
     assert idle == ["36", "37", "39", "41", "43", "44"]
 
 
