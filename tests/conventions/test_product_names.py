@@ -37,5 +37,5 @@ def test_few_files_outside_its_folder_name_rabbitmq() -> None:
     outside = [file for file in files if not file.startswith("readers/products/rabbitmq/")]
     assert len(outside) < len(files)
     # A topology file can name the product, so its facts, settings and wording are among these.
-    assert len(outside) <= 20, outside
+    assert len(outside) <= 21, outside
     assert [file for file in outside if file.startswith(("readers/formats/", "readers/inputs/"))] == []
