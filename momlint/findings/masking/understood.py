@@ -55,6 +55,8 @@ _REFERENCES: Final = (
         r"(?<![\w./-])(?P<name>[\w./-]{1,200}\.(?:conf|config|crt|env|ini|j2|jks|json|key|p12|pem|properties|py|sh|tf"
         r"|tftpl|toml|tpl|txt|xml|ya?ml))(?![\w-])"
     ),
+    # The object that a command creates.
+    re.compile(r"""\b(?:stream|consumer) (?:add|create) ["']?(?P<name>[\w./-]++)(?![\w=])"""),
     # The name of an XML element.
     re.compile(rf"(?<![^\s>])</?(?P<name>{_NAME})(?=[\s/>])"),
     # The labels of a block in HCL, such as `resource "kafka_topic" "orders" {`.
