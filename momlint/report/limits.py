@@ -40,7 +40,7 @@ LIMITS: Final = {
     "deployed-standby": "A failover target may lack the messages from before the failover",
     "failed-targets": "If a broker fails together with all its `takeover` targets, its clients have no broker",
     "outage-during-failure": (
-        "After a failure, durable messages may cross a link that does not store them, and its outage loses them"
+        "After a failure, durable messages may cross a link that does not keep them, and its outage loses them"
     ),
     "restarts-in-failures": "A broker that restarts while another is down may lose messages",
     "replayed-backlogs": "After a failover, a hub may send its backlog again, so that subscribers get duplicates",
