@@ -32,6 +32,13 @@ validation: {invalid_links: true, invalid_link_anchors: true}
 nav:
   - Overview: index.md
   - Tutorial: tutorial.md
+  - Products:
+      - Kafka: products/kafka.md
+      - RabbitMQ: products/rabbitmq.md
+      - NATS: products/nats.md
+      - MQTT: products/mqtt.md
+      - ActiveMQ: products/activemq.md
+      - AWS: products/aws.md
   - Topology files:
       - Build an estate: guides/build-an-estate.md
       - Check a topic registry: guides/check-a-topic-registry.md
@@ -62,10 +69,6 @@ nav:
       - Requirements: reference/requirements.md
       - Service levels: reference/service-levels.md
       - List broker files: guides/list-broker-files.md
-      - Survive the loss of a hub: guides/survive-the-loss-of-a-hub.md
-      - RabbitMQ across Kubernetes clusters: guides/rabbitmq-across-clusters.md
-      - Check Kafka: guides/check-kafka.md
-      - Review an AWS pull request: guides/review-an-aws-pull-request.md
       - Checks:
           - Workloads: reference/workloads.md
           - Refused settings: reference/broker-settings.md
