@@ -32,6 +32,7 @@ validation: {invalid_links: true, invalid_link_anchors: true}
 nav:
   - Overview: index.md
   - Tutorial: tutorial.md
+  - Concepts: concepts.md
   - Products:
       - Kafka: products/kafka.md
       - RabbitMQ: products/rabbitmq.md
@@ -40,15 +41,18 @@ nav:
       - ActiveMQ: products/activemq.md
       - AWS: products/aws.md
   - Topology files:
-      - Build an estate: guides/build-an-estate.md
+      - Write a topology file: guides/write-a-topology.md
+      - Filter topics: guides/filter-topics.md
+      - Survive failures: guides/survive-failures.md
+      - From a spreadsheet to a deployment: guides/build-an-estate.md
       - Check a topic registry: guides/check-a-topic-registry.md
-      - Survive the loss of a zone: guides/survive-the-loss-of-a-zone.md
+      - Survive the loss of a zone or a region: guides/survive-the-loss-of-a-zone.md
       - Survive a long outage: guides/survive-a-long-outage.md
-      - The language: reference/topology-files.md
-      - Bridged topologies: reference/bridged-topologies.md
-      - Failures: reference/failures.md
-      - Outages and backlogs: reference/backlogs.md
-      - Clusters, stores and zones: reference/clusters.md
+      - Topology file details: reference/topology-files.md
+      - Bridged topology details: reference/bridged-topologies.md
+      - Failure details: reference/failures.md
+      - Backlog details: reference/backlogs.md
+      - Cluster details: reference/clusters.md
       - JetStream in a design: reference/jetstream.md
       - Topology keys: reference/topology-keys.md
       - Products and uplinks: reference/products-in-designs.md
@@ -67,7 +71,6 @@ nav:
       - Check a repository: guides/check-a-repository.md
       - Check delivery: guides/check-delivery.md
       - Requirements: reference/requirements.md
-      - Service levels: reference/service-levels.md
       - List broker files: guides/list-broker-files.md
       - Checks:
           - Workloads: reference/workloads.md
@@ -139,7 +142,7 @@ nav:
       - Python API: python.md
       - Troubleshoot: guides/troubleshoot.md
   - Results:
-      - Verdicts: reference/verdicts.md
+      - Verdict details: reference/verdicts.md
       - Assumptions: reference/assumptions.md
       - Limits: reference/limits.md
       - Reports: reference/reports.md
@@ -148,7 +151,6 @@ nav:
       - Accuracy: accuracy.md
       - Speed: speed.md
       - Security: reference/security.md
-      - Glossary: reference/glossary.md
   - Design:
       - Architecture: design/architecture.md
       - What Proved means: design/proofs.md

@@ -155,7 +155,7 @@ def assumptions() -> str:
     """Return the reference page for the conditions that a verdict can assume."""
     lines = [
         "# Assumptions\n",
-        "A [verdict](verdicts.md#assumptions) has a sentence for each condition that its proof assumes, and "
+        "A [verdict](verdicts.md) has a sentence for each condition that its proof assumes, and "
         "`--verbose` adds the reason. JSON has these names. `inspect` lists the "
         "[links](hops.md#assumed-conditions) and [services](clients.md) that need one. "
         "The page of each [broker](../brokers/index.md) and "

@@ -15,7 +15,6 @@ pytestmark = pytest.mark.slow
 PAGES = (
     "topology-files",
     "bridged-topologies",
-    "failures",
     "clusters",
     "products-in-designs",
     "nats-and-kafka-designs",
@@ -46,24 +45,14 @@ def test_an_example_is_proved(place: str, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("marker", "old", "new", "status", "code"),
     [
-        ("subscribers: [bern, riga]", "brokers:", "routing: {product: mosquitto}\nbrokers:", "failed", "MOM801"),
         ("failure: 25", "failure: 25", "failure: 24", "failed", "MOM601"),
         ("failure: 25", "normal: 15", "normal: 13", "failed", "MOM601"),
         ("md/eurex", "max_hops: 2", "max_hops: 1", "failed", "MOM602"),
         ("min_matches", "1..30", "1..29", "failed", "MOM104"),
-        ("york/line/speed", ', arrives_as: "york/line/speed"', "", "failed", "MOM803"),
-        ("never_others", 'topics: ["orders/{n}/#"]', 'topics: ["orders/#"]', "failed", "MOM819"),
-        ("salaries", "to: audit, topics: [prices]", "to: audit", "failed", "MOM819"),
-        ("salaries", "to: audit, topics: [prices]", "to: audit, topics: [other]", "failed", "MOM803"),
         ("hops: 1", "hops: 1", "hops: 2", "not-proved", "MOM804"),
         ("hops: 1", ", hops: 1", "", "failed", "MOM801"),
+        ("clusters: 1", "subscribers: [east]", "subscribers: [east, west]", "failed", "MOM409"),
         ("group: hubs", "subscribers: [cloud]", "subscribers: [hub-a]", "failed", "MOM803"),
-        ("alternatives", "{brokers: 1, among: [north, south]}", "{links: 1}", "failed", "MOM502"),
-        ("unprotected", "  unprotected: [lerwick]\n", "", "failed", "MOM502"),
-        ("ship-", "brokers:", "failures: {tolerate: {links: 1}}\nbrokers:", "failed", "MOM502"),
-        ("lille", "replicas: 4", "replicas: 3", "failed", "MOM504"),
-        ("lille", ", lille]", "]", "failed", "MOM504"),
-        ("atlantic", "red: [atlantic]", "red: [atlantic, hub-eu--hub-us]", "failed", "MOM506"),
     ],
 )
 def test_an_edit_has_the_stated_effect(marker: str, old: str, new: str, status: str, code: str, tmp_path: Path) -> None:

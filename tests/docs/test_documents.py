@@ -87,8 +87,17 @@ def test_every_dependency_is_documented() -> None:
 
 def test_the_language_pages_show_every_core_key() -> None:
     """Look for each key in the examples and the inline code."""
-    names = ("topology-files", "failures", "bridged-topologies", "nats-and-kafka-designs", "requirements")
-    text = "".join((CHECKOUT / "docs" / "reference" / f"{page}.md").read_text(encoding="utf-8") for page in names)
+    names = (
+        "guides/write-a-topology",
+        "guides/filter-topics",
+        "guides/survive-failures",
+        "guides/survive-the-loss-of-a-zone",
+        "reference/topology-files",
+        "reference/bridged-topologies",
+        "reference/requirements",
+        "reference/clusters",
+    )
+    text = "".join((CHECKOUT / "docs" / f"{page}.md").read_text(encoding="utf-8") for page in names)
     shown = set(re.findall(r"([a-z_]+)[:`]", text))
     for keys in CORE_KEYS.values():
         assert set(keys) <= shown
