@@ -53,10 +53,7 @@ nav:
       - Failure details: reference/failures.md
       - Backlog details: reference/backlogs.md
       - Cluster details: reference/clusters.md
-      - JetStream in a design: reference/jetstream.md
       - Topology keys: reference/topology-keys.md
-      - Products and uplinks: reference/products-in-designs.md
-      - NATS and Kafka designs: reference/nats-and-kafka-designs.md
       - Rows and tables: reference/rows.md
       - Large tables: reference/large-tables.md
       - Plan recovery tables: routed/plan-recovery-tables.md
@@ -87,23 +84,14 @@ nav:
       - Brokers:
           - Overview: brokers/index.md
           - Supported settings: brokers/settings.md
-          - Mosquitto: brokers/mosquitto.md
-          - RSMB: brokers/rsmb.md
-          - VerneMQ: brokers/vernemq.md
-          - EMQX: brokers/emqx.md
-          - NanoMQ: brokers/nanomq.md
+          - MQTT brokers: brokers/mosquitto.md
           - NATS: brokers/nats.md
           - RabbitMQ: brokers/rabbitmq.md
           - ActiveMQ Classic: brokers/activemq.md
           - Artemis: brokers/artemis.md
           - Kafka: brokers/kafka.md
-          - Kafka start and connections: brokers/kafka-start.md
-          - MirrorMaker 2: brokers/mirrormaker.md
-          - Qpid Dispatch and Skupper: brokers/qpid.md
+          - Qpid, Skupper and Zenoh: brokers/qpid.md
           - Amazon SNS, SQS and EventBridge: brokers/aws.md
-          - AWS grants: brokers/aws-grants.md
-          - AWS identity: brokers/aws-identity.md
-          - Silent losses on AWS: brokers/aws-losses.md
       - Formats:
           - Overview: formats/index.md
           - Docker Compose: formats/compose.md
@@ -117,12 +105,7 @@ nav:
           - Deployment commands: formats/deployment-commands.md
           - Helm: formats/helm.md
           - Kustomize: formats/kustomize.md
-          - RabbitMQ operators: formats/rabbitmq-operators.md
-          - Kafka Connect and Strimzi: formats/kafka-connect.md
-          - Strimzi clusters and Kafka topics: formats/kafka-topics.md
           - Redpanda Connect: formats/redpanda-connect.md
-          - Artemis properties and operator: formats/artemis-operator.md
-          - NATS chart: formats/nats-chart.md
           - Bitnami's charts: formats/bitnami-charts.md
           - Ansible: formats/ansible.md
           - Templates: formats/templates.md

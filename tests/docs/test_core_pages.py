@@ -16,8 +16,6 @@ PAGES = (
     "topology-files",
     "bridged-topologies",
     "clusters",
-    "products-in-designs",
-    "nats-and-kafka-designs",
 )
 #: The page and line of each complete topology → its text.
 EXAMPLES = {

@@ -1,0 +1,91 @@
+"""Test what the product pages say about their examples, where the page shows no command."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+import momlint
+from tests.docs.walking import Walk, steps
+from tests.support.paths import CHECKOUT
+
+pytestmark = pytest.mark.slow
+
+DOCS = CHECKOUT / "docs"
+
+
+def outcome(path: Path) -> tuple[str, set[str]]:
+    """Return the status of a check, and the codes of its errors and warnings."""
+    report = momlint.check(str(path))
+    codes = {finding.code for finding in report.findings if finding.severity.value != "note"}
+    return report.verdict.status.value, codes
+
+
+def write_files(page: str, folder: Path) -> None:
+    """Write the topology files of a product page, as they are after the page's last repair."""
+    walk = Walk(folder, "")
+    for step in steps(DOCS / "products" / f"{page}.md"):
+        is_file_of_page = step.language != "diff" or (folder / step.title).exists()
+        if step.title and is_file_of_page:
+            walk.save(step.language, step.title, step.body)
+
+
+@pytest.mark.parametrize("page", ["index", "nats", "rabbitmq"])
+def test_the_topology_of_a_reference_page_is_proved(page: str, tmp_path: Path) -> None:
+    (example,) = [step for step in steps(DOCS / "brokers" / f"{page}.md") if step.language == "yaml" and not step.title]
+    (tmp_path / "topology.yaml").write_text(example.body, encoding="utf-8")
+    assert outcome(tmp_path / "topology.yaml") == ("proved", set())
+
+
+@pytest.mark.parametrize(
+    ("page", "name"),
+    [
+        ("kafka", "mirror.yaml"),
+        ("kafka", "weekend.yaml"),
+        ("kafka", "active.yaml"),
+        ("kafka", "private.yaml"),
+        ("nats", "private.yaml"),
+        ("nats", "topology.yaml"),
+        ("activemq", "design.yaml"),
+        ("activemq", "stock"),
+    ],
+)
+def test_a_repair_that_prints_no_finding_is_proved(page: str, name: str, tmp_path: Path) -> None:
+    write_files(page, tmp_path)
+    assert outcome(tmp_path / name) == ("proved", set())
+
+
+@pytest.mark.parametrize(
+    ("page", "name", "old", "new", "status"),
+    [
+        ("mqtt", "overlap.yaml", '"2.1"', '"2.0"', "proved"),
+        ("mqtt", "overlap.yaml", '{version: "2.1"}', "", "incomplete"),
+        ("mqtt", "overlap.yaml", ', "+/b"', "", "proved"),
+        ("nats", "regions.yaml", '"xr-{r}": {for_each: {', '"xr-{r}{n}": {for_each: {n: 1..2, ', "failed"),
+        ("nats", "regions.yaml", '"xr-{r}": {for_each: {', '"xr-{r}{n}": {rack: "{r}", for_each: {n: 1..2, ', "proved"),
+        ("nats", "local.yaml", '"orders.us.>": {publishers: [us]', '"orders.us.>": {publishers: [us, ap]', "failed"),
+    ],
+)
+def test_an_edit_has_the_stated_effect(page: str, name: str, old: str, new: str, status: str, tmp_path: Path) -> None:
+    write_files(page, tmp_path)
+    text = (tmp_path / name).read_text(encoding="utf-8")
+    assert old in text
+    (tmp_path / name).write_text(text.replace(old, new), encoding="utf-8")
+    assert outcome(tmp_path / name)[0] == status
+
+
+@pytest.mark.parametrize(
+    ("example", "old", "new"),
+    [
+        ("rabbitmq", '"max-hops": 2', '"max-hops": 1'),
+        ("activemq", 'networkTTL="2"', 'networkTTL="1"'),
+        ("artemis", 'name="prices"', 'name="prices" max-hops="1"'),
+    ],
+)
+def test_one_hop_repairs_a_full_mesh(example: str, old: str, new: str, tmp_path: Path) -> None:
+    folder = shutil.copytree(CHECKOUT / "examples" / example, tmp_path / example)
+    for file in folder.iterdir():
+        file.write_text(file.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+    assert outcome(folder) == ("proved", set())
