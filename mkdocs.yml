@@ -66,9 +66,7 @@ nav:
       - Keys of models and simulation: reference/model-keys.md
   - Deployments:
       - Check a repository: guides/check-a-repository.md
-      - Check delivery: guides/check-delivery.md
       - Requirements: reference/requirements.md
-      - List broker files: guides/list-broker-files.md
       - Checks:
           - Workloads: reference/workloads.md
           - Refused settings: reference/broker-settings.md
@@ -77,10 +75,7 @@ nav:
           - Clients: reference/clients.md
           - Placement rules: reference/placement.md
           - Required settings: reference/required-settings.md
-          - Restarts: reference/restarts.md
           - Changes: reference/changes.md
-          - Renames: reference/renames.md
-          - Connections: reference/connections.md
       - Brokers:
           - Overview: brokers/index.md
           - Supported settings: brokers/settings.md
@@ -113,11 +108,16 @@ nav:
           - Volumes and host names: formats/volumes.md
   - Using momlint:
       - Commands: reference/commands.md
+      - The specification language: reference/specifications.md
+      - Recovery tables: reference/recovery-tables.md
+      - Automatic fixes and baselines: reference/fixes.md
+      - Durable delivery: reference/durability.md
+      - How momlint finds deployments: reference/discovery.md
+      - Hooks and the Action: reference/ci.md
       - Settings: reference/settings.md
-      - Run momlint in CI: guides/run-in-ci.md
+      - Gate a pull request: guides/run-in-ci.md
       - Read a verdict: guides/read-a-verdict.md
-      - Fix findings: guides/fix-findings.md
-      - Suppress a finding: guides/suppress-a-finding.md
+      - Fix or suppress a finding: guides/fix-findings.md
       - Draw diagrams: guides/draw-diagrams.md
       - Set up an editor: guides/set-up-an-editor.md
       - Check large inputs: guides/check-large-inputs.md
