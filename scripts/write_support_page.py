@@ -17,7 +17,8 @@ momlint classifies each setting in a product's reference as modelled, irrelevant
 lists those that are not modelled. Such a setting is a [gap](index.md#gaps) when it is in effect. In a name, `*` matches
 any text. The files in `momlint/readers/products/support/` list all three kinds, with their sources.
 
-A broker's version comes from `version` in a [topology file](../guides/check-a-repository.md#list-broker-files), its image tag or its
+A broker's version comes from `version` in a
+[topology file](../guides/check-a-repository.md#list-broker-files), its image tag or its
 export. Otherwise momlint assumes the default version. Products and versions that no test runs are modelled from their
 source code and documentation. CI skips the test of Qpid Dispatch, and no test runs the Skupper router.
 
