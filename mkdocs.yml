@@ -108,6 +108,7 @@ nav:
           - Volumes and host names: formats/volumes.md
   - Using momlint:
       - Commands: reference/commands.md
+      - Options: reference/options.md
       - The specification language: reference/specifications.md
       - Recovery tables: reference/recovery-tables.md
       - Automatic fixes and baselines: reference/fixes.md
@@ -129,6 +130,7 @@ nav:
       - Assumptions: reference/assumptions.md
       - Limits: reference/limits.md
       - Reports: reference/reports.md
+      - Report keys: reference/report-keys.md
       - Certificates: reference/certificates.md
       - Rules: rules/
       - Accuracy: accuracy.md

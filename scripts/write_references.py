@@ -1,15 +1,21 @@
-"""Write the references of settings, topology keys and assumptions in docs/reference/.
+"""Write the references of options, settings, topology keys, report keys and assumptions in docs/reference/.
 
 With --check, write nothing and fail if a page is out of date.
 """
 
 from __future__ import annotations
 
+import json
 import sys
-from collections.abc import Collection, Iterable
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
+import typer
+
+from momlint.cli.app import app
+from momlint.cli.commands.help_pages import argument_usage, is_argument
 from momlint.cli.information.schema import schema_of
 from momlint.model.topology.keys.reference import TopologyKey
 from momlint.model.topology.keys.wording import describe_values, meaning_of
@@ -88,6 +94,12 @@ _LINKS = {
     "selectors": "[selectors](topology-files.md#selectors)",
     "rows": "[rows](rows.md)",
 }
+#: An option is listed once if at least this many commands have it.
+_SHARED_FROM = 4
+#: The objects of the report that have too little structure for their own table.
+_INLINE_OBJECTS = {"span", "requirement_counts", "affected"}
+#: How many objects deep the tables of the report go. A deeper object only has its keys named.
+_REPORT_DEPTH = 2
 
 
 def _cell(text: str) -> str:
@@ -168,6 +180,120 @@ def assumptions() -> str:
     return "\n".join(lines)
 
 
+def options() -> str:
+    """Return the reference page for the commands' options, which has the text of ``--help``."""
+    program = typer.main.get_command(app)
+    commands = dict(_commands(program, "momlint"))
+    uses: Counter[str] = Counter()
+    for command in commands.values():
+        uses.update(_option_row(parameter) for parameter in command.params if not is_argument(parameter))
+    shared_rows = [row for row, count in uses.items() if count >= _SHARED_FROM]
+    lines = [
+        "# Options\n",
+        "This page has the text of `--help` for each command. [Commands](commands.md) has examples and limits.\n",
+        *_option_table(map(_option_row, program.params)),
+        "## Shared options\n",
+        *_option_table(shared_rows),
+    ]
+    for name, command in commands.items():
+        lines += _command_section(name, command, shared_rows)
+    return "\n".join(lines)
+
+
+def _commands(group: Any, prefix: str) -> Iterator[tuple[str, Any]]:
+    """Yield each command below `group` with the words that run it."""
+    for word, command in sorted(group.commands.items()):
+        if hasattr(command, "commands"):
+            yield from _commands(command, f"{prefix} {word}")
+        elif not command.hidden:
+            yield f"{prefix} {word}", command
+
+
+def _command_section(name: str, command: Any, shared_rows: Collection[str]) -> list[str]:
+    lines = [f"## {name}\n"]
+    lines += [" ".join(paragraph.split()) + "\n" for paragraph in command.help.split("\n\n")]
+    own_rows, shared_names = [], []
+    for parameter in command.params:
+        if parameter.hidden:
+            continue
+        row = _option_row(parameter)
+        if row in shared_rows:
+            shared_names.append(f"`{parameter.opts[0]}`")
+        else:
+            own_rows.append(row)
+    if own_rows:
+        lines += _option_table(own_rows)
+    if shared_names:
+        lines.append(f"[Shared options](#shared-options): {', '.join(shared_names)}.\n")
+    return lines
+
+
+def _option_table(rows: Iterable[str]) -> list[str]:
+    return ["| Option | Meaning |", "|---|---|", *rows, ""]
+
+
+def _option_row(parameter: Any) -> str:
+    if is_argument(parameter):
+        return f"| `{argument_usage(parameter)}` | {_cell(parameter.help)} |"
+    first, *others = [*parameter.opts, *parameter.secondary_opts]
+    meaning = parameter.help
+    if parameter.metavar and "|" in parameter.metavar:
+        first += " VALUE"
+        meaning += f" Values: {_quoted(parameter.metavar.split('|'))}."
+    elif parameter.metavar:
+        first += f" {parameter.metavar}"
+    return f"| {_quoted([first, *others])} | {_cell(meaning)} |"
+
+
+def _quoted(words: Iterable[object]) -> str:
+    return ", ".join(f"`{word}`" for word in words)
+
+
+def report_keys() -> str:
+    """Return the reference page for the JSON report."""
+    lines = [
+        "# Report keys\n",
+        "`momlint check --format json` prints one object with these keys. `[]` marks the items of a list. A report "
+        "omits the optional keys that do not apply, and a release can add keys. `momlint schema --of report` prints "
+        "the JSON Schema, and [Reports](reports.md) describes the other formats.\n",
+        *_report_sections(schema_of("report"), ()),
+    ]
+    return "\n".join(lines)
+
+
+def _report_sections(model: dict[str, Any], path: tuple[str, ...]) -> list[str]:
+    """Return the table of one object of the report, followed by those of the objects in it."""
+    lines = [f"## {'.'.join(path) or 'Top level'}\n", "| Key | Value | Meaning |", "|---|---|---|"]
+    nested = []
+    for key, value in model["properties"].items():
+        item = value.get("items", value)
+        if "properties" in item and key not in _INLINE_OBJECTS and len(path) < _REPORT_DEPTH:
+            inner_path = (*path, f"{key}[]" if "items" in value else key)
+            nested += _report_sections(item, inner_path)
+            noun = "list of objects" if "items" in value else "object"
+            shown = f"[{noun}](#{''.join(inner_path).replace('[]', '')})"
+        else:
+            shown = _json_type(value)
+        optional = "" if key in model["required"] else " (optional)"
+        lines.append(f"| `{key}`{optional} | {shown} | {_cell(value.get('description', ''))} |")
+    return [*lines, "", *nested]
+
+
+def _json_type(value: dict[str, Any]) -> str:
+    if "const" in value:
+        return f"`{json.dumps(value['const'])}`"
+    if "enum" in value:
+        return _quoted(value["enum"])
+    if "anyOf" in value:
+        return " or ".join(map(_json_type, value["anyOf"]))
+    if "items" in value:
+        return f"list of {_json_type(value['items'])}"
+    if "properties" in value:
+        return f"object with {_quoted(value['properties'])}"
+    kinds = value["type"]
+    return kinds if isinstance(kinds, str) else " or ".join(kinds)
+
+
 def _section(heading: str, model: dict[str, Any], core_keys: Collection[str] = ()) -> list[str]:
     """Return the section of a model. It omits the `core_keys`, which the page has already explained."""
     lines = [f"## {heading}\n"]
@@ -209,6 +335,8 @@ def _link_to(name: str) -> str:
 
 def main(arguments: list[str]) -> int:
     pages = {
+        "options.md": options(),
+        "report-keys.md": report_keys(),
         "settings.md": configuration(),
         "topology-keys.md": topology_keys(),
         "model-keys.md": model_keys(),

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any, get_args, get_type_hints
 
 from momlint.findings import Severity
-from momlint.findings.census import WorkloadOutcome, WorkloadRole
 from momlint.findings.change_records import (
     CLIENT_KINDS,
     FLOW_KINDS,
@@ -16,26 +15,26 @@ from momlint.findings.change_records import (
     FactType,
     PromiseKind,
 )
-from momlint.findings.verdict import Condition, Omission, Property, SolverCheck, Standing, State, Status, Trusted
+from momlint.findings.verdict import Condition, Omission, Standing, State
 from momlint.report.backlog_schema import backlog_sum
 from momlint.report.json import VERSION
 from momlint.report.schema_parts import (
     BOOLEAN,
+    CODE,
     COUNT,
     POSITIVE,
     TEXT,
     TEXTS,
+    described,
     document_of,
     list_of,
     nullable,
     object_of,
 )
-from momlint.report.settings_schema import acknowledgements_schema, settings_schema
+from momlint.report.verdict_schema import verdict_schema, workload_schema
 
-_CODE = {"type": "string", "pattern": "^MOM[0-9]{3}$"}
 _SEVERITY = {"enum": [severity.value for severity in Severity]}
 _STATE = {"enum": [state.value for state in State]}
-#: A time in milliseconds, or in the topology's own unit.
 _NAME_KINDS = ["topic", "group", "queue", "exchange"]
 _DIRECTION = {"enum": ["reads", "writes", None]}
 
@@ -44,9 +43,9 @@ def json_schema() -> dict[str, Any]:
     """Return the JSON Schema (draft 2020-12) of ``check --format json``. It allows keys to be added later."""
     span = {**_SPAN, "description": "1-based, in characters. The end is exclusive."}
     witness = {
-        "colour": TEXT,
-        "source": TEXT,
-        "destination": TEXT,
+        "colour": described(TEXT, "The failure scenario."),
+        "source": described(TEXT, "The publisher's broker."),
+        "destination": described(TEXT, "The subscriber's broker."),
         "topic": TEXT,
         "walk": {**TEXTS, "description": "The brokers that a message passes, in order."},
         "clients": TEXTS,
@@ -58,21 +57,24 @@ def json_schema() -> dict[str, Any]:
     related = object_of({"file": TEXT, "span": span, "message": TEXT}, {"in_base": in_base})
     finding = object_of(
         {
-            "code": _CODE,
-            "rule": TEXT,
+            "code": described(CODE, "The rule's code, such as `MOM803`."),
+            "rule": described(TEXT, "The rule's name."),
             "severity": _SEVERITY,
             "file": TEXT,
             "span": span,
-            "message": TEXT,
-            "help": TEXT,
+            "message": described(TEXT, "The problem. The wording can change."),
+            "help": described(TEXT, "The remedy. The wording can change."),
             "url": {"type": "string", "description": "The rule's page. Empty, because the manual has no public site."},
-            "related": {"type": "array", "items": related},
+            "related": described({"type": "array", "items": related}, "Other source locations."),
         },
         {
             "kind": {"type": "string", "description": "The name of the fault, if the rule covers several."},
-            "witness": object_of({}, witness),
-            "affected": object_of({"topics": TEXTS, "pairs": COUNT}),
-            "label": TEXT,
+            "witness": described(object_of({}, witness), "An example path or trace that shows the fault."),
+            "affected": described(
+                object_of({"topics": TEXTS, "pairs": COUNT}),
+                "The affected topics, and the number of affected required routes.",
+            ),
+            "label": described(TEXT, "The text beside the marked source."),
             "loses_proof": {"const": True, "description": "With `--base`: it is an error because a proof is lost."},
             "cause": {**COUNT, "description": "The index of the finding's root cause in `causes`."},
             "data": {
@@ -82,8 +84,16 @@ def json_schema() -> dict[str, Any]:
             },
         },
     )
-    required = {"version": {"const": VERSION}, "summary": _summary(), "findings": list_of(finding)}
-    optional = {"verdict": _verdict(), "causes": list_of(_cause(related, span)), "coverage": list_of(_coverage())}
+    required = {
+        "version": described({"const": VERSION}, "The version of this format."),
+        "summary": described(_summary(), "The size of the input, and the number of findings."),
+        "findings": described(list_of(finding), "The findings, sorted by location."),
+    }
+    optional = {
+        "verdict": described(verdict_schema(), "What was proved."),
+        "causes": described(list_of(_cause(related, span)), "The mistakes that each explain a group of findings."),
+        "coverage": described(list_of(_coverage()), "With `--coverage`: one item for each topology."),
+    }
     return document_of("report", required, optional)
 
 
@@ -104,117 +114,9 @@ def _cause(related: dict[str, Any], span: dict[str, Any]) -> dict[str, Any]:
     )
 
 
-def _verdict() -> dict[str, Any]:
-    """Return the schema of the verdict of a check."""
-    state = {"enum": [state.value for state in State]}
-    hidden = {**BOOLEAN, "description": "Whether the report omits the finding, for example because of a baseline."}
-    evidence = object_of({"code": _CODE, "file": TEXT, "line": POSITIVE, "hidden": hidden})
-    findings = {**list_of(evidence), "description": "The findings and gaps behind the state."}
-    name = {**TEXT, "examples": [name.value for name in Property]}
-    requirement = {
-        "topic": TEXT,
-        "file": TEXT,
-        "line": POSITIVE,
-        "state": state,
-        "reason": {**TEXT, "description": "Why the requirement does not hold. The wording can change."},
-        "findings": findings,
-        "routes": {**COUNT, "description": "The required routes from a publisher to a subscriber."},
-        "forbidden": {**COUNT, "description": "The routes that `never` forbids."},
-        "exempt": {**COUNT, "description": "The routes that need not deliver, once for each failure scenario."},
-    }
-    client = object_of({"name": TEXT, "role": {"enum": ["publishers", "subscribers", "never"]}, "assumed": TEXTS})
-    by_outcome = object_of({}, {outcome.value: POSITIVE for outcome in WorkloadOutcome})
-    solver_checks = [check.value for check in SolverCheck if check is not SolverCheck.NONE]
-    credit = {"solver": {"enum": solver_checks}, "trusted": list_of({"enum": [work.value for work in Trusted]})}
-    credit["decided_by_solver"] = {**BOOLEAN, "description": "Whether the solver answered a query alone."}
-    checked = {"name": name, "state": state, "findings": findings, "engines": TEXTS}
-    wording = {**TEXT, "description": "The wording can change."}
-    limit = object_of({"name": TEXT, "subjects": TEXTS, "description": wording})
-    alike = {**POSITIVE, "description": "The requirements of a class of topics that it stands for, if more than 1."}
-    entry = object_of(requirement, {"clients": list_of(client), "alike": alike})
-    return object_of(
-        {
-            "status": {"enum": [status.value for status in Status]},
-            "properties": list_of(object_of(checked, credit)),
-            "requirement_counts": object_of(dict.fromkeys(state["enum"], COUNT)),
-            "requirements": {**list_of(entry), "description": "One item for each entry of `topics`."},
-            "assumptions": list_of(object_of({"condition": TEXT, "links": COUNT})),
-        },
-        {
-            "coverage": _link_coverage(),
-            "settings": settings_schema(),
-            "acknowledgements": acknowledgements_schema(),
-            "limits": {**list_of(limit), "description": "What the claims do not cover."},
-            "exemptions": list_of(_exempt_route()),
-            "unprotected": TEXTS,
-            "service_levels": list_of(
-                object_of({"topics": TEXTS, "subscriptions": {"type": "boolean"}, "survives": TEXT})
-            ),
-            "census": object_of({"brokers": by_outcome, "clients": by_outcome, "unchecked": list_of(_workload())}),
-            "deployments": list_of(
-                object_of(
-                    {
-                        "name": TEXT,
-                        "status": {"enum": [status.value for status in Status]},
-                        "services": COUNT,
-                        "result": {**TEXT, "description": "The wording can change."},
-                    },
-                    {"values": list_of(TEXT), "guesses": list_of({**TEXT, "description": "The wording can change."})},
-                )
-            ),
-        },
-    )
-
-
-def _exempt_route() -> dict[str, Any]:
-    """Return the schema of a route that need not deliver in a failure scenario."""
-    return object_of(
-        {
-            "topic": {"type": ["string", "null"], "description": "Null in a topology without topics."},
-            "publisher": TEXT,
-            "subscriber": TEXT,
-            "colour": {"type": ["string", "null"], "description": "Null for the failures that `tolerate` covers."},
-            "reason": {"enum": ["publisher-down", "subscriber-down", "no-path", "tolerated-failure"]},
-        }
-    )
-
-
-def _workload() -> dict[str, Any]:
-    """Return the schema of an entry of the census."""
-    return object_of(
-        {
-            "name": TEXT,
-            "role": {"enum": [role.value for role in WorkloadRole]},
-            "outcome": {"enum": [outcome.value for outcome in WorkloadOutcome]},
-            "file": TEXT,
-            "line": POSITIVE,
-        },
-        {
-            "reason": {**TEXT, "description": "The wording can change."},
-            "product": TEXT,
-            "deployment": TEXT,
-            "advice": TEXT,
-        },
-    )
-
-
-def _link_coverage() -> dict[str, Any]:
-    """Return the schema of the counts of the links that a managed service declares."""
-    omitted = {"type": "object", "additionalProperties": POSITIVE}
-    return object_of(
-        {
-            "declared": COUNT,
-            "covered": {**COUNT, "description": "The links that were found sound or faulty."},
-            "omitted": {**omitted, "description": f"The other links, by reason: {', '.join(Omission)}."},
-            "internal": {**COUNT, "description": "The links whose two ends the input declares."},
-            "internal_covered": COUNT,
-        }
-    )
-
-
 def statistics_schema() -> dict[str, Any]:
     """Return the schema of ``check --statistics --format json``."""
-    row = object_of({"code": _CODE, "rule": TEXT, "severity": _SEVERITY, "count": POSITIVE})
+    row = object_of({"code": CODE, "rule": TEXT, "severity": _SEVERITY, "count": POSITIVE})
     return document_of("statistics", {"version": {"const": VERSION}, "summary": _summary(), "statistics": list_of(row)})
 
 
@@ -312,7 +214,7 @@ def _store_change() -> dict[str, Any]:
 
 def _applied_effect() -> dict[str, Any]:
     texts = dict.fromkeys(("effect", "name", "address", "message", "help"), TEXT)
-    return object_of({**texts, "code": _CODE, "breaking": BOOLEAN, **_changed_line()})
+    return object_of({**texts, "code": CODE, "breaking": BOOLEAN, **_changed_line()})
 
 
 def inspect_schema() -> dict[str, Any]:
@@ -339,7 +241,7 @@ def inspect_schema() -> dict[str, Any]:
         {"clients": {**list_of(_client()), "description": "One entry for each broker of each client."}},
     )
     required = {"version": {"const": VERSION}, "deployments": list_of(deployment)}
-    return document_of("inspect", required, {"workloads": list_of(_workload())})
+    return document_of("inspect", required, {"workloads": list_of(workload_schema())})
 
 
 def _value_change() -> dict[str, Any]:
@@ -584,12 +486,21 @@ def line_schema() -> dict[str, Any]:
 
 
 def _summary() -> dict[str, Any]:
-    counts = ("files", "brokers", "links", "colours", "topics", "pairs", "errors", "warnings", "notes", "undecided")
     return object_of(
-        dict.fromkeys(counts, COUNT),
         {
-            **dict.fromkeys(("properties", "deployments", "queries", "confirmed"), COUNT),
-            "complete": {"type": "boolean"},
+            **dict.fromkeys(("files", "brokers", "links"), COUNT),
+            "colours": described(COUNT, "The failure scenarios."),
+            "topics": COUNT,
+            "pairs": described(COUNT, "The required routes from a publisher to a subscriber."),
+            **dict.fromkeys(("errors", "warnings", "notes"), COUNT),
+            "undecided": described(COUNT, "The checks that exceeded a limit."),
+        },
+        {
+            "properties": described(COUNT, "The checked properties of client models."),
+            "deployments": COUNT,
+            "queries": described(COUNT, "The queries that the engines answered."),
+            "confirmed": described(COUNT, "The queries that a second engine answered too."),
+            "complete": described(BOOLEAN, "False if momlint could not analyse some input that can affect routing."),
         },
     )
 

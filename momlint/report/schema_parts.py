@@ -6,11 +6,17 @@ from typing import Any
 
 from momlint.report.json import VERSION
 
+CODE = {"type": "string", "pattern": "^MOM[0-9]{3}$"}
 COUNT = {"type": "integer", "minimum": 0}
 TEXT = {"type": "string"}
 TEXTS = {"type": "array", "items": TEXT}
 BOOLEAN = {"type": "boolean"}
 POSITIVE = {"type": "integer", "minimum": 1}
+
+
+def described(value: dict[str, Any], description: str) -> dict[str, Any]:
+    """Return a schema with a description, which the manual shows too."""
+    return {**value, "description": description}
 
 
 def list_of(items: dict[str, Any]) -> dict[str, Any]:

@@ -122,8 +122,9 @@ def commands_and_options(group: Any, prefix: str = "") -> set[str]:
     return names
 
 
-def test_the_command_page_names_every_command_and_option() -> None:
-    page = (CHECKOUT / "docs" / "reference" / "commands.md").read_text(encoding="utf-8")
+def test_the_command_pages_name_every_command_and_option() -> None:
+    folder = CHECKOUT / "docs" / "reference"
+    page = "".join((folder / file).read_text(encoding="utf-8") for file in ("commands.md", "options.md"))
     names = commands_and_options(program())
     assert {name for name in names if not re.search(rf"(`|`[\w ]+ ){name}[` ]", page)} == set()
     assert set(re.findall(r"`(--[a-z-]+)", page)) - names == {"--help"}
