@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.read_cache import real_path
 from momlint.base.table_limit import Dependent
-from momlint.lint.classes.catalogue import Catalogue, Unreadable
+from momlint.lint.classes.catalogue import Catalogue
 from momlint.lint.classes.combining import CheckedSlice
+from momlint.lint.classes.index import Unreadable
 from momlint.source.large_tables import CsvPart
 
 if TYPE_CHECKING:
@@ -49,7 +50,7 @@ def changed_rows(file: str, result: FileResult, base: BaseCopy, options: Options
     for catalogue in (old, new):
         stems.update(catalogue.units.stems[unit] for unit in catalogue.anchors)
     if old.texts != new.texts:  # An edited entry may promise less for any class.
-        stems.update(old.units.stems[members[0]] for members in old.classes)
+        stems.update(old.units.stems[unit] for unit in old.sizes)
     if len(stems) > MAX_STEMS:
         raise Dependent(f"the change or its findings concern more than {MAX_STEMS:,} topics")
     contents, sources = _reduced(new, stems)

@@ -18,7 +18,7 @@ A *slice* is the same topology file with the rows of some units, and passes the 
 1. `conditions` refuses every key that is not known to keep the units independent. The ordinary check runs instead.
 2. `rows` reads each table into arrays. `momlint.model.topology.table_layout` finds the columns that hold a name.
 3. `units` groups the rows by stem, and `anchors` picks the anchors.
-4. `signatures` divides the other units into classes.
+4. `partition` divides the other units into classes by their `signatures`, and `index` counts them.
 5. `slices` checks one unit of each class. If a unit has a finding, all units of its class are checked themselves.
 6. `combining` merges the results.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.analysers.bridged.deliveries.respelling import Speller
@@ -13,14 +13,56 @@ from momlint.base.spelling import WORD
 from momlint.base.table_limit import Dependent
 from momlint.lint.classes.signatures import StemMatcher
 from momlint.model.topology.syntaxes import has_wildcards
+from momlint.model.topology.table_layout import WrittenTopic, written_topics
 
 if TYPE_CHECKING:
+    from momlint.lint.classes.rows import TableRows
     from momlint.lint.classes.units import Stems, Units
     from momlint.model.topology import LoadedTopology
-    from momlint.model.topology.table_layout import WrittenTopic
+    from momlint.model.topology.resolved import Topology
 
 #: MirrorMaker renames these topics even with the identity policy, and only if an entry requires them.
 _HEARTBEATS: Final = "heartbeats"
+
+
+class Network(NamedTuple):
+    """What a partition needs of the file besides its rows. `link_filters` are the written ones that allow topics."""
+
+    topology: Topology
+    written: Sequence[WrittenTopic]
+    link_filters: Sequence[str]
+    #: Whether any entry has ``never`` or ``never_others``.
+    may_forbid: bool
+
+    @property
+    def entry_filters(self) -> frozenset[str]:
+        """Return the filters of the `written` entries of ``topics``."""
+        return frozenset(topic.filter for topic in self.written)
+
+
+def network_of(loaded: LoadedTopology, tables: Sequence[TableRows]) -> Network:
+    """Return the network of a file that was resolved with the first rows of its `tables` of names."""
+    assert loaded.topology is not None
+    filters = []
+    for link in loaded.topology.links:
+        for entry in link.filters or ():
+            match = loaded.origins.match_of(entry.place)
+            # The rows of a group have all the values of their entry, and the group has only its own.
+            is_of_row = match and match.row and match.row.entry.group_by and not match.row.members
+            if not (entry.deny or is_of_row):
+                filters.append(entry.filter)
+    written = written_topics(loaded, {rows.table.file for rows in tables})
+    may_forbid = any(topic.forbids for topic in written)
+    for rows in tables:
+        may_forbid |= any(user.forbidding is not None for user in rows.layout.users)
+    return Network(loaded.topology, written, filters, may_forbid)
+
+
+class Misspelt(NamedTuple):
+    """The `stems` that MOM834 compares, and the `words` of the forbidden topics among them."""
+
+    stems: set[str]
+    words: set[str]
 
 
 class _Roles(NamedTuple):
@@ -35,32 +77,15 @@ class _Roles(NamedTuple):
 
 
 class Anchors:
-    """Finds the anchors besides the first rows of the network. `patterns` are those of the `units`."""
+    """Finds the anchors of one partition, besides the rows of the network. `patterns` are those of the `units`."""
 
-    def __init__(
-        self,
-        network: LoadedTopology,
-        written: Sequence[WrittenTopic],
-        stems: Stems,
-        units: Units,
-        patterns: Sequence[bytes],
-    ) -> None:
-        assert network.topology is not None
-        self._topology = topology = network.topology
+    def __init__(self, network: Network, stems: Stems, units: Units, patterns: Sequence[bytes]) -> None:
+        self._topology, self._written, self._filters, self._may_forbid = network
         self._stems = stems
         self._units = units
         self._patterns = patterns
-        self._roles = {pattern: self._roles_of(pattern) for pattern in set(patterns)}
-        self._language = Language(topology.syntax)
-        self._written = written
-        self._filters = []
-        for link in topology.links:
-            for entry in link.filters or ():
-                match = network.origins.match_of(entry.place)
-                # The rows of a group have all the values of their entry, and the group has only its own.
-                is_of_row = match and match.row and match.row.entry.group_by and not match.row.members
-                if not (entry.deny or is_of_row):
-                    self._filters.append(entry.filter)
+        self._roles = {pattern: self._roles_of(pattern) for pattern in dict.fromkeys(patterns)}
+        self._language = Language(network.topology.syntax)
 
     def _roles_of(self, pattern: bytes) -> _Roles:
         """Read the rows of a pattern. Raise `Dependent` if one of them gives a name with another stem."""
@@ -87,9 +112,9 @@ class Anchors:
         undeclared = [prefix for prefix in listed if not prefix.endswith(tuple(declared))]
         return _Roles(forbidden, undeclared, bool(listed), wide_heads)
 
-    def all(self) -> set[int]:
-        """Return the numbers of the units. Raise `Dependent` if no anchors can keep the others independent."""
-        stems = {*self._named_stems(), *self._under_entries(), *self._under_arrivals(), *self._misspelt()}
+    def local(self) -> set[int]:
+        """Return all anchors but the `misspelt`. Raise `Dependent` if no anchors keep the other units independent."""
+        stems = {*self._named_stems(), *self._under_entries(), *self._under_arrivals()}
         if self._topology.product == "kafka":
             stems.update(stem for stem in self._units.numbers if stem.endswith(_HEARTBEATS))
         return {self._units.numbers[stem] for stem in stems if stem in self._units.numbers}
@@ -125,7 +150,10 @@ class Anchors:
             yield stem, self._roles[pattern]
 
     def _under_arrivals(self) -> Iterator[str]:
-        """Yield both stems if an ``arrives_as`` such as ``*.orders`` also subscribes to one such as ``eu.orders``."""
+        """Yield both stems if an ``arrives_as`` such as ``*.orders`` also subscribes to one such as ``eu.orders``.
+
+        Both have the same last level, so `momlint.lint.classes.blocks` puts them in one partition.
+        """
         if not any(roles.wide_heads for roles in self._roles.values()):
             return
         if any(self._is_wide(topic.filter) for topic in self._written):
@@ -141,18 +169,23 @@ class Anchors:
                     if StemMatcher(self._language, filters, self._stems).matching(stem):
                         yield from (stem, ending)
 
-    def _misspelt(self) -> Iterator[str]:
-        """Yield the stems that MOM834 compares: a forbidden topic, and a similar filter that no topic declares."""
+    def forbids(self) -> bool:
+        """Return whether a written entry or a row forbids a topic at some broker."""
+        return any(topic.forbids for topic in self._written) or any(roles.forbidden for roles in self._roles.values())
+
+    def undeclared(self) -> dict[str, str]:
+        """Return the stem of each name that a link lists and no topic declares, if MOM834 may compare it."""
+        if not (self._may_forbid and any(roles.undeclared for roles in self._roles.values())):
+            return {}
+        return {prefix + stem: stem for stem, roles in self._with_roles() for prefix in roles.undeclared}
+
+    def misspelt(self, undeclared: Mapping[str, str]) -> Misspelt:
+        """Find each forbidden topic that is similar to a written filter, or to an `undeclared` name."""
         keys = [topic.filter for topic in self._written if topic.forbids]
-        if not (keys or any(roles.forbidden for roles in self._roles.values())):
-            return
-        undeclared = {prefix + stem: stem for stem, roles in self._with_roles() for prefix in roles.undeclared}
-        if not (undeclared or self._filters):
-            return
+        keys += (prefix + stem for stem, roles in self._with_roles() for prefix in roles.forbidden)
         suspects = set(undeclared.values())
         speller = Speller({*undeclared, *self._filters}, self._stems.separator)
-        keys += (prefix + stem for stem, roles in self._with_roles() for prefix in roles.forbidden)
-        words = set()
+        found = Misspelt(set(), set())
         for key in keys:
             for respelling in speller.respellings(key):
                 if self._is_wide(respelling.key):
@@ -160,12 +193,17 @@ class Anchors:
                 else:
                     others = [*suspects.intersection(self._stems.split(respelling.key)[1:])]
                 if others or any(respelling.meant in text for text in self._filters):
-                    yield from (self._stems.split(key)[1], self._stems.split(respelling.key)[1], *others)
-                    words.update(WORD.findall(key))
-        # A word that any filter has counts as intended.
+                    found.stems.update((self._stems.split(key)[1], self._stems.split(respelling.key)[1], *others))
+                    found.words.update(WORD.findall(key))
+        return found
+
+    def first_listing(self, words: Collection[str]) -> dict[str, str]:
+        """Return the first listed stem with each word. For MOM834, a word that any filter has counts as intended."""
+        missing, stems = set(words), dict[str, str]()
         for stem, roles in self._with_roles():
-            if not words:
-                return
-            if roles.is_listed and (known := words.intersection(WORD.findall(stem))):
-                words -= known
-                yield stem
+            if not missing:
+                break
+            if roles.is_listed and (known := missing.intersection(WORD.findall(stem))):
+                missing -= known
+                stems |= dict.fromkeys(known, stem)
+        return stems

@@ -4,15 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from momlint.base.spreading import spread
 from momlint.base.table_limit import Dependent
 from momlint.findings import Finding, Proof, Severity
-from momlint.lint.classes.catalogue import Catalogue, Cut, Unreadable
+from momlint.lint.classes.catalogue import Catalogue
 from momlint.lint.classes.combining import CheckedSlice, combined, input_error_of
 from momlint.lint.classes.conditions import require_plain_run
+from momlint.lint.classes.index import ClassIndex, Unreadable
 from momlint.lint.classes.slices import Check
 from momlint.lint.merging import reported_alone
 
@@ -21,8 +20,6 @@ if TYPE_CHECKING:
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
 
-#: The expected CPU seconds of one unit. They only decide how the slices are scheduled.
-SECONDS_PER_UNIT: Final = 1.5e-3
 #: The search for causes reads a slice again for each edit, so it runs only if the failing units are this few.
 MAX_UNITS_WITH_CAUSES: Final = 500
 
@@ -34,22 +31,28 @@ def check_by_class(file: str, options: Options, services: FleetServices, check: 
         catalogue = Catalogue(file, options)
     except Unreadable as error:
         return _mistakes(error, options, check)
-    sizes = {members[0]: len(members) for members in catalogue.classes}
-    slices = _checked(catalogue, catalogue.cut(_divided(list(sizes), options)), sizes, services, check)
+    sizes = catalogue.sizes
+
+    def checked_slices(units: Sequence[int], own: Options | None, *, is_repeat: bool) -> Iterator[CheckedSlice]:
+        groups = _divided(units, options)
+        for group, (outcome, lines) in zip(groups, catalogue.check(groups, own, services, check), strict=True):
+            weights = {unit: 1 if is_repeat else sizes[unit] for unit in group}
+            yield CheckedSlice(outcome, weights, lines, catalogue, is_repeat)
+
+    slices = [*checked_slices([*sizes], None, is_repeat=False)]
     faulty = {unit for checked in slices for unit in _faulty_units(catalogue, checked)} - catalogue.anchors
     # After an input error, no requirement counts as checked.
     if input_error_of(slices) is None:
-        units = sorted(unit for members in catalogue.classes if members[0] in faulty for unit in members)
+        units = catalogue.expanded(faulty)
         has_findings = any(_is_fault(finding) for checked in slices for finding in checked.result.findings)
         with_causes = has_findings and len(units) <= MAX_UNITS_WITH_CAUSES
         if units or (with_causes and options.finds_root_causes):
             # The comparison of `--base` leaves the search for causes to the slice.
             searching = replace(options, edited_topologies=frozenset())
-            cuts = catalogue.cut(_divided(units, options), searching if with_causes else None)
             slices = [checked.without(faulty) for checked in slices]
-            slices += (repeat._replace(is_repeat=True) for repeat in _checked(catalogue, cuts, {}, services, check))
+            slices += checked_slices(units, searching if with_causes else None, is_repeat=True)
     result = combined(catalogue, slices)
-    result.rows_by_class = max(len(rows.positions) for rows in catalogue.rows)
+    result.rows_by_class = catalogue.most_rows
     result.sources |= catalogue.sources(_located_units(slices, result.findings) if result.findings else None)
     return result
 
@@ -74,24 +77,7 @@ def _divided(units: Sequence[int], options: Options) -> list[Sequence[int]]:
     return [units[len(units) * number // count : len(units) * (number + 1) // count] for number in range(count)]
 
 
-def _checked(
-    catalogue: Catalogue, cuts: Sequence[Cut], sizes: dict[int, int], services: FleetServices, check: Check
-) -> list[CheckedSlice]:
-    """Check some slices, on the workers of the run if it has any. `sizes` has the size of each unit's class."""
-    results = None
-    if services.spread is not None and not catalogue.needs_folder:
-        seconds = [(len(cut.units) + len(catalogue.anchors)) * SECONDS_PER_UNIT for cut in cuts]
-        results = services.spread.slices([cut.slice for cut in cuts], check, seconds)
-    if results is None:
-        results = list(spread([partial(cut.slice.check, check) for cut in cuts]))
-    checked = []
-    for cut, outcome in zip(cuts, results, strict=True):
-        weights = {unit: sizes.get(unit, 1) for unit in cut.units}
-        checked.append(CheckedSlice(outcome, weights, cut.lines, catalogue))
-    return checked
-
-
-def _faulty_units(catalogue: Catalogue, checked: CheckedSlice) -> Iterator[int]:
+def _faulty_units(catalogue: ClassIndex, checked: CheckedSlice) -> Iterator[int]:
     """Yield the units of a slice that have a finding, or a requirement that is violated or undecided."""
     for finding in checked.result.findings:
         if finding.concerns or not finding.is_hidden:

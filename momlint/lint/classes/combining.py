@@ -17,7 +17,7 @@ from momlint.lint.classes.proofs import combined_proof
 from momlint.lint.results import FileResult
 
 if TYPE_CHECKING:
-    from momlint.lint.classes.catalogue import Catalogue
+    from momlint.lint.classes.index import ClassIndex
     from momlint.lint.classes.slices import SliceResult
 
 #: These rules report that no topic needs something, so they hold only if they hold in every slice.
@@ -28,13 +28,13 @@ _ABOUT_ALL_TOPICS: Final = (_UNUSED_FILTER, "MOM205", "MOM503")
 class CheckedSlice(NamedTuple):
     """The `outcome` of a slice. `weights` says how many units each of its own stands for, and omits the anchors.
 
-    `lines` has the unit at each file and line of its tables. A slice `is_repeat` if it has units of faulty classes.
+    `lines` has the unit at each line that a finding points to. A slice `is_repeat` if it has units of faulty classes.
     """
 
     outcome: SliceResult
     weights: Mapping[int, int]
     lines: Mapping[tuple[str, int], int]
-    catalogue: Catalogue
+    catalogue: ClassIndex
     is_repeat: bool = False
 
     @property
@@ -83,7 +83,7 @@ def input_error_of(slices: Sequence[CheckedSlice]) -> CheckedRequirement | None:
     return min(errors, key=lambda entry: entry.input_error[1:] if entry.input_error else (), default=None)
 
 
-def combined(catalogue: Catalogue, slices: Sequence[CheckedSlice]) -> FileResult:
+def combined(catalogue: ClassIndex, slices: Sequence[CheckedSlice]) -> FileResult:
     """Return the result of the whole file. Raise `Dependent` if the slices disagree about what they share."""
     for checked in slices:
         if checked.result.failure is not None:

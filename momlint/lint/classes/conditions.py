@@ -10,13 +10,15 @@ from pydantic import BaseModel
 
 from momlint.analysers.bridged.matching.tokenising import ends_within, has_dollar_topics
 from momlint.base.phrasing import fields_of, reason_of
-from momlint.base.table_limit import Dependent
+from momlint.base.table_limit import MAX_ROWS, Dependent
 
 if TYPE_CHECKING:
     from momlint.lint.options import Options
     from momlint.lint.results import FileResult
     from momlint.model.topology.resolved import Topology
+    from momlint.model.topology.table_layout import Layout
     from momlint.model.topology.validation.validate import ValidatedDocument
+    from momlint.source.large_tables import LargeCsv
 
 #: The most rows in a table that is checked by class.
 MAX_TABLE_ROWS: Final = 10_000_000
@@ -64,6 +66,20 @@ def require_plain_run(options: Options) -> None:
         raise Dependent("the run writes a certificate")
     if options.sections or options.protocol:
         raise Dependent("the run asks for a further section of the report")
+
+
+def require_text(table: LargeCsv) -> None:
+    """Raise `Dependent` if a file has no rows to read."""
+    if not table.is_text or table.has_conflict_marker():
+        raise Dependent(f"`{table.file}` is not text, or has conflict markers")
+
+
+def require_few_rows(file: str, lines: int, layout: Layout) -> None:
+    """Raise `Dependent` if a table has too many `lines`, which include its header."""
+    if lines > MAX_TABLE_ROWS + 1:
+        raise Dependent(f"`{file}` has more than {MAX_TABLE_ROWS:,} rows")
+    if not layout.core and lines > MAX_ROWS + 1:
+        raise Dependent(f"each row of `{file}` is a broker or a link")
 
 
 def require_known_keys(documents: Sequence[ValidatedDocument]) -> None:

@@ -14,7 +14,7 @@ from momlint.findings.verdict import MAX_EXEMPTIONS, LevelScope, Trusted, add_cr
 from momlint.lint.checks import unselected_rows
 
 if TYPE_CHECKING:
-    from momlint.lint.classes.catalogue import Catalogue
+    from momlint.lint.classes.index import ClassIndex
     from momlint.lint.classes.slices import SliceResult
 
 Record = TypeVar("Record", Guarantees, EntryGuarantee, UnprotectedEnds)
@@ -26,7 +26,7 @@ _PHRASES: Final = ("publishers", "subscribers", "never", "never_others", "arrive
 
 
 def combined_proof(
-    catalogue: Catalogue, slices: Sequence[SliceResult], requirements: Sequence[CheckedRequirement]
+    catalogue: ClassIndex, slices: Sequence[SliceResult], requirements: Sequence[CheckedRequirement]
 ) -> Proof:
     """Return the claims about the whole file. `requirements` are merged already."""
     proofs = [outcome.result.proof for outcome in slices]
@@ -48,12 +48,11 @@ def combined_proof(
     total.service_levels = _service_levels(total.service_levels)
     total.acknowledgements = _acknowledgements(total.acknowledgements)
     total.settings = frozenset(_for_whole_classes(setting, catalogue) for setting in total.settings)
-    unselected = {rows.table.file: rows.count_unselected() for rows in catalogue.rows}
     counted_in_slices = {limit for limit in total.limits if limit.name == "unselected-rows"}
-    total.limits = (total.limits - counted_in_slices) | unselected_rows(catalogue.unselected_inline | unselected)
+    total.limits = (total.limits - counted_in_slices) | unselected_rows(catalogue.unselected)
     for proof in proofs:
         add_credits(total.credits, proof.credits)
-    if any(len(members) > 1 for members in catalogue.classes):
+    if any(size > 1 for size in catalogue.sizes.values()):
         total.credits = {name: credit.trusting(Trusted.ALIKE_TOPICS) for name, credit in total.credits.items()}
     if all(len(proof.guarantees) == 1 for proof in proofs):
         total.guarantees = (_guarantees([proof.guarantees[0] for proof in proofs], requirements),)
@@ -106,7 +105,7 @@ def _acknowledgements(claims: frozenset[Acknowledgement]) -> frozenset[Acknowled
     return frozenset(claim._replace(topics=tuple(sorted(topics))) for claim, topics in topics_of.items())
 
 
-def _for_whole_classes(setting: Setting, catalogue: Catalogue) -> Setting:
+def _for_whole_classes(setting: Setting, catalogue: ClassIndex) -> Setting:
     """Return a setting for all topics of each class. Whoever deploys the design needs every name."""
     if setting.where.kind not in _NAMING_TOPICS:
         return setting

@@ -1,0 +1,306 @@
+"""Keeps what the driver knows about a topology file with large tables: its network, anchors and classes.
+
+The rows stay in partitions. `Catalogue` has one in this process, and `SpreadCatalogue` has several on Spark.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
+
+from momlint.base.access import MAX_MEGABYTES, MEGABYTE
+from momlint.base.table_limit import Dependent
+from momlint.lint.classes.anchors import Misspelt, Network, network_of
+from momlint.lint.classes.conditions import require_known_keys, require_whole_levels
+from momlint.lint.classes.partition import ClassCount, Partition, StemsByUnit, Survey
+from momlint.lint.classes.slices import Check, Slice, SliceResult
+from momlint.lint.classes.units import Stems
+from momlint.model.topology.files import IncludedFiles, is_pattern
+from momlint.model.topology.includes import DocumentReader, filled_documents
+from momlint.model.topology.loaded import LoadedTopology
+from momlint.model.topology.short_forms.row_tables import TableFiles
+from momlint.source.readers import read_any
+
+if TYPE_CHECKING:
+    from momlint.analysers.interface import FleetServices
+    from momlint.lint.classes.rows import TableRows
+    from momlint.lint.options import Options
+    from momlint.model.topology.short_forms.row_tables import WrittenEntry
+    from momlint.source.large_tables import LargeTable, TablePart
+
+T = TypeVar("T")
+
+#: The most bytes of a table that is checked by class, unless ``--max-file-mb`` is given.
+MAX_TABLE_BYTES: Final = 2_000 * MEGABYTE
+#: The most anchors beyond those that the links and entries need. Each is checked again in every slice.
+MAX_FURTHER_ANCHORS: Final = 2_000
+
+#: The unit at each file and line of a slice's tables.
+UnitsByLine: TypeAlias = Mapping[tuple[str, int], int]
+
+
+class Unreadable(Exception):
+    """A mistake leaves the units unknown. The check of `slice` reports it, and `sources` has its tables."""
+
+    def __init__(self, slice_: Slice, tables: Sequence[LargeTable]) -> None:
+        super().__init__()
+        self.slice = slice_
+        self.sources = sources_of(tables, slice_)
+
+
+class Cut(NamedTuple):
+    """A `slice` with the anchors and some further `units`."""
+
+    slice: Slice
+    units: Collection[int]
+    lines: UnitsByLine
+
+
+class Documents(NamedTuple):
+    """The content of a topology file and of its includes, and the `entries` that share each table."""
+
+    texts: Mapping[str, bytes]
+    entries: Mapping[str, Sequence[WrittenEntry]]
+    #: Whether a slice needs the folder of the file, to find the matches of an include.
+    needs_folder: bool
+
+
+def read_documents(file: str, options: Options) -> Documents:
+    """Validate a file and its includes, without reading a table. Raise `Dependent`."""
+    access = options.access(file)
+    try:
+        source = read_any(access.read(file), file)
+        documents = filled_documents(source)
+        if len(documents) != 1:
+            raise Dependent("it has several documents")
+        loaded = LoadedTopology(source, 0, access, sources=[source])
+        DocumentReader(loaded, IncludedFiles(access, None, None)).add(source, documents[0])
+        require_known_keys(loaded.checked)
+        texts = {part.file: access.read(part.file) for part in loaded.sources}
+    except (OSError, ValueError) as error:
+        raise Dependent("one of its files cannot be read") from error
+    needs_folder = False
+    for checked in loaded.checked:
+        needs_folder |= any(map(is_pattern, (checked.model and checked.model.include) or ()))
+    return Documents(texts, TableFiles(loaded.documents, access).users_of_files(loaded.checked), needs_folder)
+
+
+def most_table_bytes(options: Options) -> int:
+    """Return the size limit of a table that is checked by class."""
+    return MAX_TABLE_BYTES if options.max_bytes == MAX_MEGABYTES * MEGABYTE else options.max_bytes
+
+
+class ClassIndex(ABC):
+    """The classes of a topology file. A subclass reads the tables, and then calls `_open_network` and `_classify`.
+
+    `sizes` has the size of each class, by the unit that stands for it. The `anchors` are in no class.
+    """
+
+    #: The tables. They have at least the rows of the network.
+    tables: Sequence[LargeTable]
+    #: The number of rows in the longest table, and of the rows that no entry selects in each table.
+    most_rows: int
+    unselected: dict[str, int]
+
+    def __init__(self, file: str, documents: Documents, options: Options) -> None:
+        self.file = file
+        self.texts = documents.texts
+        self._options = replace(options, finds_corrections=False, finds_root_causes=False)
+        #: The parts of the tables that belong to the network as a whole.
+        self._shared: dict[str, TablePart] = {}
+        #: The positions of the network's rows in each table.
+        self._first_rows: dict[str, list[int]] = {}
+        #: The units whose stem the driver knows, which include those of every slice.
+        self._known: dict[str, int] = {}
+        self._keys: dict[int, bytes] = {}
+        self.anchors: set[int] = set()
+        self.sizes: dict[int, int] = {}
+
+    @abstractmethod
+    def _ask(self, question: Callable[[Partition], T], purpose: str) -> list[T]:
+        """Return the answer of each partition. `purpose` names the stage in the notes about progress."""
+
+    @abstractmethod
+    def check(
+        self, groups: Sequence[Collection[int]], options: Options | None, services: FleetServices, check: Check
+    ) -> list[tuple[SliceResult, UnitsByLine]]:
+        """Check a slice for each group of units. By default, it searches for no causes.
+
+        Each result comes with at least the lines that its findings point to.
+        """
+
+    @abstractmethod
+    def _slice_of(self, units: Collection[int]) -> Slice:
+        """Return the slice with the anchors and some further units."""
+
+    def _empty_slice(self, options: Options | None = None) -> Slice:
+        """Return what all slices have in common."""
+        return Slice(self.file, self.texts, self._shared, options or self._options)
+
+    def _open_network(self, tables: Sequence[TableRows]) -> Network:
+        """Resolve the file with only the rows that make its brokers, links and service levels."""
+        if not any(rows.layout.core for rows in tables):
+            raise Dependent("no column of its tables has the names of topics")
+        parts = {}
+        for rows in tables:
+            file = rows.table.file
+            self._first_rows[file] = rows.positions[rows.network_rows()].tolist()
+            parts[file] = rows.table.parts([self._first_rows[file]])[0]
+            if not rows.layout.core:
+                self._shared[file] = parts[file]
+        slice_ = Slice(self.file, self.texts, parts, self._options)
+        loaded = slice_.open()[0].topologies[0]
+        if loaded.topology is None:
+            raise Unreadable(slice_, self.tables)
+        require_whole_levels(loaded.topology)
+        self.stems = Stems(loaded.topology)
+        self._network = network_of(loaded, [rows for rows in tables if rows.layout.core])
+        self._entry_filters = self._network.entry_filters
+        inline = {name: count for name, count in loaded.origins.unselected_rows.items() if name in self.texts}
+        self.unselected = inline | self.unselected
+        return self._network
+
+    def _classify(self, surveys: Sequence[Survey]) -> None:
+        """Merge the anchors and the classes of the partitions."""
+        if filters := [survey.first_filter for survey in surveys if survey.first_filter]:
+            raise Dependent(f"a row has `{min(filters)[1]}`, which is a wildcard filter or starts with `$`")
+        for survey in surveys:
+            self._add_anchors(survey.anchors)
+        counts = [survey.classes for survey in surveys]
+        if misspelt := self._misspelt_units(surveys):
+            self._add_anchors(misspelt)
+            counts = self._ask(partial(Partition.classes, anchors=self.anchors), "count classes")
+        with_anchor = set()
+        for key, size, first, entries in _merged(counts):
+            # An entry with a wildcard may require nothing, or something else, in a slice without any of its topics.
+            taken = 1 if entries and entries not in with_anchor else 0
+            with_anchor.add(entries)
+            self._add_anchors(dict(first[:taken]))
+            if size > taken:
+                unit, stem = first[taken]
+                self.sizes[unit], self._keys[unit] = size - taken, key
+                self._learn({unit: stem})
+        if len(self.anchors) > sum(len(survey.first) for survey in surveys) + MAX_FURTHER_ANCHORS:
+            raise Dependent(f"over {MAX_FURTHER_ANCHORS:,} of its topics share a written entry or a subscription")
+
+    def _learn(self, stems: StemsByUnit) -> None:
+        for unit, stem in stems.items():
+            if stem is not None:
+                self._known[stem] = unit
+
+    def _add_anchors(self, stems: StemsByUnit) -> None:
+        self.anchors.update(stems)
+        self._learn(stems)
+
+    def _misspelt_units(self, surveys: Sequence[Survey]) -> StemsByUnit:
+        """Return the units that MOM834 compares. They may be in different partitions."""
+        undeclared: dict[str, str] = {}
+        for survey in surveys:
+            undeclared |= survey.undeclared
+        if not (any(survey.forbids for survey in surveys) and (undeclared or self._network.link_filters)):
+            return {}
+        misspelt = Misspelt(set(), set())
+        for stems, words in self._ask(partial(Partition.misspelt, undeclared=undeclared), "compare spellings"):
+            misspelt.stems.update(stems)
+            misspelt.words.update(words)
+        if not misspelt.stems:
+            return {}
+        units: StemsByUnit = {}
+        listing: dict[str, tuple[int, str]] = {}
+        for named, by_word in self._ask(partial(Partition.units_named, misspelt=misspelt), "find similar names"):
+            units |= named
+            for word, first in by_word.items():
+                listing[word] = min(first, listing.get(word, first))
+        return units | dict(listing.values())
+
+    def members(self, units: Iterable[int]) -> dict[int, StemsByUnit]:
+        """Return all units, in order, of the classes for which some `units` stand."""
+        by_key = {self._keys[unit]: unit for unit in units}
+        members: dict[int, StemsByUnit] = {unit: {} for unit in by_key.values()}
+        if by_key:
+            for answer in self._ask(partial(Partition.members, keys=[*by_key]), "list the topics of classes"):
+                for key, stems in answer.items():
+                    members[by_key[key]] |= stems
+        for first, stems in members.items():
+            members[first] = {unit: stems[unit] for unit in sorted(stems) if unit not in self.anchors}
+        return members
+
+    def expanded(self, units: Iterable[int]) -> list[int]:
+        """Return the sorted units of the classes for which some `units` stand, so that slices can check them."""
+        expanded: list[int] = []
+        for stems in self.members(unit for unit in units if unit in self.sizes).values():
+            self._learn(stems)
+            expanded += stems
+        return sorted(expanded)
+
+    def unit_of(self, name: str) -> int | None:
+        """Return the unit of a name in a slice, if its stem has rows."""
+        return self._known.get(self.stems.split(name)[1])
+
+    def names_like(self, name: str) -> list[str]:
+        """Return a name of the unit that stands for a class, for each unit of the class. Other names stay alone.
+
+        The name may be an ``arrives_as`` with any head.
+        """
+        stem, separator = name, self.stems.separator
+        while stem not in self._known and separator in stem and name not in self._entry_filters:
+            stem = stem.partition(separator)[2]
+        unit = self._known.get(stem, -1)
+        if self.sizes.get(unit, 1) == 1:
+            return [name]
+        head = name.removesuffix(stem)
+        return [head + alike for alike in self._stems_of_classes[unit]]
+
+    @cached_property
+    def _stems_of_classes(self) -> dict[int, list[str]]:
+        members = self.members(unit for unit, size in self.sizes.items() if size > 1)
+        return {unit: [*filter(None, stems.values())] for unit, stems in members.items()}
+
+    def sources(self, units: Iterable[int] | None) -> dict[str, Sequence[str]]:
+        """Return the lines of the tables for excerpts, with the rows of some units. With None, they have no lines."""
+        if units is None:
+            return {file: () for table in self.tables for file in table.files()}
+        return sources_of(self.tables, self._slice_of(set(units)))
+
+
+def _merged(counts: Sequence[Sequence[ClassCount]]) -> list[ClassCount]:
+    """Add up the counts of each class, and order the classes by their first unit."""
+    merged: dict[bytes, ClassCount] = {}
+    for of_partition in counts:
+        for count in of_partition:
+            earlier = merged.setdefault(count.key, count)
+            if earlier is not count:
+                first = sorted([*earlier.first, *count.first])[:2]
+                merged[count.key] = ClassCount(count.key, earlier.size + count.size, first, count.entries)
+    return sorted(merged.values(), key=lambda count: count.first[0][0])
+
+
+def cuts_of(
+    empty: Slice,
+    groups: Sequence[Collection[int]],
+    tables: Sequence[LargeTable],
+    positions: Sequence[Sequence[Mapping[int, int]]],
+) -> list[Cut]:
+    """Return a slice for each group. `positions` has the unit at each of its rows, for each table and each group."""
+    parts = [table.parts(own) for table, own in zip(tables, positions, strict=True)]
+    cuts = []
+    for number, group in enumerate(groups):
+        filled = dict(empty.tables)
+        lines = {}
+        for table, own_parts, units in zip(tables, parts, positions, strict=True):
+            part = filled[table.file] = own_parts[number]
+            for file, line, position in table.lines_of(part, units[number]):
+                lines[file, line] = units[number][position]
+        cuts.append(Cut(empty._replace(tables=filled), group, lines))
+    return cuts
+
+
+def sources_of(tables: Sequence[LargeTable], slice_: Slice) -> dict[str, Sequence[str]]:
+    """Return the lines of the tables in a slice, by file."""
+    sources: dict[str, Sequence[str]] = {}
+    for table in tables:
+        sources |= dict.fromkeys(table.files(), ()) | table.sources(slice_.tables[table.file])
+    return sources
