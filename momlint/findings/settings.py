@@ -28,7 +28,7 @@ class SettingScope(NamedTuple):
 
 
 class Setting(NamedTuple):
-    """A value that whoever deploys a proved design must set. `name`, `value` and `default` are the product's own text.
+    """A value that the operator of a proved design must set. `name`, `value` and `default` are the product's own text.
 
     `default` is None if the product has none, or if it is unknown. `condition` names the assumption that needs it.
     """

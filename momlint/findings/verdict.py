@@ -368,6 +368,6 @@ class Verdict(NamedTuple):
     #: The groups of topics of each topology in which an entry has its own ``tolerate``.
     service_levels: tuple[LevelScope, ...] = ()
     limits: tuple[Limit, ...] = ()
-    #: What whoever deploys the input must set. Only a proved verdict has settings.
+    #: What the operator must set. Only a proved verdict has settings.
     settings: tuple[Setting, ...] = ()
     acknowledgements: tuple[Acknowledgement, ...] = ()

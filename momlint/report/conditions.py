@@ -329,7 +329,7 @@ _OF_CLUSTERS: Final = {
 }
 _OF_DEPLOYMENTS: Final = {
     BASE_RUNS: Wording(
-        "The base revision is what runs now, and nobody has changed the brokers by hand",
+        "The base revision is what runs now, and the running brokers have no changes outside these files",
         "momlint judges each edit against that revision",
     ),
     "brokers-start": Wording("The brokers start with their settings", "momlint does not validate all of them"),

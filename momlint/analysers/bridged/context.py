@@ -66,7 +66,7 @@ class BridgedContext:
         self.assumed: set[str] = set()
         self.assumed_details: set[AssumedDetail] = set()
         self.settled: frozenset[str] = frozenset()
-        #: What the checks need whoever deploys the topology to set, and what they say about acknowledged messages.
+        #: The settings that the checks need in the deployment, and what they say about acknowledged messages.
         self.settings: set[Setting] = set()
         self.acknowledgements: set[Acknowledgement] = set()
         #: What the checks have left out, for the verdict's ``Not covered``.

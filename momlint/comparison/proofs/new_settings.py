@@ -1,4 +1,4 @@
-"""Marks the settings that the base did not need. Whoever deploys the change must apply them."""
+"""Marks the settings that the base did not need. The operator must apply them with the change."""
 
 from __future__ import annotations
 

@@ -117,7 +117,7 @@ class ClusterReplication:
         if not is_known:
             factor = factor._replace(text=None)
         store = self.store("", "automatically created topic", factor.location, factor)
-        if not is_known:  # Whoever creates the topic may give it its own retention.
+        if not is_known:  # The client that creates the topic may give it its own retention.
             store = store._replace(limits=None)
         if factor.number is not None and factor.number < 1:  # The server starts, but refuses each such topic.
             return store._replace(
