@@ -1,7 +1,7 @@
 """Plans the trials of an edit: first a replay in the failures of a few findings, and then a check of the whole file.
 
-Most edits get only the replay, in which the long ranges of a large topology are cut to a few values. A replay only selects
-the edit for the check of the whole topology, and decides nothing.
+Most edits get only the replay, in which the long ranges of a large topology are cut to a few values. A replay only
+selects the edit for the check of the whole topology, and decides nothing.
 """
 
 from __future__ import annotations
