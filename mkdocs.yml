@@ -31,8 +31,10 @@ validation: {invalid_links: true, invalid_link_anchors: true}
 
 nav:
   - Overview: index.md
-  - Tutorial: tutorial.md
-  - Concepts: concepts.md
+  - Start:
+      - Tutorial: tutorial.md
+      - Concepts: concepts.md
+      - Read a verdict: guides/read-a-verdict.md
   - Products:
       - Kafka: products/kafka.md
       - RabbitMQ: products/rabbitmq.md
@@ -40,41 +42,69 @@ nav:
       - MQTT: products/mqtt.md
       - ActiveMQ: products/activemq.md
       - AWS: products/aws.md
-  - Topology files:
+  - Tasks:
       - Write a topology file: guides/write-a-topology.md
       - Filter topics: guides/filter-topics.md
       - Survive failures: guides/survive-failures.md
-      - From a spreadsheet to a deployment: guides/build-an-estate.md
-      - Check a topic registry: guides/check-a-topic-registry.md
       - Survive the loss of a zone or a region: guides/survive-the-loss-of-a-zone.md
       - Survive a long outage: guides/survive-a-long-outage.md
-      - Topology file details: reference/topology-files.md
-      - Bridged topology details: reference/bridged-topologies.md
-      - Failure details: reference/failures.md
-      - Backlog details: reference/backlogs.md
-      - Cluster details: reference/clusters.md
-      - Topology keys: reference/topology-keys.md
-      - Rows and tables: reference/rows.md
-      - Large tables: reference/large-tables.md
-      - Plan recovery tables: routed/plan-recovery-tables.md
-      - Compare with a deployment: guides/compare-with-a-design.md
-      - Write specifications: guides/write-specifications.md
-      - Edit in the studio: guides/edit-in-the-studio.md
-      - Simulate traffic: routed/simulate-traffic.md
-      - Check event ordering: routed/check-event-ordering.md
-      - Check clients: routed/check-clients.md
-      - Keys of models and simulation: reference/model-keys.md
-  - Deployments:
       - Check a repository: guides/check-a-repository.md
-      - Requirements: reference/requirements.md
-      - Checks:
+      - Gate a pull request: guides/run-in-ci.md
+      - Fix or suppress a finding: guides/fix-findings.md
+      - Check a topic registry on Spark: guides/check-a-topic-registry.md
+      - Write specifications: guides/write-specifications.md
+      - Plan recovery tables: routed/plan-recovery-tables.md
+      - Troubleshoot: guides/troubleshoot.md
+  - Reference:
+      - Rules: rules/
+      - Commands:
+          - Overview: reference/commands.md
+          - Options: reference/options.md
+          - Settings: reference/settings.md
+          - Hooks and the Action: reference/ci.md
+          - Automatic fixes and baselines: reference/fixes.md
+          - Python API: python.md
+      - Topology files:
+          - Keys: reference/topology-keys.md
+          - Topology file details: reference/topology-files.md
+          - Bridged topology details: reference/bridged-topologies.md
+          - Failure details: reference/failures.md
+          - Cluster details: reference/clusters.md
+          - Durable delivery: reference/durability.md
+          - Backlog details: reference/backlogs.md
+          - Rows and tables: reference/rows.md
+          - Large tables: reference/large-tables.md
+          - The specification language: reference/specifications.md
+          - Recovery tables: reference/recovery-tables.md
+          - Keys of models and simulation: reference/model-keys.md
+      - Results:
+          - Verdict details: reference/verdicts.md
+          - Required settings: reference/required-settings.md
+          - Assumptions: reference/assumptions.md
+          - Limits: reference/limits.md
+          - Reports: reference/reports.md
+          - Report keys: reference/report-keys.md
+          - Certificates: reference/certificates.md
+      - More guides:
+          - From a spreadsheet to a deployment: guides/build-an-estate.md
+          - Compare a topology file with a deployment: guides/compare-with-a-design.md
+          - Draw diagrams: guides/draw-diagrams.md
+          - Edit in the studio: guides/edit-in-the-studio.md
+          - Set up an editor: guides/set-up-an-editor.md
+          - Check large inputs: guides/check-large-inputs.md
+          - Write custom rules: guides/write-custom-rules.md
+          - Simulate traffic: routed/simulate-traffic.md
+          - Check event ordering: routed/check-event-ordering.md
+          - Check clients: routed/check-clients.md
+      - Deployments:
+          - How momlint finds them: reference/discovery.md
+          - Requirements: reference/requirements.md
           - Workloads: reference/workloads.md
           - Refused settings: reference/broker-settings.md
           - Addresses: reference/addresses.md
           - Hops: reference/hops.md
           - Clients: reference/clients.md
           - Placement rules: reference/placement.md
-          - Required settings: reference/required-settings.md
           - Changes: reference/changes.md
       - Brokers:
           - Overview: brokers/index.md
@@ -106,42 +136,15 @@ nav:
           - Templates: formats/templates.md
           - Applications: formats/applications.md
           - Volumes and host names: formats/volumes.md
-  - Using momlint:
-      - Commands: reference/commands.md
-      - Options: reference/options.md
-      - The specification language: reference/specifications.md
-      - Recovery tables: reference/recovery-tables.md
-      - Automatic fixes and baselines: reference/fixes.md
-      - Durable delivery: reference/durability.md
-      - How momlint finds deployments: reference/discovery.md
-      - Hooks and the Action: reference/ci.md
-      - Settings: reference/settings.md
-      - Gate a pull request: guides/run-in-ci.md
-      - Read a verdict: guides/read-a-verdict.md
-      - Fix or suppress a finding: guides/fix-findings.md
-      - Draw diagrams: guides/draw-diagrams.md
-      - Set up an editor: guides/set-up-an-editor.md
-      - Check large inputs: guides/check-large-inputs.md
-      - Write custom rules: guides/write-custom-rules.md
-      - Python API: python.md
-      - Troubleshoot: guides/troubleshoot.md
-  - Results:
-      - Verdict details: reference/verdicts.md
-      - Assumptions: reference/assumptions.md
-      - Limits: reference/limits.md
-      - Reports: reference/reports.md
-      - Report keys: reference/report-keys.md
-      - Certificates: reference/certificates.md
-      - Rules: rules/
+  - Appendix:
       - Accuracy: accuracy.md
       - Speed: speed.md
       - Security: reference/security.md
-  - Design:
-      - Architecture: design/architecture.md
       - What Proved means: design/proofs.md
+      - Architecture: design/architecture.md
       - Broker models: design/broker-models.md
       - Dependencies: design/dependencies.md
-  - Source papers: sources.md
+      - Source papers: sources.md
   - Changelog: changelog.md
   - Contributing:
       - Overview: contributing.md
