@@ -13,6 +13,11 @@ _MARKER: Final = re.compile(r"(?:<{7}|\|{7}|>{7})(?= |\s*$)|={7}(?=\s*$)")
 CONFLICT_HELP: Final = "resolve the conflict: keep the lines that you want, and delete the markers"
 
 
+def may_have_markers(text: str) -> bool:
+    """Return whether a text has the characters of a marker anywhere."""
+    return any(character * 7 in text for character in "<|>=")
+
+
 def conflict_markers(lines: Iterable[str]) -> list[Span]:
     """Return the span of each marker. A single one may be text, such as the underline of a heading."""
     markers = []

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import cached_property
 from itertools import islice
 from typing import NamedTuple
@@ -64,6 +64,8 @@ class CsvTable(Table):
         self._text = text
         self._wanted = wanted
         self.headings, self.rows = [], []
+        #: The headings with the spaces and line breaks around them.
+        self.padded_headings: Sequence[str] = ()
         self.delimiter, self.header_line = ",", 1
         self.used = UsedColumns((), (), ())
         self.skipped: list[SkippedRow] = []
@@ -90,6 +92,7 @@ class CsvTable(Table):
         self.header_line = above + 1
         numbered = self._records(top, above)
         _, header = next(numbered)
+        self.padded_headings = header
         self.headings = [heading.strip() for heading in header]
         if len(header) == 1 and above and top[above - 1].strip('" \r\n') and not top[0].startswith("sep="):
             help_ = "move the row below the header, or put an empty line after the title"

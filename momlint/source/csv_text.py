@@ -94,6 +94,38 @@ def records(
         raise InvalidCsv(phrase("invalid-csv", why=error), help_, last_line + 1) from error
 
 
+def plain_columns(text: str, delimiter: str, width: int) -> Sequence[Sequence[str]] | None:
+    """Return the cells that `records` reads from some padded lines, by column. The spaces before a cell may stay.
+
+    Return None unless each line is a whole row of `width` cells, and one column is filled in all of them.
+    """
+    if "\r" in text:
+        text = text.replace("\r\n", "\n")
+    if not text.endswith("\n") or "\r" in text or len(text) > csv.field_size_limit():
+        return None
+    columns = (_quoted_columns if '"' in text else _unquoted_columns)(text, delimiter, width)
+    return columns if any(all(map(str.strip, column)) for column in columns) else None
+
+
+def _quoted_columns(text: str, delimiter: str, width: int) -> Sequence[Sequence[str]]:
+    lines = text.split("\n")[:-1]
+    try:
+        rows = list(csv.reader(lines, delimiter=delimiter, strict=True, skipinitialspace=True))
+    except csv.Error:
+        return ()
+    return list(zip(*rows, strict=True)) if len(rows) == len(lines) and set(map(len, rows)) == {width} else ()
+
+
+def _unquoted_columns(text: str, delimiter: str, width: int) -> Sequence[Sequence[str]]:
+    """Split all lines at once. Each line break becomes a cell of its own, which shows where its row ends."""
+    rows = text.count("\n")
+    cells = text.replace("\n", f"{delimiter}\n{delimiter}").split(delimiter)
+    cells.pop()
+    if cells[width :: width + 1] != ["\n"] * rows or len(cells) != rows * (width + 1):
+        return ()
+    return [cells[column :: width + 1] for column in range(width)]
+
+
 def cell_ranges(text: str, start: int, delimiter: str) -> list[tuple[int, int]]:
     """Return the start and end offset of each cell, with its quotes, in the row at the offset `start`."""
     cell_end = re.compile(rf"[{delimiter}\r\n]|\Z")

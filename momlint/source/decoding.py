@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import bisect
 import re
-from collections.abc import Callable
+from array import array
+from collections.abc import Callable, Sequence
 from functools import cached_property
 from itertools import accumulate
 from operator import add
@@ -19,6 +20,9 @@ LINE_BREAK = re.compile(r"\r\n?|\n")
 
 #: Replaces a byte or character that YAML does not allow.
 REPLACEMENT = "\ufffd"
+
+#: A part of a large table has such runs of empty lines, and up to millions of them.
+_LONG_GAP = "\n" * 1_000
 
 # YAML 1.1 line breaks, which libyaml still recognises.
 _OLD_BREAKS = ("\x85", "\u2028", "\u2029")
@@ -80,10 +84,12 @@ class Text:
         return SourceLines(lines, _credentials(len(self.text), hash(self.text)))
 
     @cached_property
-    def starts(self) -> list[int]:
+    def starts(self) -> Sequence[int]:
         """Return the offset at which each line starts, including the empty line after a final line break."""
         if "\r" in self.text:
             return [0, *(match.end() for match in LINE_BREAK.finditer(self.text))]
+        if _LONG_GAP in self.text:
+            return _starts_as_array(self.text)
         pieces = self.text.split("\n")
         # Each line starts after the earlier lines and their line feeds.
         return [0, *map(add, accumulate(map(len, pieces[:-1])), range(1, len(pieces)))]
@@ -105,6 +111,14 @@ class Text:
     def fingerprinted(self) -> tuple[object, ...]:
         """Return what counts for the cache."""
         return (self.text,)
+
+
+def _starts_as_array(text: str) -> Sequence[int]:
+    """Return the offset of each line without making an object for it."""
+    import numpy as np
+
+    characters = np.frombuffer(f"\n{text}".encode("utf-32-le", "surrogatepass"), np.uint32)
+    return array("q", np.flatnonzero(characters == ord("\n")).astype(np.int64, copy=False).tobytes())
 
 
 @once_per_run

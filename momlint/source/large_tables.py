@@ -14,12 +14,14 @@ from itertools import chain, islice
 from typing import NamedTuple, TypeAlias
 
 from momlint.source.csv_table import CsvTable, WantedColumns
-from momlint.source.csv_text import InvalidCsv, column_key, records
+from momlint.source.csv_text import InvalidCsv, column_key, plain_columns, records
 from momlint.source.decoding import REPLACEMENT, Text, decode
 from momlint.source.doubtful_rows import COMMENT_MARK, commented_rows, doubt_about_line
 from momlint.source.parquet_table import ParquetReader, ParquetRow, ParquetTable
 
-_CHUNK_CHARACTERS = 1 << 20
+#: A chunk or a batch of this size stays in the processor's cache.
+_CHUNK_CHARACTERS = 1 << 16
+_BATCH_ROWS = 2_000
 _LINE_BREAK = re.compile(r"\r\n?|\n")
 
 
@@ -45,6 +47,18 @@ class CsvPart(NamedTuple):
 TablePart: TypeAlias = CsvPart | ParquetTable
 
 
+class RowBatch(NamedTuple):
+    """The `positions` of some rows, and their cells by column. A cell may still have spaces around it."""
+
+    positions: Sequence[int]
+    columns: Sequence[Sequence[str]]
+
+
+def _as_batch(rows: Sequence[tuple[int, Sequence[str]]]) -> RowBatch:
+    positions, cells = zip(*rows, strict=True)
+    return RowBatch(positions, list(zip(*cells, strict=True)))
+
+
 class LargeTable(ABC):
     """The table in `file`. Each row has a *position*, which grows from row to row."""
 
@@ -61,6 +75,12 @@ class LargeTable(ABC):
     @abstractmethod
     def rows(self) -> Iterator[tuple[int, Sequence[str]]]:
         """Yield the position and the cells of each row. A cell may still have spaces around it."""
+
+    def batches(self) -> Iterator[RowBatch]:
+        """Yield the same `rows` in batches."""
+        rows = self.rows()
+        while some := list(islice(rows, _BATCH_ROWS)):
+            yield _as_batch(some)
 
     @abstractmethod
     def parts(self, positions: Sequence[Collection[int]]) -> list[TablePart]:
@@ -96,6 +116,7 @@ class LargeCsv(LargeTable):
         self.file = file
         self._wanted = wanted
         self._text, problems, self.is_text = decode(data)
+        self._line_breaks = max(self._text.text.count(mark) if mark in self._text.text else 0 for mark in "\n\r")
         self._is_damaged = bool(problems)
         self._top = CsvTable(file, self._text, wanted, max_rows=0)
         self.headings = self._top.headings
@@ -106,41 +127,82 @@ class LargeCsv(LargeTable):
 
     def most_rows(self) -> int:
         """Count the line breaks."""
-        return max(self._text.text.count("\n"), self._text.text.count("\r"))
+        return self._line_breaks
 
     def has_conflict_marker(self) -> bool:
         """Return whether a line starts as Git marks an unfinished merge."""
         return "\n<<<<<<<" in self._text.text
 
-    def _lines(self) -> Iterator[str]:
-        return chain.from_iterable(io.StringIO(chunk, newline="") for chunk in self._chunks())
+    def _lines(self, start: int = 0) -> Iterator[str]:
+        """Yield the lines from an offset on."""
+        return chain.from_iterable(io.StringIO(chunk, newline="") for chunk in self._chunks(start))
 
-    def _chunks(self) -> Iterator[str]:
-        text, start = self._text.text, 0
-        while start < len(text):
-            end = text.find("\n", start + _CHUNK_CHARACTERS) + 1 or len(text)
-            yield text[start:end]
-            start = end
+    def _chunks(self, start: int) -> Iterator[str]:
+        while chunk := self._chunk_at(start):
+            yield chunk
+            start += len(chunk)
+
+    def _chunk_at(self, start: int) -> str:
+        """Return some whole lines from an offset on."""
+        line_break = _LINE_BREAK.search(self._text.text, start + _CHUNK_CHARACTERS)
+        return self._text.text[start : line_break.end() if line_break else None]
+
+    def _offset_after(self, start: int, lines: int) -> int:
+        return start + sum(map(len, islice(self._lines(start), lines)))
+
+    def _header_lines(self) -> int:
+        """Count the lines of the header, with any title above it."""
+        return self._top.header_line + sum(len(_LINE_BREAK.findall(heading)) for heading in self._top.padded_headings)
 
     def rows(self) -> Iterator[tuple[int, Sequence[str]]]:
         """Yield the rows up to a `malformed` one. A remark without the cells of a row gets empty cells."""
-        top, width = self._top, len(self.headings)
-        if self.malformed or not top.used.all:
+        for positions, columns in self.batches():
+            yield from zip(positions, zip(*columns, strict=True), strict=True)
+
+    def batches(self) -> Iterator[RowBatch]:
+        """Yield the `rows`. Only a batch with an unusual line needs a step for each row."""
+        if self.malformed or not self._top.used.all:
             return
-        above, first_used = top.header_line - 1, top.used.all[0]
-        lines = islice(self._lines(), above, None)
-        numbered = records(lines, top.delimiter, above, is_padded=True, is_remark=doubt_about_line)
-        has_quotes = '"' in self._text.text
+        line, start = self._header_lines() + 1, self._offset_after(0, self._header_lines())
+        while not self.malformed and (chunk := self._chunk_at(start)):
+            columns = plain_columns(chunk, self._top.delimiter, len(self.headings))
+            if columns and not self._may_have_marks(chunk, columns):
+                yield RowBatch(range(line, line + len(columns[0])), columns)
+                line, start = line + len(columns[0]), start + len(chunk)
+                continue
+            # A quoted cell may continue beyond the chunk, so this stops after a number of rows.
+            rows = list(islice(self._rows_from(line, self._lines(start)), _BATCH_ROWS))
+            if not rows:
+                return
+            yield _as_batch(rows)
+            last_line = rows[-1][0]
+            next_line = last_line + self._heights.get(last_line, 1)
+            line, start = next_line, self._offset_after(start, next_line - line)
+
+    def _may_have_marks(self, chunk: str, columns: Sequence[Sequence[str]]) -> bool:
+        """Return whether one of the rows in a chunk may be a comment."""
+        if not any(mark in chunk for mark in ("#", "//", ";")):
+            return False
+        marked_columns = {0, self._top.used.all[0]}
+        return any(any(map(COMMENT_MARK.match, map(str.lstrip, columns[column]))) for column in marked_columns)
+
+    def _rows_from(self, first_line: int, lines: Iterator[str]) -> Iterator[tuple[int, Sequence[str]]]:
+        """Yield the rows in `lines`, and note what is unusual about them."""
+        top, width = self._top, len(self.headings)
+        header = top.delimiter.join("x" * width) + "\n"
+        numbered = records(
+            chain([header], lines), top.delimiter, first_line - 2, is_padded=True, is_remark=doubt_about_line
+        )
         try:
             next(numbered)
             for line, cells in numbered:
-                if has_quotes and _has_line_break("".join(cells)):
+                if _has_line_break("".join(cells)):
                     self._note_height(line, cells)
                 if len(cells) != width:
                     self.skipped.add(line)
                     yield line, [""] * width
                     continue
-                if cells[0].lstrip()[:1] in "#/;" or cells[first_used].lstrip()[:1] in "#/;":
+                if cells[0].lstrip()[:1] in "#/;" or cells[top.used.all[0]].lstrip()[:1] in "#/;":
                     self._note_mark(line, [cell.strip() for cell in cells])
                 yield line, cells
         except InvalidCsv as error:
@@ -160,7 +222,7 @@ class LargeCsv(LargeTable):
 
     def parts(self, positions: Sequence[Collection[int]]) -> list[TablePart]:
         """Return the parts. Each has the header, and the `malformed` line."""
-        header_lines = self._top.header_line + sum(len(_LINE_BREAK.findall(heading)) for heading in self.headings)
+        header_lines = self._header_lines()
         heights = {**self._heights, 1: header_lines}
         always = [1]
         if self.malformed and self.malformed > header_lines:

@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 import re
-from array import array
-from collections.abc import Callable, Sequence
-from operator import itemgetter
-from typing import Final
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from itertools import repeat
+from typing import Final, TypeVar
 
 import numpy as np
 
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.table_limit import Dependent
 from momlint.model.topology.table_layout import Layout
-from momlint.source.large_tables import LargeTable
+from momlint.source.large_tables import LargeTable, RowBatch
+
+Value = TypeVar("Value", bound=Hashable)
 
 #: The other rows of its table decide whether such a cell is a thousand or a little over one.
 _MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9][0-9]{0,2}[.,][0-9]{3}")
@@ -21,6 +22,19 @@ _MAYBE_THOUSANDS: Final = re.compile(r"[+-]?[1-9][0-9]{0,2}[.,][0-9]{3}")
 
 class MissingColumn(Exception):
     """A table has no column for a variable, or several."""
+
+
+def numbered(values: Iterable[Value], numbers: dict[Value, int]) -> Iterator[int]:
+    """Yield the number of each value. A value that `numbers` lacks gets the next one."""
+    # `map` asks for the size anew before each value, so no Python code runs for a row.
+    return map(numbers.setdefault, values, map(len, repeat(numbers)))
+
+
+def _cells(batch: RowBatch, columns: Sequence[int]) -> Iterable[tuple[str, ...]]:
+    """Return the cells of each row in some columns."""
+    if not columns:
+        return repeat((), len(batch.positions))
+    return zip(*(batch.columns[column] for column in columns), strict=True)
 
 
 class TableRows:
@@ -32,54 +46,48 @@ class TableRows:
     def __init__(self, table: LargeTable, layout: Layout, names: dict[str, int]) -> None:
         self.table = table
         self.layout = layout
+        shape_columns = self._columns_of(layout.variables)
+        name_columns = self._columns_of(VARIABLE.findall(layout.core))
+        positions, name_numbers, shape_numbers = ([np.zeros(0, np.int32)] for _ in range(3))
+        shapes: dict[tuple[str, ...], int] = {}
+        for batch in table.batches():
+            size = len(batch.positions)
+            positions.append(np.fromiter(batch.positions, np.int32, size))
+            shape_numbers.append(np.fromiter(numbered(_cells(batch, shape_columns), shapes), np.int32, size))
+            name_numbers.append(np.fromiter(numbered(self._names(batch, name_columns), names), np.int32, size))
         self.shapes: list[Bindings] = []
-        positions, name_numbers, shape_numbers = array("i"), array("i"), array("i")
-        shape_of, name_of = self._cells_reader(layout.variables), self._name_reader()
-        numbers: dict[tuple[str, ...], int] = {}
-        for position, cells in table.rows():
-            shape = shape_of(cells)
-            number = numbers.get(shape)
-            if number is None:
-                number = numbers[shape] = len(self.shapes)
-                self.shapes.append(dict(zip(layout.variables, map(str.strip, shape), strict=True)))
-            positions.append(position)
-            shape_numbers.append(number)
-            name_numbers.append(names.setdefault(name_of(cells), len(names)))
-        self.positions = np.asarray(positions)
-        self.name_numbers = np.asarray(name_numbers)
-        self.shape_numbers = np.asarray(shape_numbers)
+        for shape in shapes:
+            self.shapes.append(dict(zip(layout.variables, map(str.strip, shape), strict=True)))
+        self.positions = np.concatenate(positions)
+        self.name_numbers = np.concatenate(name_numbers)
+        self.shape_numbers = np.concatenate(shape_numbers)
         #: Whether each row is certainly data.
         self.is_plain = ~np.isin(self.positions, [*table.doubtful, *table.skipped])
         for variable in layout.numbers:
             if layout.core and any(_MAYBE_THOUSANDS.fullmatch(values[variable]) for values in self.shapes):
                 raise Dependent(f"a mark in the column `{variable}` may separate decimals or thousands")
 
-    def _cells_reader(self, variables: Sequence[str]) -> Callable[[Sequence[str]], tuple[str, ...]]:
+    def _columns_of(self, variables: Sequence[str]) -> list[int]:
         columns = []
         for variable in variables:
             column = self.table.column_named(variable)
             if column is None:
                 raise MissingColumn(variable)
             columns.append(column)
-        if len(columns) > 1:
-            return itemgetter(*columns)
-        return lambda cells: tuple(cells[column] for column in columns)
+        return columns
 
-    def _name_reader(self) -> Callable[[Sequence[str]], str]:
+    def _names(self, batch: RowBatch, columns: Sequence[int]) -> Iterable[str]:
+        """Return the name of each row. `columns` are those of the variables in the core."""
         core = self.layout.core
-        variables = VARIABLE.findall(core)
-        cells_of = self._cells_reader(variables)
         if VARIABLE.fullmatch(core):
-            column = self.table.column_named(variables[0])
-            assert column is not None
-            return lambda cells: cells[column].strip()
-
-        def name_of(cells: Sequence[str]) -> str:
-            values = [cell.strip() for cell in cells_of(cells)]
+            return map(str.strip, batch.columns[columns[0]])
+        variables = VARIABLE.findall(core)
+        names = []
+        for cells in _cells(batch, columns):
+            values = [cell.strip() for cell in cells]
             # An empty cell is an error, so its row must not pass for one of a class.
-            return substitute(core, dict(zip(variables, values, strict=True))) if all(values) else ""
-
-        return name_of
+            names.append(substitute(core, dict(zip(variables, values, strict=True))) if all(values) else "")
+        return names
 
     def network_rows(self) -> list[int]:
         """Return the numbers of the rows that give each entry all its brokers, links and service levels.
@@ -89,15 +97,18 @@ class TableRows:
         if not self.layout.core:
             return list(range(len(self.positions)))
         plain = np.flatnonzero(self.is_plain)
-        by_shape = plain[np.argsort(self.shape_numbers[plain], kind="stable")]
-        shapes, starts, counts = np.unique(self.shape_numbers[by_shape], return_index=True, return_counts=True)
+        # The first two rows of each shape are enough.
+        absent = len(self.positions)
+        first, second = np.full((2, len(self.shapes)), absent)
+        np.minimum.at(first, self.shape_numbers[plain], plain)
+        later = plain[first[self.shape_numbers[plain]] != plain]
+        np.minimum.at(second, self.shape_numbers[later], later)
         candidates: dict[tuple[int, tuple[str, ...]], list[int]] = {}
-        for shape, start, count in zip(shapes.tolist(), starts.tolist(), counts.tolist(), strict=True):
-            values = self.shapes[shape]
+        for values, *leading in zip(self.shapes, first.tolist(), second.tolist(), strict=True):
             for number, user in enumerate(self.layout.users):
                 if user.selects(values):
                     rows = candidates.setdefault((number, tuple(values[name] for name in user.network)), [])
-                    rows += by_shape[start : start + min(count, 2)].tolist()
+                    rows += (row for row in leading if row != absent)
         # The reader takes only the last row for a row of totals.
         chosen = {len(self.positions) - 1} if len(self.positions) else set()
         for (number, _), rows in candidates.items():

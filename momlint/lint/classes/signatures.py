@@ -18,8 +18,11 @@ if TYPE_CHECKING:
 _MAX_PLAIN_LENGTH: Final = 120
 #: The most states of the automaton for all filters.
 _MAX_STATES: Final = 200_000
+#: The most entries in the cache for the leading levels of stems.
+_MAX_HEADS: Final = 50_000
 #: It stands for each level that no filter names.
 _OTHER_LEVEL: Final = "\0"
+_NO_MATCH: Final[frozenset[int]] = frozenset()
 
 #: For each beginning that can still match: its number, and the positions in its filter.
 _State: TypeAlias = tuple[tuple[int, frozenset[int]], ...]
@@ -63,16 +66,26 @@ class StemMatcher:
 
     def matching(self, stem: str) -> frozenset[int]:
         """Return the beginnings from which a stem matches."""
-        tokens: Iterable[str] = stem
+        return self.matching_after(0, stem)
+
+    def state_after(self, head: str) -> int:
+        """Return the state after the leading levels of a stem, which end with their separator."""
+        return self._after(0, self._language.prefix(head)) if head else 0
+
+    def matching_after(self, state: int, rest: str) -> frozenset[int]:
+        """Return the beginnings from which a stem matches, if its leading levels give a state."""
+        return self._matched[self._after(state, rest if self._language.glued else self._language.tokens(rest))]
+
+    def _after(self, state: int, tokens: Iterable[str]) -> int:
         if not self._language.glued:
-            tokens = [token if token in self._named else _OTHER_LEVEL for token in self._language.tokens(stem)]
-        state, moves = 0, self._moves
+            tokens = [token if token in self._named else _OTHER_LEVEL for token in tokens]
+        moves = self._moves
         for token in tokens:
             try:
                 state = moves[state][token]
             except KeyError:
                 state = moves[state].setdefault(token, self._step(state, token))
-        return self._matched[state]
+        return state
 
     def _step(self, state: int, token: str) -> int:
         after = []
@@ -108,8 +121,10 @@ class Signer:
         self._separator = stems.separator
         # MirrorMaker skips a name that has the target's alias before a dot. It gets that filter only for listed names.
         self._aliases: Collection[str] = {broker.id for broker in network.brokers} if network.product == "kafka" else ()
-        level = r"[A-Za-z0-9][\w.-]*" if network.syntax == "mqtt" else r"[A-Za-z0-9][\w-]*"
-        self._is_plain = re.compile(f"{level}(?:{re.escape(stems.separator)}{level})*", re.ASCII).fullmatch
+        #: The matcher's state after the leading levels of some stems, and the aliases among those levels.
+        self._heads: dict[str, tuple[int, tuple[str, ...]]] = {}
+        level = r"[A-Za-z0-9][\w.-]*+" if network.syntax == "mqtt" else r"[A-Za-z0-9][\w-]*+"
+        self._is_plain = re.compile(f"{level}(?:{re.escape(stems.separator)}{level})*+", re.ASCII).fullmatch
 
     def is_plain(self, stem: str) -> bool:
         """Return whether a stem has only the characters that no reader and no rule treats specially."""
@@ -121,7 +136,14 @@ class Signer:
 
     def signature(self, stem: str) -> tuple[frozenset[int], tuple[str, ...]]:
         """Return the beginnings from which a stem matches, and the aliases of clusters in it."""
-        matched = self._matcher.matching(stem) if self._matcher else frozenset()
-        if not self._aliases:
-            return matched, ()
-        return matched, tuple(filter(self._aliases.__contains__, stem.split(self._separator)[:-1]))
+        # Most stems differ only in their last level.
+        start = stem.rfind(self._separator) + 1
+        state, aliases = self._heads.get(stem[:start]) or self._sign_head(stem[:start])
+        return self._matcher.matching_after(state, stem[start:]) if self._matcher else _NO_MATCH, aliases
+
+    def _sign_head(self, head: str) -> tuple[int, tuple[str, ...]]:
+        if len(self._heads) == _MAX_HEADS:
+            self._heads.clear()
+        aliases = tuple(level for level in head.split(self._separator)[:-1] if level in self._aliases)
+        signed = self._heads[head] = self._matcher.state_after(head) if self._matcher else 0, aliases
+        return signed

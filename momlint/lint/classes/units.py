@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import pairwise
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from momlint.base.name_patterns import Bindings
+from momlint.lint.classes.rows import numbered
 from momlint.model.topology.syntaxes import SEPARATORS
 
 if TYPE_CHECKING:
@@ -17,6 +18,9 @@ if TYPE_CHECKING:
 
     from momlint.lint.classes.rows import TableRows
     from momlint.model.topology.resolved import Topology
+
+#: With more prefixes, the product of a unit and the code of a row could exceed 64 bits.
+_MAX_UNRANKED: Final = 1_000
 
 
 class Stems:
@@ -33,6 +37,12 @@ class Stems:
         match = self._prefix.match(name)
         assert match is not None
         return match[0], name[match.end() :]
+
+    def prefixes_of(self, names: Iterable[str]) -> Iterator[str]:
+        """Yield the prefix of each name."""
+        for match in map(self._prefix.match, names):
+            assert match is not None
+            yield match[0]
 
     def is_prefix(self, text: str) -> bool:
         """Return whether a text has only `levels`."""
@@ -75,26 +85,26 @@ class Units:
         self._shapes = [(rows, values) for rows in self.tables for values in rows.shapes]
         self._prefix_texts = list(self._prefixes)
         all_units, all_codes = np.concatenate(self.of_rows), np.concatenate(codes)
-        if any(rows.layout.is_ordered for rows in self.tables):
-            order = np.argsort(all_units, kind="stable")
-        else:
-            order = np.lexsort((all_codes, all_units))
+        keys = all_units
+        if not any(rows.layout.is_ordered for rows in self.tables):
+            # One key sorts several times faster than two.
+            ranks = all_codes if len(self._prefixes) <= _MAX_UNRANKED else np.unique(all_codes, return_inverse=True)[1]
+            keys = all_units * (int(ranks.max(initial=0)) + 1) + ranks
+        order = np.argsort(keys, kind="stable")
         # The codes of unit `n` lie between `_bounds[n]` and `_bounds[n + 1]`.
         self._codes = all_codes[order]
-        self._bounds = np.searchsorted(all_units[order], np.arange(len(self.stems) + 1))
+        self._bounds = np.concatenate(([0], np.bincount(all_units, minlength=len(self.stems)).cumsum()))
 
     def _split(self, names: Sequence[str], stems: Stems) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
         """Return the unit and the number of the prefix for each name."""
         if not stems.levels:
-            self.numbers = {name: number for number, name in enumerate(names)}
+            self.numbers = dict(zip(names, range(len(names)), strict=True))
             self._prefixes[""] = 0
             return np.arange(len(names)), np.zeros(len(names), np.int64)
-        units, prefixes = [], []
-        for name in names:
-            prefix, stem = stems.split(name)
-            units.append(self.numbers.setdefault(stem, len(self.numbers)))
-            prefixes.append(self._prefixes.setdefault(prefix, len(self._prefixes)))
-        return np.array(units, np.int64), np.array(prefixes, np.int64)
+        prefixes = np.fromiter(numbered(stems.prefixes_of(names), self._prefixes), np.int64)
+        prefix_texts = map(list(self._prefixes).__getitem__, prefixes.tolist())
+        units = np.fromiter(numbered(map(str.removeprefix, names, prefix_texts), self.numbers), np.int64)
+        return units, prefixes
 
     def patterns(self) -> list[bytes]:
         """Return a value for each unit. Two units get the same one if their rows differ only in the stem.

@@ -62,6 +62,7 @@ __all__ = [
     "load_configuration",
     "load_source",
     "read_documents",
+    "read_without_tables",
     "section_place",
     "version_place",
 ]
@@ -119,6 +120,14 @@ def read_documents(source: Source, access: Access) -> list[Loader]:
     return loaders
 
 
+def read_without_tables(source: Source, access: Access) -> list[Loader]:
+    """Validate each non-empty document of a file with its includes, but expand nothing."""
+    files = IncludedFiles(access, None, None)
+    return [
+        Loader(source, number, document, files).validate() for number, document in enumerate(filled_documents(source))
+    ]
+
+
 def load_configuration(
     configuration: LoweredConfiguration, access: Access, name: str, index: int = 0
 ) -> LoadedTopology:
@@ -157,9 +166,14 @@ class Loader:
                 self.add_configuration(configuration)
         return self.resolve(_stem(self.loaded.source.file), first_configured, link_design=link_design)
 
+    def validate(self) -> Loader:
+        """Take the first step."""
+        self._reader.add(self.loaded.source, self._document)
+        return self
+
     def read(self, kinds: Callable[[], Collection[str]] | None = None) -> Loader:
         """Take the first two steps."""
-        self._reader.add(self.loaded.source, self._document)
+        self.validate()
         if kinds is not None and any(entry.kind is not None for entry in self._broker_entries()):
             for number, checked in enumerate(self.checked):
                 _, document = self.loaded.documents[number]

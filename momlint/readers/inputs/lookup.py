@@ -20,7 +20,7 @@ from momlint.readers.inputs.designed_pieces import named_pieces, with_pieces
 from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.environment import connects_to, described_together, named_leftovers
 from momlint.readers.inputs.grouping import deployments_named, deployments_to_describe
-from momlint.readers.inputs.topology_files.description import documents_of, workspace_of
+from momlint.readers.inputs.topology_files.description import documents_of, outlines_of, workspace_of
 from momlint.readers.inputs.topology_files.facts import declared_hosts, declared_name, hosts_for_clients, is_design
 from momlint.source.workspace import Workspace
 
@@ -39,7 +39,7 @@ class _NotFound(Exception):
 
 def named_by(file: str, workspace: Workspace) -> list[Deployment]:
     """Return the deployment of each document of a file. Return none unless every document has one."""
-    documents = [loader.loaded for loader in documents_of(file, workspace)]
+    documents = [loader.loaded for loader in outlines_of(file, workspace)]
     models = (loaded.checked[0].model for loaded in documents)
     if not all(model and model.deployment for model in models):
         return []

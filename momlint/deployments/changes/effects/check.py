@@ -24,7 +24,7 @@ from momlint.readers.formats.terraform.affected import ModuleGraph
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.readers.inputs.packagings import known_products
 from momlint.readers.inputs.reading.brokers import access_to
-from momlint.readers.inputs.topology_files.description import documents_of
+from momlint.readers.inputs.topology_files.description import outlines_of
 from momlint.revisions.affected import (
     connected_files,
     grouped_inputs,
@@ -301,4 +301,4 @@ def _readers_of(files: set[str], units: Iterable[tuple[Unit, set[str]]]) -> list
 
 def _documents(files: Iterable[str], workspace: Workspace) -> Iterator[LoadedTopology]:
     for file in files:
-        yield from (loader.loaded for loader in attempt(partial(documents_of, file, workspace)) or ())
+        yield from (loader.loaded for loader in attempt(partial(outlines_of, file, workspace)) or ())

@@ -16,7 +16,7 @@ from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.model import TopologyFile
 from momlint.model.topology.places.entry_places import discard_place, requirement_place
 from momlint.model.units import Deployment, DocumentRef, Unit
-from momlint.readers.inputs.topology_files.description import documents_of
+from momlint.readers.inputs.topology_files.description import outlines_of
 from momlint.revisions.edited_lines import line_blocks
 from momlint.source.decoding import Text
 from momlint.source.values import folder_of, join
@@ -55,7 +55,7 @@ def discards_of(files: Iterable[str], workspace: Workspace, units: Sequence[Unit
     deployments = [unit for unit in units if isinstance(unit, Deployment)]
     entries = []
     for file in files:
-        for number, loader in enumerate(attempt(partial(documents_of, file, workspace)) or ()):
+        for number, loader in enumerate(attempt(partial(outlines_of, file, workspace)) or ()):
             loaded = loader.loaded
             described = (unit for unit in deployments if unit.described_by == DocumentRef(file, number))
             path, members = os.curdir, frozenset(member for unit in described for member in unit.files)

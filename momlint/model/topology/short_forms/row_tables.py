@@ -19,7 +19,7 @@ from momlint.model.topology.short_forms.ranges import as_cell, missing_commas, r
 from momlint.model.topology.short_forms.row_doubts import listed_topics, remove_error_values, skipped_rows
 from momlint.model.topology.validation.validate import Path, ValidatedDocument
 from momlint.source import Document, MappingNode, Node, ScalarNode, SequenceNode, Source
-from momlint.source.conflict_markers import CONFLICT_HELP, conflict_markers
+from momlint.source.conflict_markers import CONFLICT_HELP, conflict_markers, may_have_markers
 from momlint.source.csv_table import CsvTable, WantedColumns
 from momlint.source.decoding import Text, decode, replaced_character
 from momlint.source.parquet_table import InvalidParquet, ParquetReader, ParquetTable, is_parquet
@@ -253,7 +253,8 @@ def wanted_columns(entries: Sequence[WrittenEntry]) -> WantedColumns:
 
 def _conflict(text: Text) -> Problem | None:
     """Return the problem of an unfinished merge. In a table with one column, its markers would pass for rows."""
-    markers = conflict_markers(text.lines)
+    # The search in the whole text is quick, and a part of a large table has millions of empty lines.
+    markers = conflict_markers(text.lines) if may_have_markers(text.text) else []
     return Problem("MOM101", markers[0], phrase("conflict-markers"), CONFLICT_HELP) if len(markers) > 1 else None
 
 

@@ -65,10 +65,10 @@ class Includers:
         if b"include" not in data or not _is_topology(data):
             return
         # Imported late, because the search for inputs needs no parser otherwise.
-        from momlint.model.topology.load import read_documents
+        from momlint.model.topology.load import read_without_tables
         from momlint.source.readers import read_any
 
-        for loader in read_documents(read_any(data, file), self._access(file)):
+        for loader in read_without_tables(read_any(data, file), self._access(file)):
             yield from loader.included
 
     def _access(self, file: str) -> Access:

@@ -14,11 +14,12 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.base.read_cache import Parsed
+from momlint.base.table_limit import LARGE_ROWS, LargeTables, stopping_at
 from momlint.findings import Draft
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.peers import ManifestSettings, PeerKey, Resolution
 from momlint.model.topology.design import servers_by_cluster
-from momlint.model.topology.load import LoadedTopology, Loader, read_documents
+from momlint.model.topology.load import LoadedTopology, Loader, read_documents, read_without_tables
 from momlint.model.topology.requirements.dividing import CandidateTopology, divide, written_names
 from momlint.model.topology.requirements.plain_clients import with_client_items
 from momlint.model.topology.validation.validate import ValidatedDocument, changed
@@ -61,6 +62,16 @@ def documents_of(file: str, workspace: Workspace) -> list[Loader]:
         documents = read_documents(read_any(access.read(file), file), access)
         _DOCUMENTS.put(file, workspace, documents)
     return documents
+
+
+def outlines_of(file: str, workspace: Workspace) -> list[Loader]:
+    """Return the `documents_of` a file, for a caller that needs no links or topics. Large tables stay unread."""
+    try:
+        with stopping_at(LARGE_ROWS):
+            return documents_of(file, workspace)
+    except LargeTables:
+        access = workspace.topology_access(file)
+        return read_without_tables(read_any(access.read(file), file), access)
 
 
 def workspace_of(file: str, workspace: Workspace) -> Workspace:
