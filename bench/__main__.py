@@ -48,6 +48,7 @@ SMALL: dict[str, list[list[str]]] = {
     "specs": [["latency", "--runs", "1"]],
     "startup": [["--runs", "10"]],
     "stores": [["--topics", "1000", "--runs", "1"]],
+    "tables": [["teams", "base", "--shapes", "kafka-lists", "--topics", "1000"]],
     "topics": [["growth", "plain", "kafka", "--topics", "100"]],
     "clients": [["--clients", "200", "--runs", "1"]],
 }

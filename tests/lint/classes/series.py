@@ -13,8 +13,9 @@ import tempfile
 from collections import Counter
 from pathlib import Path
 
+from bench.topologies.registries import MISTAKES, SHAPES, as_yaml, write_registry
 from momlint.analysers.bridged.matching.language import Language
-from tests.lint.classes.registries import MISTAKES, SHAPES, as_yaml, differences, write_registry
+from tests.lint.classes.comparing import differences
 from tests.reference.bridged_generator import generate
 
 _LAST_LEVELS = "x", "y", "n1", "n2", "n3", "n4", "n5"

@@ -6,9 +6,10 @@ from pathlib import Path
 
 import pytest
 
+from bench.topologies.registries import write_registry
 from momlint.lint.classes import catalogue, conditions
 from tests.deployments.changes.effects.histories import commit
-from tests.lint.classes.registries import check_file, differences, write_registry
+from tests.lint.classes.comparing import check_file, differences
 from tests.support.repositories import run
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_folder")]

@@ -4,7 +4,8 @@ import contextlib
 
 import pytest
 
-from tests.lint.classes.registries import SHAPES, differences, write_registry
+from bench.topologies.registries import SHAPES, write_registry
+from tests.lint.classes.comparing import differences
 from tests.lint.classes.series import compare_random, compare_registry
 from tests.support.budget import seeds
 

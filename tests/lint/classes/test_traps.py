@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.lint.classes.registries import check_file, differences
+from tests.lint.classes.comparing import check_file, differences
 from tests.support.repositories import write
 
 pytestmark = pytest.mark.usefixtures("empty_folder")

@@ -2,10 +2,10 @@
 
 import pytest
 
+from bench.topologies.registries import write_registry
 from momlint.lint import Options
 from momlint.run.workers import Processes, ShardLimits
 from momlint.run.workers.divided import Stage
-from tests.lint.classes.registries import write_registry
 from tests.run.workers.gated import Watching
 from tests.run.workers.reports import rendered
 from tests.support.checking import check_files, lint_files

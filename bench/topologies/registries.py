@@ -1,19 +1,20 @@
-"""Writes a registry of topics with its allow lists, and compares its check by class with the ordinary one.
+"""Writes a registry of topics and its allow lists as tables. It is sound unless it has `MISTAKES`.
 
 28 sites exchange topics through `hub-a`. The `gold` topics also take `hub-b`, and survive the loss of either hub.
+The topics share the publishers and subscribers of 500 *teams*, the nth of them with the weight 1/n. One in a hundred
+has ends of its own. That distribution is an assumption about real registries.
 """
 
 import csv
 import json
-from collections import Counter
-from dataclasses import replace
+from collections import defaultdict
 from pathlib import Path
 from random import Random
 
-from momlint.findings.verdict import State
-from momlint.lint import Options, lint_unit, merge
+import yaml
 
 HUBS = "hub-a", "hub-b"
+TEAMS = 500
 DOMAINS = "orders", "billing", "stock", "fraud"
 #: The product, the separator of levels and the keys of a link.
 SHAPES = {
@@ -35,12 +36,14 @@ MISTAKES = (
     "loop",
     "alias",
 )
+_ROLES = "publishers", "subscribers", "never"
 _COLUMNS = "name", "publishers", "subscribers", "never", "level", "replicas", "arrives_with"
 
 
-def write_registry(folder, shape, topics, *, sites=28, teams=500, mistakes=(), seed=1):
+def write_registry(folder, shape, topics, *, sites=28, teams=TEAMS, mistakes=(), seed=1):
     """Write `topology.yaml` with its tables. Without `teams`, each topic has its own random ends."""
     folder, random = Path(folder), Random(seed)
+    folder.mkdir(parents=True, exist_ok=True)
     names = [f"dc{number:02}" for number in range(sites)]
     ends = [(random.sample(names, random.randint(2, 4)), number % 5 == 2) for number in range(teams)]
     weights = [1 / rank for rank in range(1, teams + 1)]
@@ -48,7 +51,8 @@ def write_registry(folder, shape, topics, *, sites=28, teams=500, mistakes=(), s
     planted = dict(zip(random.sample(range(topics), len(mistakes)), mistakes, strict=True))
     (folder / "topology.yaml").write_text(as_yaml(_topology(shape, names)))
     with (folder / "topics.csv").open("w") as topics_file, (folder / "allow.csv").open("w") as allow_file:
-        rows, allowed = csv.DictWriter(topics_file, _COLUMNS), csv.writer(allow_file)
+        rows = csv.DictWriter(topics_file, _COLUMNS, lineterminator="\n")
+        allowed = csv.writer(allow_file, lineterminator="\n")
         rows.writeheader()
         allowed.writerow(["from", "to", "name"])
         for number in range(topics):
@@ -61,6 +65,36 @@ def write_registry(folder, shape, topics, *, sites=28, teams=500, mistakes=(), s
             own_rows, own_allowed = _topic(shape, words, own_sites, other, is_gold, planted.get(number, ""))
             rows.writerows(own_rows)
             allowed.writerows(own_allowed)
+
+
+def write_listed(folder):
+    """Write the registry in a folder again as `listed.yaml`, with a line for each link and each row of topics."""
+    folder = Path(folder)
+    document = yaml.safe_load((folder / "topology.yaml").read_text())
+    listed = defaultdict(list)
+    with (folder / "allow.csv").open() as stream:
+        for row in csv.DictReader(stream):
+            listed[row["from"], row["to"]].append(row["name"])
+    keys = {key: value for key, value in document["links"][0].items() if key not in ("for_each", "group_by")}
+    document["links"] = [keys | {"from": tail, "to": head, "topics": names} for (tail, head), names in listed.items()]
+    topics = {}
+    with (folder / "topics.csv").open() as stream:
+        for line, row in enumerate(csv.DictReader(stream), 2):
+            topics[f"row {line}"] = _listed_entry(document["topics"][row["level"]], row)
+    (folder / "listed.yaml").write_text(as_yaml(document | {"topics": topics}))
+
+
+def _listed_entry(template, row):
+    entry = {key: value for key, value in template.items() if key not in ("for_each", "where", *_ROLES)}
+    entry["topic"] = row["name"]
+    for role in _ROLES:
+        if row[role]:
+            entry[role] = row[role].split()
+    if "arrives_as" in entry:
+        entry["arrives_as"] = row["arrives_with"] + row["name"]
+    if "replicas" in entry:
+        entry["replicas"] = int(row["replicas"])
+    return entry
 
 
 def _topic(shape, words, sites, other, is_gold, mistake):
@@ -124,41 +158,3 @@ def as_yaml(document):
         elif section != "momlint":
             lines.append(f"{section}: {json.dumps(items)}")
     return "\n".join(lines) + "\n"
-
-
-def check_file(file="topology.yaml", *, units_per_slice=None, **options):
-    """Return the report of the ordinary check, or with `units_per_slice` that of the check by class."""
-    settings = Options(rows_for_classes=None, finds_corrections=False, **options)
-    if units_per_slice is not None:
-        settings = replace(settings, rows_for_classes=0, units_per_slice=units_per_slice)
-    return merge([lint_unit(str(file), settings)], settings)
-
-
-def outcome_of(report):
-    """Return what classes must not change: the status, the states, the counts and the settings."""
-    verdict = report.verdict
-    counts = Counter()
-    for entry in verdict.requirements:
-        counts.update({entry.state.value: entry.alike, "routes": entry.routes, "forbidden": entry.forbidden})
-    faulty = [entry for entry in verdict.requirements if entry.state is State.FAILS]
-    outcome = {
-        "status": verdict.status.value,
-        "properties": {entry.name.value: entry.state.value for entry in verdict.properties},
-        "failing": sorted((entry.topic, entry.file, entry.line) for entry in faulty),
-        "counts": dict(counts),
-        "summary": (report.summary.brokers, report.summary.links, report.summary.topics),
-    }
-    if verdict.status.value == "proved":
-        outcome["exempt"] = report.proof.exempt_routes, report.proof.required_routes
-        outcome["assumptions"] = verdict.assumptions
-        outcome["limits"] = [limit.name for limit in verdict.limits]
-        outcome["settings"] = verdict.settings
-    return outcome
-
-
-def differences(file="topology.yaml", *, units_per_slice, **options):
-    """Return how the check by class differs from the ordinary one, and its report."""
-    by_class = check_file(file, units_per_slice=units_per_slice, **options)
-    expected, actual = outcome_of(check_file(file, **options)), outcome_of(by_class)
-    keys = [key for key in expected | actual if expected.get(key) != actual.get(key)]
-    return {key: (expected.get(key), actual.get(key)) for key in keys}, by_class

@@ -1,0 +1,45 @@
+"""Compares the check by class with the ordinary one."""
+
+from collections import Counter
+from dataclasses import replace
+
+from momlint.findings.verdict import State
+from momlint.lint import Options, lint_unit, merge
+
+
+def check_file(file="topology.yaml", *, units_per_slice=None, **options):
+    """Return the report of the ordinary check, or with `units_per_slice` that of the check by class."""
+    settings = Options(rows_for_classes=None, finds_corrections=False, **options)
+    if units_per_slice is not None:
+        settings = replace(settings, rows_for_classes=0, units_per_slice=units_per_slice)
+    return merge([lint_unit(str(file), settings)], settings)
+
+
+def outcome_of(report):
+    """Return what classes must not change: the status, the states, the counts and the settings."""
+    verdict = report.verdict
+    counts = Counter()
+    for entry in verdict.requirements:
+        counts.update({entry.state.value: entry.alike, "routes": entry.routes, "forbidden": entry.forbidden})
+    faulty = [entry for entry in verdict.requirements if entry.state is State.FAILS]
+    outcome = {
+        "status": verdict.status.value,
+        "properties": {entry.name.value: entry.state.value for entry in verdict.properties},
+        "failing": sorted((entry.topic, entry.file, entry.line) for entry in faulty),
+        "counts": dict(counts),
+        "summary": (report.summary.brokers, report.summary.links, report.summary.topics),
+    }
+    if verdict.status.value == "proved":
+        outcome["exempt"] = report.proof.exempt_routes, report.proof.required_routes
+        outcome["assumptions"] = verdict.assumptions
+        outcome["limits"] = [limit.name for limit in verdict.limits]
+        outcome["settings"] = verdict.settings
+    return outcome
+
+
+def differences(file="topology.yaml", *, units_per_slice, **options):
+    """Return how the check by class differs from the ordinary one, and its report."""
+    by_class = check_file(file, units_per_slice=units_per_slice, **options)
+    expected, actual = outcome_of(check_file(file, **options)), outcome_of(by_class)
+    keys = [key for key in expected | actual if expected.get(key) != actual.get(key)]
+    return {key: (expected.get(key), actual.get(key)) for key in keys}, by_class
