@@ -62,7 +62,7 @@ def _summary(outdated: Finding, faults: Sequence[Finding], loaded: LoadedTopolog
     return replace(
         outdated,
         severity=worst.severity,
-        label=f"this causes {counted(len(faults), 'finding')}, which `--ignore {outdated.code}` shows",
+        label=f"this stands for {counted(len(faults), 'finding')}, which `--ignore {outdated.code}` shows instead",
         help=f"run `{shell_command(command)}`, which replaces every recovery route",
         related=(Related(worst.file, worst.span, f"{worst.message} ({worst.code})"),),
         witness=worst.witness,

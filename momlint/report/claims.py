@@ -106,7 +106,8 @@ def _other_claims(report: Report, *, has_entries: bool) -> Iterator[str]:
         yield counted(len(proof.reaching), "service reaches its broker", "services reach their brokers")
     if proof.clients and holds(verdict, Property.CLIENT_ACCESS):
         services, names = counted(proof.clients, "service"), counted(proof.client_names, "name")
-        yield f"{services} may use the {names} in {'its' if proof.clients == 1 else 'their'} settings"
+        verb, their = ("has", "its") if proof.clients == 1 else ("have", "their")
+        yield f"{services} {verb} access to the {names} in {their} settings"
     if proof.bridged and is_free_of_loops_and_duplicates(verdict):
         yield _no_loops(proof) if has_entries else no_loops_or_duplicates(proof)
     if holds(verdict, Property.INTERNAL_ROUTING):

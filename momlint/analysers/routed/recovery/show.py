@@ -111,8 +111,8 @@ def _super_table(topology: Topology, plan: RecoveryPlan, table: RecoveryTable, b
     return (
         f"super routing table of broker {printable(names[broker])}\n"
         + _grid(["address", "to", "via", "scenarios"], lines, ragged=True)
-        + f"{len(rows)} rows, at most {bound} = ({len(names)} - 1) x {neighbours}; without condensing "
-        f"{size.plain_tables} tables, {size.plain_entries} entries\n"
+        + f"{len(rows)} rows, of at most {bound} (destinations x neighbours = {len(names) - 1} x {neighbours})\n"
+        + f"a separate table for each scenario would need {size.plain_entries} rows in {size.plain_tables} tables\n"
     )
 
 

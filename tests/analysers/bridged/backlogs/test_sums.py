@@ -136,8 +136,8 @@ def test_a_queue_needs_exactly_its_sum(name: str) -> None:
 def test_the_finding_does_the_sum() -> None:
     finding = only(checked(FLEET.replace("300000", "20000")), "MOM820")
     assert finding.message == (
-        "`sales/#` loses messages in an outage of 8h: `hub->hq` must hold 288,000 messages, but holds 20,000, "
-        "which last 33min"
+        "`sales/#` loses messages in an outage of 8h: `hub->hq` must hold 288,000 messages, but holds 20,000 "
+        "and is full after 33min"
     )
     assert finding.span.start.line == 9
     assert [related.message for related in finding.related] == ["`sales/#` sends 10/s from 20 brokers"]
