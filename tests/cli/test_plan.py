@@ -141,7 +141,7 @@ def test_planning_is_idempotent(run: Run, folder: Path) -> None:
         ("slsd", "super link state database", 5),
         ("colours", "scenarios and failures", 6),
         ("tables", "broker 1, scenario 1 (none)", 3 * 4 * 4 + 11),
-        ("super", "super routing table of broker 1", 3 * 7 + 2),
+        ("super", "super routing table of broker 1", 3 * 8 + 2),
         ("lookup", "look-up array of broker 1: next hops by destination and failure scenario", 3 * 10 + 2),
     ],
 )
