@@ -131,7 +131,7 @@ def _settings(report: Report, names: Names) -> tuple[Item, ...]:
 
     items = setting_items(report.verdict.settings, names)
     if report.proof.topology_sizes:
-        items.append(Item("These settings add to the values in the topology file, which you must apply too."))
+        items.append(Item("Apply these settings as well as the values in the topology file."))
     return tuple(items)
 
 

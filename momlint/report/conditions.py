@@ -369,7 +369,7 @@ _OF_DEPLOYMENTS: Final = {
     ),
     "started-together": Wording("Compose files in one folder run together", "Their services use each other's names"),
     "outside-settings": Wording(
-        "Function code, organisation policies and role boundaries block no message", "momlint has not read them"
+        "Function code, organisation policies and permissions boundaries block no message", "momlint has not read them"
     ),
     "default-stage": Wording(
         "Each Serverless Framework service has the same links in every stage", "momlint has read only the default stage"

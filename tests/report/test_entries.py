@@ -26,7 +26,7 @@ links:
 failures: {tolerate: {brokers: 1, among: [left, right]}}
 topics:
 """
-BESIDE_THE_FILE = "These settings add to the values in the topology file, which you must apply too."
+BESIDE_THE_FILE = "Apply these settings as well as the values in the topology file."
 
 
 def verdict_of(text: str, *, verbose: bool = False) -> str:
