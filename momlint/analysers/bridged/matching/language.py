@@ -82,6 +82,15 @@ class Language:
             text = _WITHOUT_PARENT.get((self.syntax, text), text)
         return prefix + text
 
+    def publication(self, prefix: str, text: str) -> Pattern:
+        """Compile the filter of a publisher behind its broker's prefix.
+
+        ``site/+`` matches ``site/$SYS``, but a client that publishes ``+`` does not send ``$SYS``.
+        """
+        if self.syntax == "mqtt" and prefix.endswith(self.separator) and text.partition("/")[0] in ("+", "#"):
+            return _behind(self.prefix(prefix), self.filter(_WITHOUT_PARENT.get(("mqtt", text), text)))
+        return self.filter(self.published(prefix, text))
+
     def topic(self, text: str) -> Pattern:
         """Return the pattern that matches only the topic `text`."""
         return exactly(self.tokens(text))
@@ -154,6 +163,13 @@ def _pattern(syntax: Syntax, separator: str, glued: bool, has_empty_levels: bool
             items.append(Item("is", word))
     ends.add(len(items))
     return Pattern(tuple(items), frozenset(ends))
+
+
+@lru_cache(maxsize=MAX_PATTERNS)
+def _behind(prefix: Tokens, pattern: Pattern) -> Pattern:
+    """Return the pattern for a prefix that is followed by a topic of an MQTT filter."""
+    items = (*map(literal, prefix), *pattern.items)
+    return Pattern(items, frozenset(len(prefix) + end for end in pattern.ends))
 
 
 def _kafka_pattern(text: str) -> Pattern:

@@ -65,14 +65,19 @@ class _PrefixedNeeds:
         self._language = language
         self._prefixes = list(dict.fromkeys(broker.prefix for broker in topology.brokers))
 
-    def at(
-        self, broker: int, name: str, place: Place, read: Callable[[str], Pattern], *, publishes: bool = False
-    ) -> Need:
-        join = self._language.published if publishes else str.__add__
-        pattern = read(join(self._topology.brokers[broker].prefix, name))
+    def at(self, broker: int, name: str, place: Place, read: Callable[[str], Pattern]) -> Need:
+        return self._need(broker, name, place, lambda prefix: read(prefix + name))
+
+    def published_at(self, broker: int, name: str, place: Place, *, is_filter: bool = True) -> Need:
+        if not is_filter:
+            return self.at(broker, name, place, self._language.topic)
+        return self._need(broker, name, place, lambda prefix: self._language.publication(prefix, name))
+
+    def _need(self, broker: int, name: str, place: Place, behind: Callable[[str], Pattern]) -> Need:
+        pattern = behind(self._topology.brokers[broker].prefix)
         if len(self._prefixes) == 1:
             return Need(broker, pattern, name, place)
-        elsewhere = tuple((prefix, read(join(prefix, name))) for prefix in self._prefixes)
+        elsewhere = tuple((prefix, behind(prefix)) for prefix in self._prefixes)
         return Need(broker, pattern, name, place, elsewhere)
 
 
@@ -126,7 +131,7 @@ def overlapping_filter(topology: Topology, key: str) -> str | None:
 def needs_of(topology: Topology, language: Language) -> tuple[tuple[Need, ...], tuple[Need, ...]]:
     """Return the publications and the subscriptions, from ``topics``, ``publications`` and ``subscriptions``."""
     published, wanted = [], []
-    need = _PrefixedNeeds(topology, language).at
+    prefixed = _PrefixedNeeds(topology, language)
     topics, renames = declared_topics(topology), _renames(topology)
     # An entry for an overlap has only a part of its subscribers' filter. The rest can also create demand, or get copies
     # of an entry that shares no publishers.
@@ -135,13 +140,13 @@ def needs_of(topology: Topology, language: Language) -> tuple[tuple[Need, ...], 
     for topic in topics:
         read: Callable[[str], Pattern] = language.filter if topic.is_filter else language.topic
         for broker in topic.publishers:
-            publication = need(broker, topic.filter, topic.place, read, publishes=True)
+            publication = prefixed.published_at(broker, topic.filter, topic.place, is_filter=topic.is_filter)
             published.append(publication._replace(name=topic.name, entry=topic.name))
         restricted = _restricted_clients(topic) if renames else {}
         other_filter = topic.arrives_as or (needs_whole_filters and overlapping_filter(topology, topic.name))
         for broker, place in topic.subscriber_places():
             text = other_filter or topic.filter
-            new_need = need(broker, text, place, language.filter if other_filter else read)
+            new_need = prefixed.at(broker, text, place, language.filter if other_filter else read)
             name = topic.name if topic.publishers else text
             wanted.append(
                 new_need._replace(
@@ -157,12 +162,14 @@ def needs_of(topology: Topology, language: Language) -> tuple[tuple[Need, ...], 
                 wanted.append(Need(queue.node, pattern, topic.name, queue.place, required=True, is_implied=True))
     for interests, needs in ((topology.publications, published), (topology.subscriptions, wanted)):
         for interest in interests or ():
-            if interest.syntax is None:
-                text = unshared(interest.filter, topology.syntax)
-                new_need = need(interest.broker, text, interest.place, language.filter, publishes=needs is published)
-            else:
-                pattern = language.filter(unshared(interest.filter, interest.syntax), interest.syntax)
+            text = unshared(interest.filter, interest.syntax or topology.syntax)
+            if interest.syntax is not None:
+                pattern = language.filter(text, interest.syntax)
                 new_need = Need(interest.broker, pattern, interest.filter, interest.place)
+            elif needs is published:
+                new_need = prefixed.published_at(interest.broker, text, interest.place)
+            else:
+                new_need = prefixed.at(interest.broker, text, interest.place, language.filter)
             needs.append(new_need._replace(local=interest.local, is_implied=interest.is_implied))
     if not published and (wanted or not (topics or topology.publications is not None)):
         # No publications are declared, so any broker may publish any topic.
@@ -240,7 +247,7 @@ def _queue_needs(
     if not topic.publishers or any(denies for _, denies in queue.inlet.filters):
         return []  # The bindings of the queue still count by name.
     # The queue's filters also match the topics of other entries, which may allow duplicates.
-    published = language.filter(language.published(topology.brokers[topic.publishers[0]].prefix, topic.filter))
+    published = language.publication(topology.brokers[topic.publishers[0]].prefix, topic.filter)
     return [part._replace(published=published, arriving=need.pattern if topic.arrives_as else None) for part in inlet]
 
 

@@ -195,8 +195,10 @@ class Requirement(NamedTuple):
         """Return the pattern of the topics as `broker` calls them. See `topics` for the exact set."""
         if self.publication is not None and (pattern := relay.as_called(self.publication, broker).pattern):
             return pattern
-        read = relay.language.filter if self.topic.is_filter else relay.language.topic
-        return read(relay.language.published(relay.topology.brokers[broker].prefix, self.topic.filter))
+        prefix = relay.topology.brokers[broker].prefix
+        if self.topic.is_filter:
+            return relay.language.publication(prefix, self.topic.filter)
+        return relay.language.topic(prefix + self.topic.filter)
 
     def topics(self, relay: Relay, broker: int) -> Sequence[Constrained]:
         """Return disjoint sets of the topics, as a publishing broker calls them."""

@@ -184,7 +184,7 @@ class Classes:
         prefix = self.relay.topology.brokers[origin].prefix
         if not prefix or language.syntax != "mqtt" or topic_class.example != language.tokens(prefix):
             return False
-        wildcards = [language.filter(language.published(prefix, wildcard)) for wildcard in "+#"]
+        wildcards = [language.publication(prefix, wildcard) for wildcard in "+#"]
         for need in self.relay.published_at.get(origin, ()):
             if need.pattern is None:
                 return False
