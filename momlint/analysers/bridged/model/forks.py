@@ -84,11 +84,12 @@ class Forks:
         own, together = self.groups.get(arc), set()
         for other in earlier:
             group = self.groups.get(other)
-            if group is None or (group == own and any({arc, other} <= {*arcs} for arcs in group.alternatives)):
+            if group is None:
                 return None
-            if group != own:
+            picks = [arcs for arcs in group.alternatives if group != own or arc in arcs]
+            if any(other in arcs for arcs in picks):
                 together.add(other)
-                if not any(map(together.isdisjoint, group.alternatives)):
+                if not any(map(together.isdisjoint, picks)):
                     return None
         return frozenset(together)
 
@@ -132,8 +133,10 @@ def _possible_fork(broker: int, choices: Mapping[int, Choice]) -> Fork:
 def _group_of(choices: Mapping[int, Choice]) -> ChoiceGroup:
     """Return the group that some arcs of one broker form."""
     alternatives = _alternatives_of(choices)
-    regular = [choice for choice in choices.values() if not choice.fallback]
-    if any(choice.optional for choice in regular or choices.values()):
+    regular = {number: choice for number, choice in choices.items() if not choice.fallback}
+    # The ordinary links of an alternative are also picked without its fallbacks.
+    alternatives += tuple(arcs for arcs in _alternatives_of(regular) if arcs not in alternatives)
+    if any(choice.optional for choice in (regular or choices).values()):
         return ChoiceGroup((*alternatives, ()), frozenset())
     fallbacks = (arcs for arcs in alternatives if all(choices[number].fallback for number in arcs))
     return ChoiceGroup(alternatives, frozenset(fallbacks if regular else ()))

@@ -22,6 +22,7 @@ from momlint.analysers.bridged.search.classes import Passed, Rewritten, TopicCla
 from momlint.analysers.solving.limits import GaveUp
 from momlint.base.phrasing import phrase
 from momlint.base.rendering import template
+from momlint.model.facts.choices import Choice
 
 Place: TypeAlias = tuple[int, Rewritten]
 Nodes: TypeAlias = tuple[int, ...]
@@ -284,10 +285,16 @@ def _picked_with(relay: Relay, arc: Arc, earlier: Sequence[Passed]) -> tuple[Pas
     """Return the earlier parallel steps that an arc does not exclude. Raises `GaveUp` if other picks decide them."""
     together = tuple(step for step in earlier if not (arc.choice and arc.choice.excludes(relay.arcs[step.arc].choice)))
     choices = [relay.arcs[step.arc].choice if step.arc in relay.forks.groups else None for step in together]
-    own_group = arc.choice and arc.choice.group
-    if choices and all(choice is not None and choice.group != own_group for choice in choices):
+    if choices and all(choice is not None and _may_pick_without(arc, choice) for choice in choices):
         raise GaveUp(phrase("pick-decides-precedence"))
     return together
+
+
+def _may_pick_without(arc: Arc, other: Choice) -> bool:
+    """Return whether a broker may pick an arc without another one that it does not exclude."""
+    if arc.choice is None or arc.choice.group != other.group:
+        return True
+    return other.fallback and not arc.choice.fallback
 
 
 def _is_spent(arc: Arc, memory: _Memory) -> bool:
