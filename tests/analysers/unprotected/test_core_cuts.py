@@ -109,3 +109,22 @@ def test_the_solver_notices_a_cut_that_the_graph_engine_takes_for_exempt(monkeyp
         "office-east kiosk-east office-store", "kiosk-office", tolerate={"links": 1}, unprotected=["kiosk"]
     )
     assert {finding.code for finding in momlint.check_text(json.dumps(topology)).findings} == {"MOM902"}
+
+
+@in_each_engine
+def test_a_long_one_way_chain_of_sites_reaches_the_core(engine):
+    ends = [("s1", "s2"), ("s2", "s3"), ("s3", "s4"), ("s4", "h1"), ("h1", "h0")]
+    topology = estate(ends, ["s1"], is_bridged=True)
+    topology["failures"]["tolerate"] = {"links": 1}
+    assert outcome(topology, engine) == ([("MOM510", ("h1-h0",))], {"sales"})
+
+
+@in_each_engine
+@pytest.mark.parametrize("is_bridged", [False, True])
+@pytest.mark.parametrize(("transit", "codes"), [(True, ["MOM510"]), (False, [])])
+def test_only_a_broker_that_relays_joins_a_site_to_the_core(engine, is_bridged, transit, codes):
+    topology = estate([("s1", "h0"), ("s1", "till"), ("till", "h1")], ["s1"], is_bridged)
+    topology["brokers"] = {"s1": {}, "h0": {}, "h1": {}, "till": {"transit": transit}}
+    topology["failures"]["tolerate"] = {"links": 1}
+    findings, _ = outcome(topology, engine)
+    assert [code for code, _ in findings if code.startswith("MOM5")] == codes

@@ -70,7 +70,7 @@ class LinkChain:
 
 
 class CoreLinks:
-    """The conditions under which a chain of working links joins an unprotected broker to the core."""
+    """The conditions under which working links join an unprotected broker to the core, through brokers that relay."""
 
     def __init__(self, model: FailureModel) -> None:
         self._model = model
@@ -97,14 +97,19 @@ class CoreLinks:
         """Return the condition for each broker outside the core. `ends` has the near and the far end of each arc."""
         model, conditions = self._model, self._model.conditions
         arcs_at: dict[int, list[tuple[int, int]]] = defaultdict(list)
+        neighbours: dict[int, set[int]] = defaultdict(set)
+        entered = set()
         for number, (near, far) in enumerate(ends):
-            if near not in self._core:
+            if near not in self._core and model.relay.topology.brokers[far].transit:
                 arcs_at[near].append((number, far))
+                neighbours[near].add(far)
+                neighbours[far].add(near)
+                entered.add(far)
         joined: dict[int, Condition] = dict.fromkeys(self._core, ALWAYS)
         outside = [(near, far) for near, far in ends if near in arcs_at and far in arcs_at]
         for island in connected(arcs_at, outside):
-            # Each round allows one more link. A chain passes only brokers that have two neighbours.
-            passable = [broker for broker in island if len({far for _, far in arcs_at[broker]}) > 1]
+            # Each round allows one more link. A path passes only brokers that it can enter and leave for another one.
+            passable = [broker for broker in island if broker in entered and len(neighbours[broker]) > 1]
             for _ in range(min(len(island), len(passable) + 2)):
                 for broker in island:
                     ways = (

@@ -9,10 +9,10 @@ A set of brokers is an integer with one bit per broker.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from functools import cache
+from functools import cache, cached_property
 from itertools import chain
 from typing import NamedTuple
 
@@ -22,6 +22,7 @@ from momlint.analysers.bridged.model.scenarios import Scenario, is_tolerated
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
 from momlint.analysers.cut_scenarios import CutRoutes
 from momlint.analysers.tolerance import FailureCounter
+from momlint.analysers.unprotected import core_of
 from momlint.base.components import strong_components
 from momlint.findings import Draft, RelatedDraft
 from momlint.findings.verdict import ExemptionReason, ExemptRoute
@@ -84,6 +85,34 @@ class ScenarioExemptions:
         self._may_cut_off = bool(self._unprotected and scenario.failed) and is_tolerated(scenario)
         # A worker may receive this object, and pickle cannot store a cached function.
         self._repaired_sources: dict[tuple[int, ...], Sequence[int]] = {}
+
+    @cached_property
+    def reaching_core(self) -> int:
+        """Return the set of brokers from which a path leads to a working broker of the core."""
+        relay = self._scenario.relay
+        senders: dict[int, list[int]] = defaultdict(list)
+        for broker, outs in enumerate(relay.outs):
+            for arc in outs:
+                senders[relay.arcs[arc].head].append(broker)
+        return self._spread_from_core(senders.__getitem__)
+
+    @cached_property
+    def reached_from_core(self) -> int:
+        """Return the set of brokers to which a path leads from a working broker of the core."""
+        relay = self._scenario.relay
+        return self._spread_from_core(lambda broker: (relay.arcs[arc].head for arc in relay.outs[broker]))
+
+    def _spread_from_core(self, neighbours_of: Callable[[int], Iterable[int]]) -> int:
+        """Return the core and the brokers that paths join to it. A path passes only brokers that relay."""
+        topology = self._scenario.normal.topology
+        joined = set(core_of(topology) - self._scenario.down)
+        pending = [*joined]
+        while pending:
+            for neighbour in neighbours_of(pending.pop()):
+                if neighbour not in joined and topology.brokers[neighbour].transit:
+                    pending.append(neighbour)
+                joined.add(neighbour)
+        return bit_set(joined)
 
     def _sources_with(self, brokers: tuple[int, ...]) -> Sequence[int]:
         """Return `sources` as it would be if these brokers had not failed."""

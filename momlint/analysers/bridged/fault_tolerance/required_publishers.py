@@ -15,8 +15,7 @@ from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExempti
 from momlint.analysers.bridged.model.picks import Way
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import Scenario
-from momlint.analysers.bridged.search.arrivals import bit_set, members_of
-from momlint.analysers.unprotected import core_of
+from momlint.analysers.bridged.search.arrivals import bit_set
 
 
 class RequiredPublishers:
@@ -43,8 +42,8 @@ class RequiredPublishers:
         if self.scenario.colour is not None:
             return linked | self._moved(key).get(broker, 0)
         publishers, subscribers = self._protected_ends(key)
-        is_cut_off = not (subscribers >> broker & 1 or linked & self._core)
-        return linked if is_cut_off else linked | publishers | self._reaching_core
+        is_cut_off = not (subscribers >> broker & 1 or self.exemptions.reached_from_core >> broker & 1)
+        return linked if is_cut_off else linked | publishers | self.exemptions.reaching_core
 
     def beyond_uplinks(self, key: str | None, broker: int) -> int:
         """Return the publishers whose lost messages get MOM510: no links are left, and an end is unprotected."""
@@ -71,17 +70,6 @@ class RequiredPublishers:
     @cached_property
     def _protected(self) -> int:
         return ~bit_set(self._unprotected)
-
-    @cached_property
-    def _core(self) -> int:
-        return bit_set(core_of(self.scenario.normal.topology) - self.scenario.down)
-
-    @cached_property
-    def _reaching_core(self) -> int:
-        reaching = 0
-        for broker in members_of(self._core):
-            reaching |= self.exemptions.sources[broker]
-        return reaching
 
     def _moved(self, key: str | None) -> dict[int, int]:
         """Return the publishers that must reach each broker after a takeover, although no links lead there."""

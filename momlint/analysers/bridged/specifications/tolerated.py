@@ -19,7 +19,6 @@ from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import Arc
 from momlint.analysers.bridged.model.leaves import Leaves
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, tolerated
-from momlint.analysers.bridged.search.arrivals import bit_set
 from momlint.analysers.bridged.search.graph import Copy
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Queries
 from momlint.analysers.bridged.specifications.paths import PathModel, SpecCase, SpecMessage
@@ -28,7 +27,7 @@ from momlint.analysers.bridged.specifications.specs import SpecViolation, decide
 from momlint.analysers.temporal.formula import TRUE, BrokerUp, Formula, TemporalOperation, VariableIn, atoms
 from momlint.analysers.temporal.goals import without_lost_goals
 from momlint.analysers.temporal.result import SpecTrue, SpecUndecided
-from momlint.analysers.unprotected import RouteEnd, core_of, judge_cut
+from momlint.analysers.unprotected import RouteEnd, judge_cut
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Spec
@@ -252,11 +251,10 @@ class Excuses:
         # `linked` has one bit for each broker from which links lead to a broker.
         linked = self._exemptions.sources
         reached = {broker for broker in present if linked[broker] >> case.source & 1}
-        core = core_of(topology) - self._scenario.down
-        core_bits = bit_set(core)
-        publisher = RouteEnd(case.home, case.source, reaches_core=not core.isdisjoint(reached))
+        reaches_core = bool(self._exemptions.reaching_core >> case.source & 1)
+        publisher = RouteEnd(case.home, case.source, reaches_core=reaches_core)
         for broker in present - reached:
-            receiver = RouteEnd(broker, broker, reaches_core=bool(linked[broker] & core_bits))
+            receiver = RouteEnd(broker, broker, reaches_core=bool(self._exemptions.reached_from_core >> broker & 1))
             if judge_cut(topology, publisher, receiver) == "exempt":
                 present.remove(broker)
         return present
