@@ -65,6 +65,9 @@ LIMITS: Final = {
     ),
     "specifications-in-domains": "A specification may fail in the failures of {subjects}",
     "deduplication-in-specifications": "Specifications were checked as if no link removed duplicates",
+    "streams-in-specifications": (
+        "Specifications follow a message over the links, and not from a stream off its path back to the subscribers"
+    ),
     "picks-in-specifications": "A specification may fail if a broker picks another link for each copy of a message",
     "designed-members": "The deployed servers may have other names, zones, sites or racks than the file gives them",
     "written-members": "The deployment may have other servers than the file declares. Set `design` to compare them",

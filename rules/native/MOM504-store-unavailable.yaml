@@ -11,10 +11,13 @@ verdict:
   by_reason:
     store-never-writable:
       refutes: [delivery]
+      doubts: [fault-tolerance]
     stream-out-of-reach:
       refutes: [delivery]
+      doubts: [fault-tolerance]
     stream-subject-filtered:
       refutes: [delivery]
+      doubts: [fault-tolerance]
 why: >-
   A queue, stream or Kafka topic accepts a message only while enough of its replicas work. A requirement needs those
   at its ends, those that their cluster needs for itself, and those of the links on its way. They must stay

@@ -27,6 +27,8 @@ def with_omissions(
     """Add a comment to a model's heading that lists the declared keys which are not `covered`, and `further` gaps."""
     topics, tolerate = topology.topics, topology.tolerate
     choices = [choice for link in topology.links for choice in link.address_choices]
+    may_stop_stores = any(cluster.is_designed or topology.may_lose_brokers for cluster in topology.clusters)
+    has_specs = bool(topology.specs) and "specs" in covered
     declared = {
         "delivery of topics": bool(topics),
         "max_hops": any(topic.max_hops is not None for topic in topics),
@@ -42,9 +44,8 @@ def with_omissions(
         "equally short paths": has_ties,
         "specs": bool(topology.specs),
         **dict.fromkeys(further, True),
-        "availability of stores": any(
-            cluster.is_designed or topology.may_lose_brokers for cluster in topology.clusters
-        ),
+        "availability of stores": may_stop_stores,
+        "specs while a cluster or topic accepts no write": may_stop_stores and has_specs,
         **{section: section in topology.section_places for section in ("pubsub", "delivery")},
     }
     omitted = [key for key, is_declared in declared.items() if is_declared and key not in covered]

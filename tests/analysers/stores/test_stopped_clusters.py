@@ -1,11 +1,14 @@
 """Specifications and custom rules see a cluster or topic that a failure has stopped."""
 
+from pathlib import Path
+
 import pytest
 
 from momlint.analysers.custom_rules.form import CustomRule
 from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.custom_rules.making import policy
+from tests.analysers.stores import stream_designs
 from tests.analysers.stores.designs import SAFE, check, cluster, design, faults
 from tests.deployments.designs.kafka_regions import FILES
 from tests.support import repositories
@@ -122,3 +125,43 @@ def test_survives_counts_the_brokers_of_a_cluster_on_the_way(zones: str, count: 
     links = "{from: src, to: hub, kind: identity}, {from: hub, to: dst, kind: identity}"
     text = design("src:", "dst:", cluster("hub", zones), links=links, ends="src dst", failures="")
     assert len(checked(text, policy("survives", brokers_fail=1)).findings) == count
+
+
+def placed(cluster_name: str, failures: str = "", formula: str = "") -> str:
+    """Return a NATS design whose stream from ``us`` to ``eu`` lies in a cluster."""
+    entry = stream_designs.US_TO_EU % f", placement: {cluster_name}"
+    return stream_designs.design(entry, failures=failures, more=formula and f"specs: [{{ctl: '{formula}'}}]")
+
+
+@pytest.mark.parametrize(
+    ("origin", "at_most", "status"), [("eu", 1, "proved"), ("ap", 1, "undecided"), ("ap", 2, "proved")]
+)
+def test_hops_within_counts_the_detour_through_a_stream(origin: str, at_most: int, status: str) -> None:
+    options = Options(policies=(policy("hops-within", at_most=at_most),))
+    report = merge([lint_bytes(placed(origin).encode(), "topology.yaml", options)], options)
+    assert report.verdict.status.value == status
+
+
+@pytest.mark.parametrize(("origin", "is_named"), [("eu", False), ("ap", True)])
+def test_the_verdict_says_that_specifications_omit_a_detour(origin: str, is_named: bool) -> None:
+    limits = check(placed(origin, formula="src = us -> AG (loc = ap -> AG loc != eu)")).verdict.limits
+    assert ("streams-in-specifications" in {limit.name for limit in limits}) == is_named
+
+
+def test_a_specification_sees_a_stopped_origin_off_the_path() -> None:
+    text = placed("ap", "colours: {down: [ap-1, ap-2]}", "src = us -> EF loc = eu")
+    assert {finding.code for finding in faults(check(text))} == {"MOM504", "MOM701"}
+
+
+def test_a_stream_that_is_never_writable_tolerates_no_failure() -> None:
+    text = placed("ap", "colours: {down: [us-1]}").replace("replicas: 3", "replicas: 5")
+    states = {entry.name.value: entry.state.value for entry in check(text).verdict.properties}
+    assert (states["delivery"], states["fault-tolerance"]) == ("fails", "doubted")
+
+
+@pytest.mark.usefixtures("repository")
+def test_a_nusmv_model_says_that_it_omits_stopped_clusters(run) -> None:
+    Path("topology.yaml").write_text(specified(ARCHIVED, SMALL, failures=COLOURS))
+    result = run("render", "topology.yaml", "--to", "smv")
+    for text in (result.out, result.err):
+        assert "specs while a cluster or topic accepts no write" in text

@@ -154,6 +154,7 @@ class RequiredRoutes:
         claims = _Claims()
         certain: dict[int, int] = {}
         within_hops: dict[int, int] = {}
+        optional: dict[int, int] = {}
         for number in self._subscribers_to_judge(followed):
             spots = followed.accepted.get(number, [])
             publishers = reach.publishers(number, self._required[number] & followed.publishers)
@@ -181,25 +182,30 @@ class RequiredRoutes:
                     self._verdict.late.append(Trip.of_class(self._requirement, followed, source, broker, path))
                 if len(claims.too_far) < MAX_CONFIRMED:
                     claims.too_far.append(ArrivalClaim((source,), (spots,), arrives=False))
-            self._judge_optional_hops(followed, number, publishers.possible ^ publishers.certain)
+            optional[number] = self._judge_optional_hops(followed, number, publishers.possible ^ publishers.certain)
         self._judge_latency(followed, certain)
         self._judge_kept_copies(followed, within_hops)
+        if self._verdict.relay.publishes_anything and any(optional.values()):
+            # No requirement reports these routes as lost, and a choice may also leave them only a longer path.
+            self._record_long_copies(followed, optional, self._requirement.topic.max_hops or 0)
         self._confirm(followed, reach, claims)
 
-    def _judge_optional_hops(self, followed: Followed, number: int, publishers: int) -> None:
+    def _judge_optional_hops(self, followed: Followed, number: int, publishers: int) -> int:
         """Record the `publishers` that reach a subscription only under some choices, and never within ``max_hops``.
 
-        A rule limits such a route although nothing requires it. A required route already fails as lost.
+        A rule limits such a route although nothing requires it. A required route already fails as lost. Return the
+        other publishers, whose shortest path meets the limit.
         """
         limit = self._requirement.topic.max_hops
         if not publishers or limit is None or self._requirement.subscription is None:
-            return
+            return 0
         spots = followed.accepted[number]
         too_far = publishers & ~origins_at(followed.arrivals.within(limit)[0], spots)
         if too_far and self._record_too_far(number, too_far):
             source = next(members_of(too_far))
             path = followed.arrivals.paths_from(source).to_nearest(spots)
             self._verdict.late.append(Trip.of_class(self._requirement, followed, source, spots[0][0], path))
+        return publishers ^ too_far
 
     def _subscribers_to_judge(self, followed: Followed) -> Iterable[int]:
         """Return all subscribers. Once there are enough examples, omit those for which a class can change nothing."""
@@ -280,6 +286,11 @@ class RequiredRoutes:
             relay, followed, limit, has_time_limit=self.latency_budget is not None
         ):
             return
+        self._record_long_copies(followed, routes, limit)
+
+    def _record_long_copies(self, followed: Followed, routes: Mapping[int, int], limit: int) -> None:
+        """Record the routes on which some choices and some order of arrival leave only copies beyond a hop limit."""
+        relay = self._verdict.relay
         if self._cross_check is not None:
             self._cross_check.graph_alone(Property.BUDGETS)
         try:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 
@@ -50,8 +50,26 @@ def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
             trips.setdefault(trip.requirement.label, trip)
         yield from in_scenario((_too_long(policy, verdict, trip, entries) for trip in trips.values()), scenario)
         routes = [route for route in routes if route.label not in trips]
+    _check_stream_detours(policy, outcomes, routes)
     if outcomes.listed.is_partial:
         raise TooLarge
+
+
+def _check_stream_detours(policy: CustomRule, outcomes: Outcomes, routes: Sequence[Requirement]) -> None:
+    """Leave a rule undecided if a route may exceed it on a detour through a JetStream stream."""
+    relay = outcomes.relay
+    if not relay.topology.clusters:
+        return
+    from momlint.analysers.bridged.storage.stream_check import stream_detours
+
+    for route, broker, hops in stream_detours(relay, routes):
+        if hops > policy.at_most:
+            subject = phrase("whether-rule-holds", code=policy.code, rule=policy.rule.id)
+            reason = phrase(
+                "hops-through-origin", topic=route.requirement.label, hops=hops, cluster=relay.names[broker]
+            )
+            outcomes.queries.undecided.append((subject, reason))
+            return
 
 
 def _with_stopped_stores(search: RuleSearch) -> Iterator[tuple[Scenario, DeliveryVerdict]]:

@@ -55,6 +55,8 @@ class SpecificationChecks:
         if not can_check(topology):
             return
         first = PathModel(outcomes.relay)
+        if first.formulas and _may_take_stream_detour(outcomes):
+            self.not_covered.add(Limit("streams-in-specifications"))
         for number, (spec, formula) in enumerate(first.formulas):
             subject = phrase("whether-holds", title=title(spec))
             # A specification counts as one query, which is confirmed if all its messages are.
@@ -142,6 +144,18 @@ class SpecificationChecks:
         # The premise `AG loc != hub` is met while the hub is down, so its negation must fail then.
         violations = _tolerated_violations(outcomes, first, spec, drops_goals=False)
         return isinstance(result, SpecTrue) and self._first_violation(violations) == []
+
+
+def _may_take_stream_detour(outcomes: Outcomes) -> bool:
+    """Return whether a required route may pass a JetStream stream that lies off its direct path."""
+    if not outcomes.relay.topology.clusters:
+        return False
+    from momlint.analysers.bridged.storage.stream_check import stream_detours
+
+    try:
+        return next(stream_detours(outcomes.relay, outcomes.listed.required), None) is not None
+    except TooLarge:
+        return True
 
 
 def _tolerated_violations(

@@ -7,8 +7,10 @@ only its own messages, so the formula is checked once for each entry, limited to
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -52,6 +54,7 @@ class StoppedStoreSearch:
         self._model = model
         self._spec = spec
         self._relay = model.relay
+        self._required = RequiredStores(self._relay)
         self._formula = model.formula_of(spec)
         judge = StoreAvailability(self._relay.topology, outcomes.cross_check.engines, outcomes.queries)
         self._stoppers = StoppersAnywhere(self._relay, judge, situations_of(self._relay))
@@ -67,7 +70,7 @@ class StoppedStoreSearch:
         if specs.is_monotone(self._formula, rising=False) and not may_move_links:
             return None
         stoppers = self._stoppers
-        stoppers.collect([*self._publications()], RequiredStores(relay))
+        stoppers.collect([*self._publications()], self._required)
         for number, trial in enumerate(trials_of(outcomes, stoppers) if stoppers.may_stop else ()):
             if number >= MAX_FAILURES:
                 raise TooLarge
@@ -88,7 +91,7 @@ class StoppedStoreSearch:
         sources += ((topic, None) for topic in topology.topics if topic.publishers and not topic.incomplete)
         listed = (need for need in relay.published if need.entry is None and need.pattern is not None)
         sources += ((Topic(need.name, need.place, (need.broker,), ()), need) for need in listed)
-        for topic, publication in sources:
+        for topic, publication in self._by_origin(sources):
             dividing = [text for text in named if overlap(text, topic.filter, syntax)]
             dividing = [text for text in dividing if not covers(text, topic.filter, syntax)]
             parts = [part for text in dividing for part in common_filters(topic.filter, text, syntax)]
@@ -105,8 +108,28 @@ class StoppedStoreSearch:
                 own = publication and publication._replace(name=text, pattern=relay.language.filter(text))
                 yield Requirement(part, topic.publishers, subscribers, (), publication=own, declared_as=topic.name)
 
+    def _by_origin(self, sources: Sequence[tuple[Topic, Need | None]]) -> Iterator[tuple[Topic, Need | None]]:
+        """Divide the publishers of each entry by the JetStream origins that they write to."""
+        required = self._required
+        for topic, publication in sources:
+            entries = self._relay.topology.entry_stores.get(topic.name, ())
+            if not required.are_streams or publication is not None:
+                yield topic, publication
+                continue
+            by_origins: dict[Hashable, list[int]] = defaultdict(list)
+            for publisher in topic.publishers:
+                by_origins[tuple(required.stream_routes.of(entries, publisher, publisher).written)].append(publisher)
+            yield from ((replace(topic, publishers=tuple(brokers)), None) for brokers in by_origins.values())
+
     def _in_trial(self, trial: StoreTrial, stopped: Sequence[Stopper]) -> Draft | None:
-        failure = failure_of(trial)
+        """Return the finding for a violation in a trial, whichever addresses the links have picked."""
+        for way in chain([trial.scenario.way], self._outcomes.ways.every()):
+            draft = self._in_failure(replace(failure_of(trial), way=way), stopped)
+            if draft is not None:
+                return draft
+        return None
+
+    def _in_failure(self, failure: Scenario, stopped: Sequence[Stopper]) -> Draft | None:
         for key in dict.fromkeys(stopper.key for stopper in stopped):
             own = [stopper for stopper in stopped if stopper.key in (None, key)]
             for formula, colour in self._formulas_in(failure):

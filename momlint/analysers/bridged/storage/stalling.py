@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
@@ -10,6 +11,7 @@ from momlint.analysers.bridged.model.form import Arc
 from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, scenario_of
+from momlint.analysers.bridged.model.stream_routes import HeldStream
 from momlint.analysers.bridged.model.topic_stores import has_topic_stores
 from momlint.analysers.bridged.search.following import Follower
 from momlint.analysers.bridged.storage.passed_topics import passed_topics
@@ -18,17 +20,22 @@ from momlint.analysers.bridged.storage.store_trials import Stopper, Stoppers, St
 
 @dataclass(frozen=True, eq=False)
 class Stalled(Scenario):
-    """A scenario in which some more `links` forward nothing, and neither do the brokers in `senders`."""
+    """A scenario in which some more `links` forward nothing, and neither do the brokers in `senders`.
+
+    The brokers in `receivers` take nothing.
+    """
 
     links: frozenset[int] = frozenset()
     senders: frozenset[int] = frozenset()
+    receivers: frozenset[int] = frozenset()
 
     @cached_property
     def changed(self) -> dict[int, Arc | None]:
         """Return each arc that moves, and None for each arc that stops working."""
         changed = dict(super().changed)
         for number, arc in enumerate(self.normal.arcs):
-            if arc.link in self.links or (changed.get(number) or arc).tail in self.senders:
+            moved = changed.get(number) or arc
+            if arc.link in self.links or moved.tail in self.senders or moved.head in self.receivers:
                 changed[number] = None
         return changed
 
@@ -36,11 +43,15 @@ class Stalled(Scenario):
 def stalled_by(scenario: Scenario, stopped: Sequence[Stopper]) -> Stalled:
     """Return a scenario without the links and brokers that some stopped stores take with them."""
     # The link to a stopped broker may move to a standby address.
-    links = frozenset(link for stopper in stopped if not stopper.brokers for link in stopper.links)
+    stalling = (stopper for stopper in stopped if not (stopper.brokers or stopper.isolated))
+    links = frozenset(link for stopper in stalling for link in stopper.links)
+    isolated = frozenset(broker for stopper in stopped for broker in stopper.isolated)
     brokers = tuple(broker for stopper in stopped for broker in stopper.brokers)
     senders = frozenset(stopper.sender for stopper in stopped if stopper.sender is not None)
     failed = *scenario.failed, FailureUnit("store", "", scenario.normal.topology.place, (), brokers)
-    return Stalled(scenario.normal, failed, scenario.colour, links=links, senders=senders)
+    return Stalled(
+        scenario.normal, failed, scenario.colour, scenario.way, links, senders=senders | isolated, receivers=isolated
+    )
 
 
 def failure_of(trial: StoreTrial) -> Scenario:
@@ -80,12 +91,37 @@ class StoppersAnywhere(Stoppers):
                 passed = passed_topics(anywhere, Follower(relay, [anywhere]), required, required.with_topics)
                 stores += (held for _, held in passed)
             self._add_at_cluster(stores, key)
+            if required.are_streams:
+                self._add_at_ends(requirement, required)
+
+    def _add_at_ends(self, requirement: Requirement, required: RequiredStores) -> None:
+        """Add the JetStream streams that the clients of a requirement need, which may lie off the path between them.
+
+        A stopped origin refuses the messages of its publishers. Any other stream keeps them from its subscribers.
+        """
+        entries, routes = required.entries_of(requirement), required.stream_routes
+        ends: dict[HeldStream, dict[int, None]] = defaultdict(dict)
+        for publisher in requirement.publishers if entries else ():
+            for held in routes.of(entries, publisher, publisher).written:
+                ends[held][publisher] = None
+        # All publishers of a requirement write to the same origins, so one stands for the others.
+        for subscriber in requirement.subscribers if entries else ():
+            route = routes.of(entries, requirement.publishers[0], subscriber.broker)
+            for held in route.streams:
+                if held not in route.written:
+                    ends[held][subscriber.broker] = None
+        for held, brokers in ends.items():
+            for stream in filter(self._may_stop, required.with_own_stores(required.of_streams([held]))):
+                self._isolate(stream, tuple(brokers), requirement.topic.name)
 
     def _add_at_cluster(self, stores: Iterable[ClusterStore], key: str | None) -> None:
         """Add those of some stores that may stop, each with all links of its cluster."""
         numbers = self._relay.numbers
         for held in filter(self._may_stop, stores):
-            brokers = (numbers[node] for node in self._relay.topology.clusters[held.cluster].nodes if node in numbers)
-            links = dict.fromkeys(link for broker in brokers for link in self._links_at.get(broker, ()))
-            if links:
-                self._add(Stopper(held, tuple(links), key=key))
+            nodes = self._relay.topology.clusters[held.cluster].nodes
+            self._isolate(held, tuple(numbers[node] for node in nodes if node in numbers), key)
+
+    def _isolate(self, held: ClusterStore, brokers: tuple[int, ...], key: str | None) -> None:
+        links = dict.fromkeys(link for broker in brokers for link in self._links_at.get(broker, ()))
+        if links:
+            self._add(Stopper(held, tuple(links), key=key, isolated=brokers))

@@ -45,6 +45,8 @@ class Stopper(NamedTuple):
     unknown: str = ""
     #: The declared cluster that forwards nothing. It replaces `links`, because a failover can move links to it.
     sender: int | None = None
+    #: The brokers that neither take nor forward the messages. They replace `links` for the same reason.
+    isolated: tuple[int, ...] = ()
 
 
 class StoreTrial(NamedTuple):

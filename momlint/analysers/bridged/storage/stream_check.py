@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import cached_property
-from itertools import chain
+from itertools import chain, pairwise
 from typing import Final, Literal, NamedTuple
 
 from momlint.analysers.bridged.model.form import Relay
@@ -112,6 +112,14 @@ class StreamFault(NamedTuple):
         return f"{stream}, which `{names[self.leg.start if self.leg.is_write else self.leg.goal]}` cannot reach"
 
 
+class StreamDetour(NamedTuple):
+    """A route whose messages take more `hops` through the stream at a `broker` than on the direct path."""
+
+    route: StoredRoute
+    broker: int
+    hops: int
+
+
 class ScenarioStreams:
     """Judges routes in one scenario."""
 
@@ -135,6 +143,20 @@ class ScenarioStreams:
         if direct is None:
             return None
         return min(self._faults(route, direct), key=lambda fault: fault.is_accepted, default=None)
+
+    def detours(self, route: StoredRoute) -> Iterator[StreamDetour]:
+        """Yield a detour for each place of the origin at which a route needs a stream off its direct path."""
+        paths = self.routes.working
+        direct = paths.path(route.publisher, route.subscriber)
+        if direct is None:
+            return
+        on_the_way = {route.publisher, *(hop.head for hop in direct)}
+        for streams in self.needs(route).chains:
+            stops = [held.broker for held in streams]
+            elsewhere = [broker for broker in stops if broker not in on_the_way]
+            legs = [paths.path(*ends) for ends in pairwise([route.publisher, *stops, route.subscriber])]
+            if elsewhere and None not in legs:
+                yield StreamDetour(route, elsewhere[0], sum(len(leg or ()) for leg in legs))
 
     def _faults(self, route: StoredRoute, direct: Sequence[Hop]) -> Iterator[StreamFault]:
         scenario, needs = self.scenario, self.needs(route)
@@ -209,6 +231,14 @@ class StreamCheck:
             if routes := [route for route in moved if route is not None]:
                 yield scenario, ScenarioStreams(scenario), routes
 
+    def detours(self) -> Iterator[StreamDetour]:
+        """Yield the detours of normal operation, and then those of each failure. Raises `TooLarge`."""
+        for route in self.sample:
+            yield from self.normal.detours(route)
+        for _, streams, routes in self.failures():
+            for route in routes:
+                yield from streams.detours(route)
+
     def _is_spared(self, unit: FailureUnit) -> bool:
         """Return whether a unit changes no route, or only those of the spokes that the sample omits."""
         if unit.group in self._relay.partial_losses.idle:
@@ -223,6 +253,13 @@ class StreamCheck:
         """Return the spoke of a fleet at each connection that has one."""
         fleets = self.normal.routes.fleets
         return {arc.wire: end for arc in self._relay.arcs for end in (arc.tail, arc.head) if end in fleets}
+
+
+def stream_detours(relay: Relay, requirements: Sequence[Requirement]) -> Iterator[StreamDetour]:
+    """Yield the detours of some requirements, which no search of the links follows. Raises `TooLarge`."""
+    required = RequiredStores(relay)
+    if required.are_streams:
+        yield from StreamCheck(relay, requirements, required).detours()
 
 
 def situations_during(scenario: Scenario) -> list[Situation]:

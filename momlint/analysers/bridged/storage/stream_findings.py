@@ -111,22 +111,19 @@ class StreamFindings:
         topic = route.requirement.topic
         if not topic.has_latency_budget and topic.max_hops is None:
             return
-        direct = streams.routes.working.path(route.publisher, route.subscriber)
-        if direct is None:
+        detour = next(streams.detours(route), None)
+        if detour is None:
             return
-        on_the_way = {route.publisher, *(hop.head for hop in direct)}
-        for leg in streams.needs(route).legs:
-            if not leg.is_write and leg.start not in on_the_way:
-                message = phrase(
-                    "budget-through-origin",
-                    topic=route.requirement.label,
-                    publisher=self._names[route.publisher],
-                    subscriber=self._names[route.subscriber],
-                    cluster=self._names[leg.start],
-                )
-                help_ = "remove the budget, or set `placement` to a cluster that lies on the path of each route"
-                place = topic.latency_place if topic.has_latency_budget else topic.hops_place
-                self._undecided(route.requirement, place, message, help_)
+        message = phrase(
+            "budget-through-origin",
+            topic=route.requirement.label,
+            publisher=self._names[route.publisher],
+            subscriber=self._names[route.subscriber],
+            cluster=self._names[detour.broker],
+        )
+        help_ = "remove the budget, or set `placement` to a cluster that lies on the path of each route"
+        place = topic.latency_place if topic.has_latency_budget else topic.hops_place
+        self._undecided(route.requirement, place, message, help_)
 
     def _check_durable(self, route: StoredRoute, normal: ScenarioStreams) -> None:
         needs = normal.needs(route)
