@@ -6,7 +6,7 @@ A key is written with its owner, as in ``link.forgets``. A *kind* is ``bridged``
 import copy
 from itertools import product
 
-from tests.reference import bridged_comparison, cluster_series, routed_series
+from tests.reference import bridged_comparison, routed_series
 from tests.reference.bridged import as_list
 from tests.reference.cluster_networks import folded
 from tests.reference.clusters import reference_of
@@ -20,7 +20,7 @@ BRIDGED_FAULTS = {
     "loops": {"loop"},
     "duplicates": {"duplicate"},
     "never": {"leak", "standby-leak"},
-    "budgets": {"budget"},
+    "budgets": {"budget", "store-delay"},
     "durable": {"not-durable", "unknown-durability", "empty-standby"},
     "specifications": {"specification", "fragile-specification"},
     "custom rules": {"escape", "standby-escape", "detour", "interruption"},
@@ -69,8 +69,8 @@ def disagreements(kind, document):
     if kind == "routed":
         return routed_series.differences(document, routed_series.checked(document))
     report = bridged_comparison.check(document)
-    if document["routing"].get("product") in ("kafka", "nats"):
-        return cluster_series.disagreements(document, report)
+    if bridged_comparison.is_undecided(report):
+        return ["undecided"]
     # Without its `syntax`, a filter has the wildcards of another protocol. The reference does not define that warning.
     return [line for line in bridged_comparison.disagreements(document, report) if line != "unexpected MOM806 warning"]
 
@@ -107,6 +107,8 @@ def without(document, key):
     owner, name = key.split(".")
     if key == "broker.cluster":
         return document | {"brokers": folded(document)["brokers"]}
+    if key == "link.latency_ms":
+        document.get("routing", {}).pop("metric", None)
     for mapping in _owners(document, owner):
         if key == "link.between" and name in mapping:
             mapping["from"], mapping["to"] = mapping["between"]

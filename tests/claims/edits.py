@@ -7,6 +7,7 @@ from tests.reference.bridged import Reference
 from tests.reference.bridged_networks import NETWORK_EDITS, any_broker, skeleton
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import neighbours_of
+from tests.reference.routed_levels import planned_again
 from tests.reference.routed_rules import add_tags, random_rule
 from tests.reference.routed_specs import random_spec
 
@@ -136,6 +137,15 @@ def _one_cluster(document, rng):
     _failures(document)["tolerate"] = rng.choice([{"brokers": 1, "among": [name]}, {"zones": 1}, {"clusters": 1}])
 
 
+def add_restarts(document, rng):
+    """Let any broker restart. That needs a durable entry, and can leave a link at its standby."""
+    broker = any_broker(document, rng)
+    journal = {"publishers": [broker], "subscribers": [broker], "durable": True}
+    document.setdefault("topics", {})["journal"] = journal
+    _failures(document)["tolerate"] = {"restarts": 1}
+    document["failures"].pop("colours", None)
+
+
 def restate(document, claim, rng):
     """Replace the claims of a file with one that depends on whether a publisher's messages reach some broker."""
     topic, entry = next(iter(document.get("topics", {"a/x": {}}).items()))
@@ -190,6 +200,7 @@ BRIDGED_EDITS = [
     _demand,
     _other_syntax,
     _one_cluster,
+    add_restarts,
 ]
 
 
@@ -251,6 +262,15 @@ def _recovery(document, rng):
     document["failures"]["recovery"] = tables
 
 
+def _planned(document, rng):
+    """Give a second entry a failure that the first need not survive, and plan the recovery tables for it."""
+    entry = _entry(document)
+    document["topics"]["urgent"] = {"publishers": entry["publishers"], "subscribers": entry["publishers"]}
+    document["topics"]["urgent"]["tolerate"] = {"links": 1}
+    document["failures"] = {"colours": {"green": []}}
+    document.update(planned_again(document))
+
+
 def _link_key(key, *values):
     def edit(document, rng):
         rng.choice(document["links"])[key] = rng.choice(values)
@@ -280,6 +300,7 @@ ROUTED_EDITS = [
     *[_static_row] * 3,
     _only_tables,
     _recovery,
+    _planned,
     _routing_key("metric", "latency"),
     _routing_key("after_failure", "keep"),
     _routing_key("uplinks", "one"),

@@ -1,8 +1,9 @@
 """Finds and shrinks a witness for each empty cell of the table, and adds it to ``witnesses.jsonl``.
 
-python -m tests.claims.search [--tries COUNT] [--key KEY]
+python -m tests.claims.search [--tries COUNT] [--key KEY] [--reasons]
 
-It prints each file about which ``check`` and the reference disagree, and leaves that cell empty.
+It prints each file about which ``check`` and the reference disagree, and leaves that cell empty. With ``--reasons``, it
+searches the cells that have a reason instead. A witness there refutes the reason.
 """
 
 import argparse
@@ -20,7 +21,7 @@ from momlint.readers.interface import link_design
 from momlint.source import read_source
 from tests.claims import edits
 from tests.claims.answers import broken_claims, disagreements, has_key, text_of, without
-from tests.claims.table import WITNESSES, Cell, empty_cells, witnesses, write_open_cells
+from tests.claims.table import WITNESSES, Cell, Reason, empty_cells, explained, witnesses
 from tests.reference.bridged_backlogs import Endless
 from tests.reference.bridged_flow import TooLarge
 from tests.reference.shrinking import shrunk
@@ -72,6 +73,8 @@ def candidate(cell, rng, examples, of_key):
         document = copy.deepcopy(rng.choice(of_key))
         if cell.kind == "bridged":
             edits.restate(document, cell.claim, rng)
+            if cell.key == "tolerate.restarts":
+                edits.add_restarts(document, rng)  # The new claim has replaced the durable entry.
         else:
             edits.ROUTED_CLAIM_EDITS.get(cell.claim, rng.choice(edits.ROUTED_EDITS))(document, rng)
         return document
@@ -155,11 +158,15 @@ def main():
     parser.add_argument("--tries", type=int, default=200, help="the files to try for each cell")
     parser.add_argument("--key", action="append", help="fill only the row of this key")
     parser.add_argument("--kind", choices=STARTS, help="fill only the rows of these files")
+    parser.add_argument("--reasons", action="store_true", help="try to refute the reasons")
     parser.add_argument("--seed", default="0")
     arguments = parser.parse_args()
     gc.set_threshold(100_000)  # The collector would spend a tenth of the time on the caches.
     rng = random.Random(arguments.seed)
-    empty = [cell for cell in empty_cells() if not arguments.key or cell.key in arguments.key]
+    empty = empty_cells()
+    if arguments.reasons:
+        empty = [cell for cell, content in explained().items() if isinstance(content, Reason)]
+    empty = [cell for cell in empty if not arguments.key or cell.key in arguments.key]
     empty = [cell for cell in empty if arguments.kind in (None, cell.kind)]
     examples = defaultdict(list)
     for cell, document in witnesses().items():
@@ -181,8 +188,7 @@ def main():
                     empty.remove(other)
                     examples[other.kind, other.claim] += [document, without(document, other.key)]
                     examples[other.kind, other.key].append(small)
-    write_open_cells()
-    print(f"{len(empty)} cells stay open")
+    print(f"{len(empty)} cells have no witness")
 
 
 if __name__ == "__main__":

@@ -1,20 +1,16 @@
 """The table of keys against claims. A row is a key that changes forwarding, storage or failures.
 
 A cell that this module does not explain needs a *witness* in ``witnesses.jsonl``: a small file in which the key changes
-the reference's answer to the claim. `search` finds one, and lists the remaining cells in ``open.txt``.
-Every other key has a reason in `NO_ROWS`.
+the reference's answer to the claim. `search` finds one. Every other key has a reason in `NO_ROWS` or `ONE_ROW`.
 """
 
 import json
-from itertools import groupby
 from pathlib import Path
 from typing import NamedTuple
 
 from tests.claims.answers import CLAIMS
 
 WITNESSES = Path(__file__).with_name("witnesses.jsonl")
-#: The cells that have neither a witness nor a reason. Each line has a kind, a key and the claims.
-OPEN = Path(__file__).with_name("open.txt")
 
 
 class Cell(NamedTuple):
@@ -30,16 +26,17 @@ class Reason(NamedTuple):
 
 
 class Limit(NamedTuple):
-    """The limit that the verdict names when a key meets a claim, and a file that gets it."""
+    """The limit that a proof names when a key meets a claim, and a file that gets it."""
 
     name: str
     file: str
 
 
-class Elsewhere(NamedTuple):
-    """The reference does not define how a key meets a claim. The tests in a `path` have their own expected values."""
+class Gap(NamedTuple):
+    """The code of the finding that withholds the proof when a key meets a claim, and a file that gets it."""
 
-    path: str
+    code: str
+    file: str
 
 
 def only(*claims, reason):
@@ -47,39 +44,83 @@ def only(*claims, reason):
     return {claim: Reason(reason) for claim in CLAIMS if claim not in claims}
 
 
-_CHAIN = """\
+_DEDUPLICATED = """\
 momlint: 1
 routing: {protocol: relay}
 brokers: [shop, hq]
 links:
-  - {id: fibre, from: shop, to: hq, durable: true, deduplicated: true}
-  - {id: radio, from: shop, to: hq, durable: false, deduplicated: true}
+  - {id: fibre, from: shop, to: hq, deduplicated: true}
+  - {id: radio, from: shop, to: hq, deduplicated: true}
 topics:
-  sales: {publishers: [shop], subscribers: [hq], durable: true}
+  sales: {publishers: [shop], subscribers: [hq]}
+specs: [{ctl: "src = shop -> AF loc = hq"}]
 """
-_LATER_OUTAGE = Limit("outage-during-failure", _CHAIN + "failures: {tolerate: {links: 1}}\n")
-_NO_DEDUPLICATION = Limit("deduplication-in-specifications", _CHAIN + 'specs: [{ctl: "src = shop -> AF loc = hq"}]\n')
+#: Only the copy that returns from ``side`` may leave ``hub`` over ``trunk``, and deduplication drops that copy.
+_RACE = """\
+momlint: 1
+routing: {protocol: relay, guard: {split_horizon: connection}}
+brokers: [plant, hub, side, lab]
+links:
+  - {from: plant, to: hub, connection: trunk, durable: true}
+  - {from: hub, to: side, durable: true}
+  - {from: side, to: hub, max_hops: 3, durable: true, deduplicated: true}
+  - {from: hub, to: lab, connection: trunk, durable: true}
+  - {from: plant, to: lab, durable: false}
+topics:
+  alarms: {publishers: [plant], subscribers: [lab], durable: true, duplicates: allow}
+"""
+_RESTARTED = """\
+momlint: 1
+routing: {product: mosquitto}
+brokers: [plant, hub]
+links: [{from: plant, to: hub, durable: true}]
+topics:
+  alarms: {publishers: [plant], subscribers: [hub], durable: true}
+failures: {tolerate: {restarts: 1}}
+"""
+_FEW_ACKNOWLEDGEMENTS = """\
+momlint: 1
+routing: {product: kafka}
+brokers:
+  "kafka-{n}": {for_each: {n: 1..3}, cluster: main, rack: "{n}", roles: [broker, controller]}
+topics:
+  orders: {publishers: [main], subscribers: [main], durable: true, replicas: 3, min_insync_replicas: 1}
+failures: {tolerate: {brokers: 1}}
+"""
+_STREAM_OFF_THE_PATH = """\
+momlint: 1
+routing: {product: nats}
+brokers:
+  "{region}-{n}": {for_each: {region: [us, eu, ap], n: 1..3}, cluster: "{region}"}
+links: [{between: ["*", "*"], kind: gateway, durable: true}]
+topics:
+  orders: {publishers: [us], subscribers: [eu], replicas: 3, placement: ap, max_hops: 1}
+"""
+#: The verdict names this limit once for each cluster, in ``Verdict.acknowledgements``.
+LOST_ACKNOWLEDGEMENTS = "lost-acknowledgements"
 
 _TIME = only("budgets", reason="a proof covers every order of arrival, so only a budget reads a time")
 _ROOM = only("durable", reason="it describes a backlog, and only `durable` lets a message wait")
-#: An outage is not combined with another failure.
-_FAILURE = {"durable": _LATER_OUTAGE}
-_STORES = "tests/analysers/stores"
-_STORE = {
-    **only("delivery", reason="a stopped store only takes copies away"),
-    **dict.fromkeys(("budgets", "durable", "specifications", "custom rules"), Elsewhere(_STORES)),
-}
+_COPIES = only("duplicates", "durable", reason="it only changes the copies on a link, and the room for them")
+#: The claims that a further copy breaks. A store that stops in a design moves neither a link nor a client.
+_OF_COPIES = "loops", "duplicates", "never"
+_STORE = dict.fromkeys(_OF_COPIES, Reason("a stopped store only takes copies away"))
+_STREAM = dict.fromkeys(_OF_COPIES, Reason("a stream holds only copies that the links would bring to its broker too"))
+_STREAM |= {"budgets": Gap("MOM816", _STREAM_OFF_THE_PATH)}
+_REPLICAS = {"durable": Limit(LOST_ACKNOWLEDGEMENTS, _FEW_ACKNOWLEDGEMENTS)}
 
 #: The rows of bridged files, with the cells that need no witness.
 BRIDGED = {
     **{f"link.{name}": {} for name in ("between", "topics", "syntax", "kind", "connection", "max_hops", "counter")},
     **{f"link.{name}": {} for name in ("demand_hops", "echo", "alternatives", "returns", "choice", "unguarded")},
     "link.forgets": {},
-    "link.deduplicated": {"specifications": _NO_DEDUPLICATION},
-    "link.per_subscription": only("duplicates", reason="it only multiplies the copies on a link")
-    | {"duplicates": Elsewhere("tests/analysers/bridged/test_brute.py")},
+    "link.deduplicated": {
+        "durable": Gap("MOM901", _RACE),
+        "specifications": Limit("deduplication-in-specifications", _DEDUPLICATED),
+    },
+    "link.per_subscription": _COPIES,
     "link.latency_ms": _TIME,
-    "link.durable": _ROOM,
+    "link.durable": _STREAM,
     "link.backlog": _ROOM,
     "backlog.max_messages": _ROOM,
     "backlog.max_age": _ROOM,
@@ -93,22 +134,20 @@ BRIDGED = {
     "broker.prefix": {},
     "broker.external": {},
     "broker.processing_ms": _TIME,
-    "broker.version": only("duplicates", reason="it only decides whether Mosquitto sends a copy for each filter")
-    | {"duplicates": Elsewhere("tests/model/topology/test_product_facts.py")},
-    "broker.cluster": _FAILURE,
-    "broker.rack": _STORE,
-    "broker.roles": _STORE,
-    "topic.replicas": {claim: cell for claim, cell in _STORE.items() if claim != "custom rules"},
-    "topic.min_insync_replicas": _STORE,
-    "topic.placement": _STORE,
+    "broker.version": _COPIES,
+    "broker.cluster": {},
+    "broker.rack": _STORE | _REPLICAS,
+    "broker.roles": {claim: _STORE[claim] for claim in ("loops", "duplicates")} | _REPLICAS,
+    "topic.replicas": _STORE,
+    "topic.min_insync_replicas": _STORE | _REPLICAS,
+    "topic.placement": _STREAM,
     "topic.rate": _ROOM,
     "topic.max_outage": _ROOM,
-    "topic.tolerate": _FAILURE,
+    "topic.tolerate": {},
     "file.subscriptions": {},
-    **{f"tolerate.{name}": _FAILURE for name in ("links", "brokers", "among", "groups", "sites", "zones", "clusters")},
-    "tolerate.restarts": only("durable", reason="a restart ends, so it can only lose stored messages")
-    | {"durable": Elsewhere("tests/analysers/stores")},
-    "failures.colours": _FAILURE,
+    **{f"tolerate.{name}": {} for name in ("links", "brokers", "among", "groups", "sites", "zones", "clusters")},
+    "tolerate.restarts": {"durable": Gap("MOM816", _RESTARTED)},
+    "failures.colours": {},
     "failures.takeover": {},
     "failures.unprotected": only("delivery", "specifications", reason="it only exempts routes that have no path left"),
 }
@@ -128,10 +167,20 @@ ROUTED = {
     "topic.tolerate": _ROUTED_ROW,
     **{f"tolerate.{name}": _ROUTED_ROW for name in ("links", "brokers", "among", "groups", "sites")},
     **{f"failures.{name}": _ROUTED_ROW for name in ("colours", "recovery", "takeover")},
+    "failures.planned": _ROUTED_ROW
+    | only("delivery", "budgets", *_ROUTED_ROW, reason="it only frees an entry from a colour of another entry"),
     "failures.unprotected": _ROUTED_ROW
     | only("delivery", "specifications", *_ROUTED_ROW, reason="it only exempts routes that have no path left"),
 }
 ROWS = {"bridged": BRIDGED, "routed": ROUTED}
+#: The keys that both kinds of file accept, with the reason why one kind has no row.
+ONE_ROW = {
+    "routing.protocol": "a bridged file has only one protocol",
+    "routing.product": "in a routed file, it is short for `protocol` and `uplinks`",
+    "routing.syntax": "a router forwards by destination, so wildcards only state which routes are required",
+    "broker.external": "the file has all next hops of a router, whatever its configuration says",
+    "broker.version": "only the version of Mosquitto counts",
+}
 
 #: The owner of the keys of each model.
 OWNERS = {
@@ -157,14 +206,14 @@ NO_ROWS = {
     "It holds or selects the values of keys that have rows": """
         file.brokers file.links file.routing file.failures file.groups link.from link.to filter.filter filter.to_syntax
         choice.group routing.guard failures.tolerate broker.site broker.zone SplitTakeoverEntry RecoveryRowEntry
-        RecoveryFileEntry LinksBetweenEntry""",
+        RecoveryFileEntry LinksBetweenEntry PlannedEntry""",
     "It is a short form, which the loader replaces with other keys": """
         file.include file.colours file.colors file.scenarios failures.scenarios failures.colors broker.for_each
         broker.where broker.except broker.neighbours broker.publishes broker.subscribes link.for_each link.where
         link.group_by topic.for_each topic.where topic.except topic.min_matches SelectorEntry AttributesEntry""",
     "It is a name or a label, or concerns only the report": """
         file.momlint file.name file.ignore file.findings file.changes link.id link.availability broker.availability
-        broker.address broker.tags topic.tags failures.planned IgnoreEntry FindingEntry ChangesEntry PlannedEntry""",
+        broker.address broker.tags topic.tags IgnoreEntry FindingEntry ChangesEntry""",
     "It needs the files of a deployment, which the references do not read": """
         file.deployment file.design file.closed broker.config broker.kind broker.hosts broker.assumed link.assumed
         tolerate.machines tolerate.drains failures.domains DeploymentEntry DomainsEntry""",
@@ -194,24 +243,12 @@ def witnesses():
 
 
 def explained():
-    """Return the reason, the limit or the other tests of each cell that needs no witness."""
+    """Return the reason, the limit or the gap of each cell that needs no witness."""
     cells = {}
     for kind, rows in ROWS.items():
         for key, row in rows.items():
             cells |= {Cell(kind, key, claim): content for claim, content in row.items()}
     return cells
-
-
-def open_cells():
-    rows = (line.split(" ", 2) for line in OPEN.read_text(encoding="utf-8").splitlines())
-    return {Cell(kind, key, claim) for kind, key, claims in rows for claim in claims.split(", ")}
-
-
-def write_open_cells():
-    rows = groupby(empty_cells(), lambda cell: f"{cell.kind} {cell.key}")
-    OPEN.write_text(
-        "".join(f"{row} {', '.join(cell.claim for cell in cells)}\n" for row, cells in rows), encoding="utf-8"
-    )
 
 
 def empty_cells():

@@ -1,13 +1,25 @@
 """Keeps the table of keys against claims complete, and replays its witnesses."""
 
-from pathlib import Path
-
 import pytest
 
 import momlint
 from momlint.model.topology.model import TopologyFile
+from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, ROUTED_KEYS
 from tests.claims.answers import broken_claims, disagreements, without
-from tests.claims.table import NO_ROWS, OWNERS, ROWS, Elsewhere, Limit, empty_cells, explained, open_cells, witnesses
+from tests.claims.table import (
+    BRIDGED,
+    LOST_ACKNOWLEDGEMENTS,
+    NO_ROWS,
+    ONE_ROW,
+    OWNERS,
+    ROUTED,
+    ROWS,
+    Gap,
+    Limit,
+    empty_cells,
+    explained,
+    witnesses,
+)
 from tests.support.budget import SCALE
 
 #: CI replays one witness in this many with ``check``. A deep run replays all.
@@ -28,20 +40,52 @@ def test_each_key_has_a_row_or_a_reason():
     assert sorted(keys - known) == [], "add each key to a row or to `NO_ROWS`, in tests/claims/table.py"
 
 
-def test_the_cells_without_an_answer_are_listed_as_open():
-    assert set(empty_cells()) == open_cells(), "run `python -m tests.claims.search`, or give the cell a reason"
+def refused_keys(keys_by_section):
+    """Return the keys of some sections, each with its owner."""
+    owners = {"": "file", "links": "link", "brokers": "broker", "topics": "topic"}
+    return {f"{owners.get(section, section)}.{key}" for section, keys in keys_by_section.items() for key in keys}
 
 
-def test_the_other_tests_of_a_cell_exist():
-    paths = {content.path for content in explained().values() if isinstance(content, Elsewhere)}
-    assert [path for path in paths if not (Path(__file__).parents[2] / path).exists()] == []
+def test_a_key_has_a_row_in_each_kind_of_file_that_accepts_it():
+    inside_refused = {key for key in BRIDGED if key.split(".")[0] in ("filter", "choice", "backlog", "guard")}
+    only_bridged = BRIDGED.keys() - ROUTED.keys() - refused_keys(BRIDGED_KEYS) - inside_refused
+    only_routed = ROUTED.keys() - BRIDGED.keys() - refused_keys(ROUTED_KEYS)
+    assert only_bridged | only_routed == ONE_ROW.keys()
 
 
-@pytest.mark.parametrize(
-    "limit", sorted({cell for cell in explained().values() if isinstance(cell, Limit)}), ids=lambda limit: limit.name
-)
-def test_the_verdict_names_the_limit_of_a_cell(limit):
-    assert limit.name in {named.name for named in momlint.check_text(limit.file, "topology.yaml").verdict.limits}
+def test_each_cell_has_an_answer():
+    assert empty_cells() == [], "run `python -m tests.claims.search`, or give the cell a reason"
+
+
+def test_no_cell_has_two_answers():
+    assert sorted(witnesses().keys() & explained().keys()) == [], "a witness refutes a reason, so remove the reason"
+
+
+def cells_with(kind):
+    cells = [(cell, content) for cell, content in explained().items() if isinstance(content, kind)]
+    return [pytest.param(cell, content, id=f"{cell.key} and {cell.claim}") for cell, content in cells]
+
+
+def verdict_and_codes(cell, text):
+    assert f"{cell.key.split('.')[1]}:" in text
+    report = momlint.check_text(text, "topology.yaml")
+    return report.verdict, {finding.code for finding in report.findings}
+
+
+@pytest.mark.parametrize(("cell", "limit"), cells_with(Limit))
+def test_the_verdict_names_the_limit_of_a_cell(cell, limit):
+    verdict, _ = verdict_and_codes(cell, limit.file)
+    names = {named.name for named in verdict.limits}
+    if any(claim.lost_in for claim in verdict.acknowledgements):
+        names.add(LOST_ACKNOWLEDGEMENTS)
+    assert limit.name in names
+
+
+@pytest.mark.parametrize(("cell", "gap"), cells_with(Gap))
+def test_the_gap_of_a_cell_withholds_the_proof(cell, gap):
+    verdict, codes = verdict_and_codes(cell, gap.file)
+    assert gap.code in codes
+    assert verdict.status in ("incomplete", "undecided")
 
 
 @pytest.mark.slow

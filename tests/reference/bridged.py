@@ -12,7 +12,7 @@ from itertools import combinations, product
 from typing import NamedTuple
 
 from tests.reference.bridged_backlogs import Queues, overflows
-from tests.reference.bridged_flow import MAX_GROWTH, connection_of, ends_of, exact, first_up, networks_of
+from tests.reference.bridged_flow import MAX_GROWTH, TooLarge, connection_of, ends_of, exact, first_up, networks_of
 from tests.reference.bridged_outages import empty_standbys, losses_in_outages
 from tests.reference.bridged_rules import is_measured, outside_brokers, selected_keys
 from tests.reference.bridged_specs import Specification
@@ -27,6 +27,8 @@ from tests.reference.bridged_topics import (
 
 ROLES = "publishers", "subscribers"
 SHORT_FORMS = {"none": {}, "single-link": {"links": 1}, "single-broker": {"brokers": 1}}
+#: The reference tries every failure with each combination of addresses, and gives up beyond this many combinations.
+MAX_PLACES = 729
 #: The kinds of fault that are warnings. All kinds withhold the proof.
 WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut", "standby-leak", "standby-escape"})
 WARNINGS |= {"fragile-specification", "undeclared-loop", "unknown-durability"}
@@ -44,6 +46,7 @@ class Fault(NamedTuple):
     | stranded | A broker fails together with all its failover targets |
     | loop, duplicate, leak, budget | A copy circles, arrives twice, reaches a forbidden broker or arrives late |
     | not-durable | A ``durable`` route loses a message in the outage of one connection, or in a full queue |
+    | also-not-durable | The same for a route that already has a loss under some pick or order |
     | unknown-durability | It does so unless a link of unknown durability or room keeps the message |
     | empty-standby | The subscribers of such a route fail over to a broker that lacks its earlier messages |
     | standby-leak | A copy reaches a forbidden broker if one connection moves, although no checked failure moves it |
@@ -163,13 +166,11 @@ class Reference:
 
     @cached_property
     def messages(self):
-        """Map each publisher to the topics that it may publish."""
+        """Map each publisher to the topics that it may publish, as it names them before its broker adds a prefix."""
         messages = {}
         for publisher in self.publishers:
-            # Behind a prefix, a leading wildcard also matches a level that starts with a dollar.
-            prefix = self.document["brokers"][publisher.home].get("prefix", "") if publisher.has_prefix else ""
-            stored = publisher.filter and publisher.filter._replace(text=prefix + publisher.filter.text)
-            messages[publisher] = [topic for topic in self.topics if not stored or stored.matches(prefix + topic)]
+            pattern = publisher.filter
+            messages[publisher] = [topic for topic in self.topics if pattern is None or pattern.matches(topic)]
         return messages
 
     def entry_of(self, client):
@@ -516,10 +517,6 @@ class Reference:
             for fault in Scenario(self, frozenset(), placed=placed).leaks():
                 yield fault._replace(kind=f"standby-{fault.kind}")
 
-    def undefined_kinds(self):
-        """Return the kinds of fault that this file may have although `faults` yields none of them."""
-        return set()
-
     def _outage_faults(self, failures):
         """Yield the faults of the ``durable`` routes. The `failures` may have left links at their standbys."""
         routes = [route for route in self.requirements if self.entry_of(route.subscriber).get("durable")]
@@ -537,8 +534,17 @@ class Reference:
             for route, target in empty_standbys(normal, routes, [Scenario(self, failed) for failed in failures]):
                 yield route.fault("empty-standby", (route.subscriber.home,), target)
 
+    def _restarting(self):
+        """Return the brokers that may restart. A restart is no state of the network, but its links reconnect."""
+        owners = (self.failures, *self.entries.values())
+        cases = [case for owner in owners for case in as_list(owner.get("tolerate", []))]
+        if not any(isinstance(case, dict) and case.get("restarts") for case in cases):
+            return set()
+        return {name for name, broker in self.document["brokers"].items() if not broker.get("external")}
+
     def _places_after_repairs(self, failing):
         """Return each way in which repaired failures may have left links at their standbys. The first leaves none."""
+        failing = failing | self._restarting()
         links_of = defaultdict(list)
         for link in self.document["links"]:
             # RabbitMQ picks among the addresses at random. Any other link without `returns` is assumed to return.
@@ -555,6 +561,8 @@ class Reference:
         for (_, _, end, addresses), ids in links_of.items():
             moves = [{(id_, end): standby for id_ in ids} for standby in sorted(addresses - {end})]
             places += [placed | move for placed, move in product(places, moves)]
+            if len(places) > MAX_PLACES:
+                raise TooLarge
         return places
 
     def _single_moves(self, places):
@@ -655,11 +663,13 @@ class Scenario:
         """Return the broker that serves the source of a specification. Without one, its clients stay where they are."""
         return self._servers[spec.source, "publishers"] or spec.source
 
-    def violations_of(self, spec, kind):
+    def violations_of(self, spec, kind, network_for=None):
+        """`network_for` takes the first broker and the topic of a message, and replaces the links of this scenario."""
         # A formula that no declared message meets is about all the topics of its source.
         is_declared = self.reference.declares_publishers and bool(self.reference.normal.topics_of(spec))
         for topic in self.topics_of(spec, is_declared=is_declared):
-            if not spec.holds(self.network, self._start_of(spec), topic):
+            network = self.network if network_for is None else network_for(self._start_of(spec), topic)
+            if not spec.holds(network, self._start_of(spec), topic):
                 yield Fault(kind, None, tuple(sorted(self.failed)), spec.source, topic)
 
     def excuses(self, spec):
@@ -698,15 +708,22 @@ class Scenario:
             publisher, subscriber = requirement.publisher, requirement.subscriber
             for kind in self.violations(requirement):
                 yield self._fault(kind, subscriber.key, publisher, requirement.topic, subscriber.home)
-        for route in self.reference.measured:
-            is_served = self.server(route.subscriber, "subscribers")
-            if is_served and self._exceeds(route, self.reference.rules["hops-within"]["at_most"], None):
-                yield self._fault("detour", None, route.publisher, route.topic, route.subscriber.home)
+        yield from self.detours(self.reference.measured)
         yield from self.leaks()
         # Each list of targets must outlast a broker with any client, even with only a `local` subscription.
         for client in self.reference.checked_publishers + self.reference.subscribers:
             if self._is_stranded(client) and self._needs(client):
                 yield self._fault("stranded", None, client, "", client.home)
+
+    def detours(self, routes):
+        for route in routes:
+            is_served = self.server(route.subscriber, "subscribers")
+            if is_served and self._exceeds(route, self.reference.rules["hops-within"]["at_most"], None):
+                yield self._fault("detour", None, route.publisher, route.topic, route.subscriber.home)
+
+    def is_without_server(self, client, role):
+        """Return whether the broker of a client is down, and so are all its failover targets."""
+        return self._servers[client.home, role] is None
 
     def _is_stranded(self, client):
         return any(self.targets(client.home, role) and not self._servers[client.home, role] for role in ROLES)
@@ -772,6 +789,9 @@ class Scenario:
         runs = self.runs(requirement.publisher, requirement.topic)
         return all(self._received(requirement, run) for run in runs if not run.deprives)
 
+    def may_deliver(self, requirement):
+        return any(self._received(requirement, run) for run in self.runs(requirement.publisher, requirement.topic))
+
     def violations(self, requirement):
         """Yield the kinds of fault of one requirement."""
         source = self.server(requirement.publisher, "publishers")
@@ -785,7 +805,7 @@ class Scenario:
             return
         if not self.delivers(requirement):
             yield requirement.loss
-        if self._exceeds_budget(requirement):
+        if self.exceeds_budget(requirement):
             yield "budget"
 
     def _cut(self, requirement, source, destination):
@@ -813,7 +833,7 @@ class Scenario:
             reaches_core.append(any(destination in self.network.reachable(name, through_any=False) for name in core))
         return reaches_core
 
-    def _exceeds_budget(self, requirement):
+    def exceeds_budget(self, requirement):
         entry = self.reference.entry_of(requirement.subscriber)
         max_hops, max_latency = entry.get("max_hops"), entry.get("max_latency_ms")
         if isinstance(max_latency, dict):

@@ -9,7 +9,7 @@ import pytest
 
 import momlint
 from tests.reference.bridged import WARNINGS
-from tests.reference.clusters import all_faults, reference_of
+from tests.reference.clusters import all_faults
 from tests.support.reductions import forced_reductions
 
 #: The code and severity of a finding → the kinds of fault that it can report.
@@ -17,7 +17,7 @@ KINDS = {
     ("MOM409", "error"): {"stranded"},
     ("MOM502", "error"): {"loss", "cut"},
     ("MOM503", "error"): {"cut"},
-    ("MOM504", "error"): {"store"},
+    ("MOM504", "error"): {"store", "store-delay"},
     ("MOM506", "error"): {"cut"},
     ("MOM510", "warning"): {"core-cut"},
     ("MOM601", "error"): {"budget"},
@@ -32,7 +32,7 @@ KINDS = {
     ("MOM816", "note"): {"unknown-durability"},
     ("MOM819", "error"): {"leak"},
     ("MOM819", "warning"): {"standby-leak"},
-    ("MOM820", "error"): {"not-durable", "empty-standby"},
+    ("MOM820", "error"): {"not-durable", "also-not-durable", "empty-standby"},
     ("ACME1", "error"): {"escape"},
     ("ACME1", "warning"): {"standby-escape"},
     ("ACME2", "error"): {"detour"},
@@ -47,6 +47,7 @@ UNDECIDED = "MOM901"
 LOOP_RULES = "MOM801", "MOM807"
 #: One mistake gets one finding. So a kind of fault needs none beside a finding of these kinds.
 HIDDEN_BY = {
+    "also-not-durable": {"loss", "cut"},
     "budget": {"loss", "cut"},
     "detour": {"loss", "cut"},
     "core-cut": {"loss", "cut", "stranded"},
@@ -106,13 +107,15 @@ def _settings_of(document):
         yield Path(folder, "momlint.toml")
 
 
-def check(document, *, reduced=False):
+def check(document, *, reduced=False, engine="auto"):
     """Check a file. Skip the slow searches for corrections, root causes and MOM501, which decide no verdict."""
     with forced_reductions() if reduced else nullcontext(), pytest.MonkeyPatch.context() as patch:
         patch.setattr("momlint.lint.corrections._MAX_TRIALS", 0)
         patch.setattr("momlint.lint.causes.search._MAX_CAUSES", 0)
         with _settings_of(document) as config:
-            return momlint.check_text(text_of(document), "topology.yaml", ignore=["MOM501"], config=config)
+            return momlint.check_text(
+                text_of(document), "topology.yaml", ignore=["MOM501"], config=config, engine=engine
+            )
 
 
 def advice_of(report):
@@ -153,15 +156,14 @@ def disagreements(document, report):
     faults = [*all_faults(document)]
     expected, reported = {fault.kind for fault in faults}, reported_kinds(report)
     lines = [f"failure: {failure}" for failure in report.failures]
-    undefined = reference_of(document).undefined_kinds() & reported
-    has_advice = bool(advice_of(report) or undefined)
+    has_advice = bool(advice_of(report))
     # The warning about a standby that leads a declared message into a loop also covers that loop's other topics.
     if any(finding.code in LOOP_RULES and finding.reason == "after-failover" for finding in report.findings):
         reported.add("undeclared-loop")
     for finding in report.findings:
         name = f"{finding.code} {finding.severity.value}"
         if kinds_of(finding):
-            lines += [] if kinds_of(finding) & (expected | undefined) else [f"false {name}"]
+            lines += [] if kinds_of(finding) & expected else [f"false {name}"]
         elif finding.severity != "note" and finding.code not in (*advice_of(report), UNDECIDED):
             lines.append(f"unexpected {name}")
     is_proved = report.verdict.status is momlint.Status.PROVED

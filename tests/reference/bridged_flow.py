@@ -1,11 +1,12 @@
 """The reference for links: follows one message through every pick and every order of arrival."""
 
+import copy as copying
 import json
 from collections import Counter, defaultdict
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import lru_cache
-from itertools import product, takewhile
+from itertools import islice, product, takewhile
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -55,6 +56,8 @@ class Step(NamedTuple):
     #: What the link did to the topic. It has `strip` only if the topic had that prefix.
     renaming: Renaming
     sender: str
+    #: Numbers the copies of a link that sends a message more than once.
+    nth: int = 0
 
 
 @dataclass(eq=False)
@@ -143,6 +146,10 @@ class Network:
         for number, link in enumerate(self.links):
             if connection_of(link) not in failed:
                 self._add_link(number, link, failed)
+        self.use_arcs(self.leaving)
+
+    def use_arcs(self, leaving):
+        self.leaving = leaving
         arcs = [arc for arcs in self.leaving.values() for arc in arcs]
         self._deduplicating = {arc.receiver for arc in arcs if arc.link.get("deduplicated")}
         self._combinations = {broker: [*combinations_of(self.leaving[broker])] for broker in self.brokers}
@@ -163,6 +170,15 @@ class Network:
 
     def _addresses(self, link, end):
         return [self.placed.get((link["id"], end), end), end, *link.get("alternatives", {}).get(end, ())]
+
+    def without_arcs(self, *, senders=(), receivers=()):
+        """Return the network in which some brokers forward nothing, or take nothing. No link moves to a standby."""
+        leaving = defaultdict(list)
+        for broker in self.brokers.keys() - senders:
+            leaving[broker] = [arc for arc in self.leaving[broker] if arc.receiver not in receivers]
+        network = copying.copy(self)
+        network.use_arcs(leaving)
+        return network
 
     def relays(self, broker):
         return self.brokers[broker].get("transit", True)
@@ -301,9 +317,21 @@ class Network:
                 if (arc.receiver, topic) in served:
                     continue
                 served.add((arc.receiver, topic))
-            if not (self._goes_back(header, arc) or self._revisits(header, arc)):
-                sending.append((arc, Step(arc.number, self._header_after(header, arc, topic), renaming, arc.sender)))
+            if self._goes_back(header, arc) or self._revisits(header, arc):
+                continue
+            step = Step(arc.number, self._header_after(header, arc, topic), renaming, arc.sender)
+            sending.append((arc, step))
+            sending += [(arc, step._replace(nth=nth)) for nth in range(1, self._copies(arc, header.topic, topic))]
         return sending
+
+    def _copies(self, arc, topic, renamed):
+        """Return how many copies a link sends of a message that it forwards."""
+        if arc.link.get("per_subscription") and self.subscriptions is not None:
+            return sum(1 for _ in self._demand(arc, renamed))
+        version = self.brokers[arc.sender].get("version", "2.0")
+        if self.routing.get("product") == "mosquitto" and arc.filters and [*map(int, version.split("."))] >= [2, 1]:
+            return sum(item.filter.matches(topic) for item in arc.filters)
+        return 1
 
     def _exceeds_hop_limit(self, header, arc):
         limit = self._hop_limit(arc.link, arc.sender)
@@ -345,27 +373,34 @@ class Network:
         may_go_back = link.get("echo") or (_is_unguarded(link) and not link.get("forgets"))
         return Header(arc.receiver, topic, None if may_go_back else arc.number, counted, visited)
 
-    def _has_demand(self, arc, topic, passed=(), hops_left=None):
-        """Return whether a subscription has travelled up a link that would deliver `topic`.
+    def _has_demand(self, arc, topic):
+        return any(self._demand(arc, topic))
 
-        Each link on its way limits the distance from that link, so the tightest ``demand_hops`` counts.
+    def _demand(self, arc, topic, passed=(), hops_left=None):
+        """Yield the broker of each subscription that has travelled up a link that would deliver `topic`.
+
+        Each link on its way limits the distance from that link, so the tightest ``demand_hops`` counts. A later link
+        merges its subscriptions into one, unless it has ``per_subscription``.
         """
         if "demand_hops" not in arc.link or self.subscriptions is None:
-            return True
+            yield arc.receiver
+            return
         hops_left = arc.link["demand_hops"] if hops_left is None else min(hops_left, arc.link["demand_hops"])
         passed = (*passed, arc.sender)
         if hops_left == 0 or arc.receiver in passed:
-            return False
+            return
         # The subscriptions of an external broker are unknown, so it may ask for any topic.
         if self.brokers[arc.receiver].get("external"):
-            return True
-        if any(broker == arc.receiver and pattern.matches(topic) for broker, pattern in self.subscriptions):
-            return True
+            yield arc.receiver
+            return
+        for broker, pattern in self.subscriptions:
+            if broker == arc.receiver and pattern.matches(topic):
+                yield broker
         for onward in self.leaving[arc.receiver]:
             renaming = renaming_of(onward.filters, topic)
-            if renaming is not None and self._has_demand(onward, renaming.apply(topic), passed, hops_left - 1):
-                return True
-        return False
+            if renaming is not None:
+                brokers = self._demand(onward, renaming.apply(topic), passed, hops_left - 1)
+                yield from islice(brokers, None if onward.link.get("per_subscription") else 1)
 
     def _crossed(self, copy, arc, step, published_topic):
         path = (*copy.path, step)

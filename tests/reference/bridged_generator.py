@@ -516,7 +516,8 @@ def features_of(document):
         for key, value in (pair for item in items for pair in item.items()):
             features.add(f"{section}.{key}")
             if key in inner:
-                features |= {f"{inner[key]}.{name}" for part in as_list(value) for name in part}
+                mappings = [part for part in as_list(value) if isinstance(part, dict)]
+                features |= {f"{inner[key]}.{name}" for part in mappings for name in part}
     failures = document.get("failures", {})
     if isinstance(failures.get("tolerate"), list):
         features.add("tolerate.list")

@@ -58,7 +58,7 @@ class Outage(Network):
 
     def pushes_backlog(self, arc):
         """Return whether an arc keeps its messages at its sender, and takes them to any standby of its receiver."""
-        moving_ends = arc.link.get("alternatives", {})
+        moving_ends = moving_ends_of(arc.link)
         if self.routing.get("product") not in RETURNS_BY_DEFAULT or len(moving_ends) != 1:
             return False
         if any(self.brokers[standby].get("external") for standby in standbys_of(arc.link)):
@@ -73,11 +73,11 @@ class Outage(Network):
     def keeps(self, arc):
         """Return whether an arc delivers the messages of an outage later, or None if that is unknown."""
         stated = self._stated(arc.link)
-        if not stated or "alternatives" not in arc.link or self.pushes_backlog(arc):
+        if not stated or not standbys_of(arc.link) or self.pushes_backlog(arc):
             return stated
         # The messages wait at the broker that the link leaves, so it must come back for them.
         returns_by_default = RETURNS_BY_DEFAULT.get(self.routing.get("product"))
-        if returns_by_default is None or [*arc.link["alternatives"]] != [arc.sender]:
+        if returns_by_default is None or moving_ends_of(arc.link) != [arc.sender]:
             return None
         return arc.link.get("returns", returns_by_default) or None
 
@@ -111,6 +111,10 @@ def _alternative_of(arc):
     return arc.link.get("choice", {}).get("alternative", arc.link["id"])
 
 
+def moving_ends_of(link):
+    return [end for end, standbys in link.get("alternatives", {}).items() if standbys]
+
+
 def standbys_of(link):
     return [standby for standbys in link.get("alternatives", {}).values() for standby in standbys]
 
@@ -128,15 +132,20 @@ def phases_of(document, normal, connection, *, trusts_unknown):
 def losses_in_outages(normal, routes):
     """Yield the kind of fault, the route and the connection for each outage that a durable route may not survive.
 
-    `normal` is a `Scenario` without failures. A route that it does not deliver has another fault.
+    `normal` is a `Scenario` without failures. A route that it does not always deliver has another fault. That route
+    is ``also-not-durable`` if an outage takes its last chance to arrive.
     """
     document = normal.reference.document
-    routes = [route for route in routes if normal.delivers(route)]
-    connections = sorted({connection_of(link) for link in document["links"]}) if routes else []
+    certain = [route for route in routes if normal.delivers(route)]
+    uncertain = [route for route in routes if route not in certain and normal.may_deliver(route)]
+    connections = sorted({connection_of(link) for link in document["links"]}) if certain or uncertain else []
     for connection in connections:
         phases = partial(phases_of, document, normal.network, connection)
-        for kind, route in faults_in_phases(normal, routes, phases):
+        for kind, route in faults_in_phases(normal, certain, phases):
             yield kind, route, connection
+        for (network, _), route in product(phases(trusts_unknown=True) if uncertain else (), uncertain):
+            if not normal.with_network(network).may_deliver(route):
+                yield "also-not-durable", route, connection
 
 
 def faults_in_phases(normal, routes, phases):

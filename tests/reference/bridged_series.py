@@ -1,6 +1,6 @@
 """Compares ``check`` with the reference on a series of random bridged files.
 
-python -m tests.reference.bridged_series FIRST COUNT [--combined | --levels] [--shrink] [--log FILE]
+python -m tests.reference.bridged_series FIRST COUNT [--combined | --levels] [--engine smt] [--shrink] [--log FILE]
 """
 
 import argparse
@@ -23,7 +23,7 @@ from tests.reference.confirmations import confirmation_of
 from tests.reference.shrinking import shrunk
 
 
-def smallest(document, seed, line, compare):
+def smallest(document, seed, line, compare, engine="auto"):
     """Shrink a file for as long as it is valid and `compare` still gives the `line`."""
 
     def still_differs(smaller):
@@ -32,7 +32,7 @@ def smallest(document, seed, line, compare):
         except (KeyError, IndexError, TypeError, ValueError, TooLarge):
             return False  # The removal has left no valid file.
         try:
-            report = check(smaller, reduced=is_reduced(seed))
+            report = check(smaller, reduced=is_reduced(seed), engine=engine)
         except UsageError:
             return False  # The same goes for a custom rule.
         if any(finding.code.startswith("MOM1") for finding in report.findings):
@@ -45,14 +45,14 @@ def smallest(document, seed, line, compare):
     return shrunk(document, still_differs)
 
 
-def describe(document, seed):
+def describe(document, seed, engine="auto"):
     """Print a file, an example of each kind of its faults, and its report."""
     print(text_of(document), end="")
     if document.get("rules"):
         print(f"# rules: {document['rules']}")
     for fault in {(fault.kind, fault.entry): fault for fault in reversed([*all_faults(document)])}.values():
         print(f"# reference: {fault}")
-    report = check(document, reduced=is_reduced(seed))
+    report = check(document, reduced=is_reduced(seed), engine=engine)
     states = {requirement.topic: requirement.state.value for requirement in report.verdict.requirements}
     print(f"# check{' with reductions' * is_reduced(seed)}: {report.verdict.status.value} {states}")
     for finding in report.findings:
@@ -64,6 +64,7 @@ def parser_of(description):
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("first", type=int, help="the first seed")
     parser.add_argument("count", type=int, help="the number of files")
+    parser.add_argument("--engine", choices=["auto", "graph", "smt"], default="auto", help="the engine of `check`")
     parser.add_argument("--shrink", action="store_true", help="print a shrunk file for each class of disagreement")
     parser.add_argument("--log", type=Path, help="keep each result in this file, and skip the seeds that it has")
     files = parser.add_mutually_exclusive_group()
@@ -97,7 +98,7 @@ def _results(arguments, compare):
             yield seed, logged[seed]
             continue
         document = _document_of(arguments, seed)
-        report = check(document, reduced=is_reduced(seed))
+        report = check(document, reduced=is_reduced(seed), engine=arguments.engine)
         status = "undecided" if is_undecided(report) else report.verdict.status.value
         confirmation = confirmation_of(report) if status == "proved" else ""
         result = _Result(status, confirmation, sorted(features_of(document)), compare(document, seed, report))
@@ -122,7 +123,8 @@ def run(arguments, compare):
             print(f"{seed}: {line}", flush=True)
             classes[line] += 1
             if arguments.shrink and classes[line] == 1:
-                describe(smallest(_document_of(arguments, seed), seed, line, compare), seed)
+                small = smallest(_document_of(arguments, seed), seed, line, compare, arguments.engine)
+                describe(small, seed, arguments.engine)
     print(f"{arguments.count} files, {classes.total()} disagreements")
     for line, count in classes.most_common():
         print(f"  {count} {line}")

@@ -25,7 +25,26 @@ def folded(design):
     elif product == "nats":
         links = [link for link in links if link["kind"] == "leaf"] + _gateways(brokers, links)
     written = {key: value for key, value in design["routing"].items() if key != "product"}
-    return design | {"routing": ROUTING[product] | written, "brokers": brokers, "links": links}
+    network = design | {"routing": ROUTING[product] | written, "brokers": brokers, "links": links}
+    if "topics" in design:
+        network["topics"] = {key: _with_names(entry, design["brokers"]) for key, entry in design["topics"].items()}
+    return network
+
+
+def selected_servers(servers, items):
+    """Return the servers that the items ``{site: NAME}`` of a ``never`` forbid. A pure controller holds no messages."""
+    sites = {item["site"] for item in items if isinstance(item, dict)}
+    in_sites = (name for name, server in servers.items() if server.get("site") in sites)
+    return {name for name in in_sites if "broker" in servers[name].get("roles", ["broker"])}
+
+
+def _with_names(entry, servers):
+    """Replace each site in the ``never`` of an entry with its plain brokers and clusters."""
+    if "never" not in entry:
+        return entry
+    names = [item for item in entry["never"] if isinstance(item, str)]
+    names += [servers[name].get("cluster", name) for name in sorted(selected_servers(servers, entry["never"]))]
+    return entry | {"never": names}
 
 
 def _flow(link):

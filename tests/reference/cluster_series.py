@@ -18,7 +18,6 @@ from tests.reference.shrinking import shrunk
 
 #: The code and severity of a finding → the kinds of fault that it can report.
 CLUSTER_KINDS = KINDS | {
-    ("MOM504", "error"): {"store"},
     ("MOM820", "error"): {"empty-standby", "not-durable"},
     ("MOM206", "error"): {"impossible-stream"},
     ("MOM816", "note"): {"undecided"},

@@ -25,11 +25,14 @@ class Cluster(NamedTuple):
         """Return whether a publisher cannot create the store of an entry here."""
         return self.product != "rabbitmq" and entry.get("replicas", 1) > len(self.holders)
 
+    def has_quorum(self, down):
+        return len(self.voters - down) >= majority(len(self.voters))
+
     def is_writable(self, entry, down):
         """Return whether the store of an entry accepts a write under every placement, while some members are down."""
         if self.product == "nats" and "replicas" not in entry:
             return True  # Core NATS has no stream, and needs no quorum.
-        if len(self.voters - down) < majority(len(self.voters)):
+        if not self.has_quorum(down):
             return False
         copies = min(entry.get("replicas", 1), len(self.holders))
         needed = min(entry.get("min_insync_replicas", 1), copies) if self.product == "kafka" else majority(copies)

@@ -6,6 +6,7 @@ adds these kinds of fault:
 | Kind | Meaning |
 |---|---|
 | store | A store at an end of a route, or one on each of its paths, cannot be created, or lacks copies or a quorum |
+| store-delay | Such a store lies only on the paths that meet the budgets of a route |
 | stranded | Clients lose their cluster or their zone, and have no working failover target |
 | empty-standby | The subscribers of a durable entry move to a broker that has no earlier messages for them |
 | not-durable | A durable entry has no stream at a NATS cluster, or needs a NATS link without a backlog |
@@ -15,12 +16,13 @@ adds these kinds of fault:
 """
 
 from collections import defaultdict
+from functools import partial
 from itertools import combinations, product
 from typing import NamedTuple
 
-from tests.reference.bridged import ROLES, SHORT_FORMS, Fault, Reference, Scenario, as_list
+from tests.reference.bridged import ROLES, SHORT_FORMS, Fault, Reference, Requirement, Scenario, as_list
 from tests.reference.bridged_flow import connection_of
-from tests.reference.cluster_networks import folded
+from tests.reference.cluster_networks import folded, selected_servers
 from tests.reference.cluster_stores import clusters_of
 from tests.reference.jetstream import JetStream, contains
 
@@ -59,6 +61,7 @@ class ClusterReference(Reference):
 
     def __init__(self, design):
         self.servers = design["brokers"]
+        self.written_entries = design.get("topics", {})
         self.product = design["routing"]["product"]
         self.clusters = clusters_of(design)
         self._scenarios = {}
@@ -135,6 +138,10 @@ class ClusterReference(Reference):
             self._scenarios[lost] = Scenario(self, lost)
         return self._scenarios[lost]
 
+    def _at_each_address(self, lost):
+        """Return the scenario of a failure for each way in which earlier ones may have left links at standbys."""
+        return [Scenario(self, lost, placed=placed) if placed else self._scenario(lost) for placed in self.places]
+
     # What is required
 
     def _shares(self, entry, subscriber):
@@ -151,47 +158,125 @@ class ClusterReference(Reference):
             return
         # The key None stands for the items of ``subscriptions``.
         for key in (*self.entries, None):
-            routes = [route for route in self.requirements if route.subscriber.key == key]
+            routes = [route for route in self.requirements if route.subscriber.key == key and route.loss == "loss"]
             for outage, route in product(self.outages_of(key), routes):
                 for kind, broker in self._violations(route, outage):
                     # As in `bridged`, a plain broker that fails with its targets is a fault of the whole file.
                     is_of_file = kind == "stranded" and broker not in {*self.clusters, *outage.in_lost_zones}
                     entry = None if is_of_file else key
-                    if kind == "store":
-                        entry = self._storing_key(route)
                     yield Fault(kind, entry, tuple(sorted(outage.down)), route.publisher.home, route.topic, broker)
+        yield from self._forbidden_members()
+        yield from self._detours_around_stores()
         yield from (
             fault for fault in super().faults() if fault.kind != "stranded" or fault.broker not in self.clusters
         )
 
+    def _forbidden_members(self):
+        """Yield a leak for each publisher whose own cluster has forbidden holders of replicas, and allowed ones."""
+        for key, entry in self.written_entries.items():
+            forbidden = selected_servers(self.servers, entry.get("never", ()))
+            for name in self.clusters.keys() & entry.get("publishers", ()):
+                holders = set(self.clusters[name].holders)
+                if holders & forbidden and holders - forbidden:
+                    yield Fault("leak", key, publisher=name, broker=name)
+
+    def _all_outages(self):
+        return [*dict.fromkeys(outage for key in (*self.entries, None) for outage in self.outages_of(key))]
+
+    def _detours_around_stores(self):
+        for outage, route in product(self._all_outages(), () if self.jetstream else self.measured):
+            scenario = self._scenario(self.lost_in(outage.down))
+            blocked = self._unwritable(route, scenario, outage.down) - scenario.failed
+            blocked -= {scenario.server(route.publisher, "publishers")}
+            for placed in self._at_each_address(scenario.failed) if blocked else ():
+                yield from _stalled(placed, blocked).detours([route])
+
     def _interruptions(self, failing):
         rule = self.rules["survives"]
         for outage, route in product(self.outages_within(rule), self._routes_of(rule)):
-            for kind, broker in self._violations(route, outage):
-                if kind == "store":
+            for kind, broker in self._violations(route, outage, is_rule=True):
+                if kind in ("store", "stranded"):
                     yield Fault("interruption", None, tuple(sorted(outage.down)), broker=broker)
         yield from super()._interruptions(failing)
 
-    def undefined_kinds(self):
-        """A specification must also hold while a store is stopped. The reference does not define that."""
-        outages = {outage for key in (*self.entries, None) for outage in self.outages_of(key)}
-        for outage, cluster, entry in product(outages, self.clusters.values(), [{}, *self.entries.values()]):
-            if self.specifications and not cluster.is_writable(entry, outage.down):
-                return {"specification", "fragile-specification"}
-        return set()
+    # Specifications
+
+    def violations_in_colours(self, spec):
+        yield from super().violations_in_colours(spec)
+        for name, failing in [(None, ()), *self.failures.get("colours", {}).items()]:
+            down = self._expanded(failing)
+            if spec.covers(name, down):
+                yield from self._violations_while_stopped(spec, down, "specification")
+
+    def violations_when_tolerated(self, spec):
+        yield from super().violations_when_tolerated(spec)
+        colours = [self._expanded(names) for names in self.failures.get("colours", {}).values()]
+        for down in dict.fromkeys(outage.down for outage in self._all_outages()):
+            if down and down not in colours and spec.covers(None, down):
+                yield from self._violations_while_stopped(spec, down, "fragile-specification")
+
+    def _violations_while_stopped(self, spec, down, kind):
+        """Yield the violations while a cluster that still has a member neither takes nor forwards some topics."""
+        lost = self.lost_in(down)
+        entries = [{}, *self.entries.values()]
+        if all(self._takes(name, entry, down) for name in self.clusters.keys() - lost for entry in entries):
+            return
+        for scenario in self._at_each_address(lost):
+            if kind == "specification" or not scenario.excuses(spec):
+                yield from scenario.violations_of(spec, kind, partial(self._network_of_message, spec, scenario, down))
+
+    def _takes(self, name, entry, down):
+        """Return whether a cluster has created the store of an entry, and accepts a write to it."""
+        is_refused = name in (*entry.get("publishers", ()), entry.get("placement")) and self.clusters[name].refuses(
+            entry
+        )
+        return not is_refused and self.clusters[name].is_writable(entry, down)
+
+    def _network_of_message(self, spec, scenario, down, start, stored_topic):
+        topic = stored_topic.removeprefix(scenario.brokers[start].get("prefix", ""))
+        publishers = [client for client in self.publishers if client.home == spec.source and client.filter]
+        publishers = [
+            client for client in publishers if client.filter.matches(topic if client.has_prefix else stored_topic)
+        ]
+        stopped = set()
+        if self.jetstream:
+            for publisher in publishers:
+                stopped.update(self._stopped_by_streams(publisher, topic, start, down))
+        else:
+            # A message without a declared publisher needs only the quorum, and one member that holds copies.
+            entries = [self.entry_of(publisher) for publisher in publishers]
+            for name, cluster in self.clusters.items():
+                works = cluster.has_quorum(down) and not down.issuperset(cluster.holders)
+                if not works or not all(self._takes(name, entry, down) for entry in entries):
+                    stopped.add(name)
+        return scenario.network.without_arcs(senders=stopped, receivers=stopped)
+
+    def _stopped_by_streams(self, publisher, topic, start, down):
+        """Yield each broker with a stopped stream, and each end of a route that needs that stream."""
+        routes = [route for route in self.requirements if (route.publisher, route.topic) == (publisher, topic)]
+        for route in [Requirement(publisher, publisher, topic), *routes]:
+            if self.jetstream.stream_of(route) is None:
+                continue
+            for needs in self.jetstream.needs(route, start, route.subscriber.home):
+                for held in needs.streams:
+                    if held.broker in self.clusters and not self._takes(held.broker, self.entries[held.key], down):
+                        yield held.broker
+                        yield start if held.broker == needs.written else route.subscriber.home
+
+    # Stores
 
     def _outage_faults(self, failures):
         # `_durability_violations` judges the standbys, and the links of the other products.
         if self.product == "rabbitmq":
             yield from (fault for fault in super()._outage_faults(failures) if fault.kind != "empty-standby")
 
-    def _violations(self, route, outage):
-        """Yield the kind and the broker of each fault that a route has in an outage."""
+    def _violations(self, route, outage, *, is_rule=False):
+        """Yield the kind and the broker of each fault that a route has in an outage. A rule ignores ``unprotected``."""
         scenario = self._scenario(self.lost_in(outage.down))
         ends = []
         for client, role in zip((route.publisher, route.subscriber), ROLES, strict=True):
             ends.append(scenario.server(client, role))
-            if ends[-1] is None and self._needs_target(client.home, outage):
+            if scenario.is_without_server(client, role) and self._needs_target(client.home, outage, is_rule=is_rule):
                 yield "stranded", client.home
         if all(ends) and self._is_cut_by_colour(route, outage, scenario, ends):
             yield "cut", route.subscriber.home
@@ -203,10 +288,20 @@ class ClusterReference(Reference):
         blocked = self._unwritable(route, scenario, outage.down) - scenario.failed
         if blocked.intersection(ends):
             yield "store", min(blocked.intersection(ends))
-        elif blocked and all(ends) and self._depends_on(route, scenario, blocked):
-            yield "store", min(blocked)
+        elif blocked and all(ends):
+            yield from ((kind, min(blocked)) for kind in self._violations_on_the_way(route, scenario.failed, blocked))
         if self.entry_of(route.subscriber).get("durable"):
             yield from self._durability_violations(route, ends)
+
+    def _violations_on_the_way(self, route, lost, blocked):
+        for scenario in self._at_each_address(lost):
+            if not scenario.delivers(route):
+                continue
+            stalled = _stalled(scenario, blocked)
+            if not stalled.delivers(route):
+                yield "store"
+            elif stalled.exceeds_budget(route) and not scenario.exceeds_budget(route):
+                yield "store-delay"
 
     def _is_cut_by_colour(self, route, outage, scenario, ends):
         """Return whether a colour cuts a route. `bridged` sees no members, and may take it for a tolerated failure."""
@@ -215,23 +310,21 @@ class ClusterReference(Reference):
             return False
         return all(outage.down != tolerated.down for tolerated in self._tolerated_by(route.subscriber.key))
 
-    def _needs_target(self, broker, outage):
+    def _needs_target(self, broker, outage, *, is_rule):
         """Return whether the clients of a lost broker must have somewhere to go."""
         if broker in self.clusters or broker in outage.in_lost_zones:
-            return broker not in self.failures.get("unprotected", ())
+            return is_rule or broker not in self.failures.get("unprotected", ())
         return broker in self.failures.get("takeover", {})
 
     def _unwritable(self, route, scenario, down):
         """Return the clusters at which a store of a route would refuse a write."""
         unwritable = set()
-        for name, cluster in self.clusters.items():
+        for name in self.clusters:
             entries = [self.entries.get(self._storing_key(route), {})]
             if self.product == "kafka":
                 entries = self._kafka_topics(route, scenario, name)
-            for entry in entries:
-                is_refused = name in entry.get("publishers", ()) and cluster.refuses(entry)
-                if is_refused or not cluster.is_writable(entry, down):
-                    unwritable.add(name)
+            if not all(self._takes(name, entry, down) for entry in entries):
+                unwritable.add(name)
         return unwritable
 
     def _storing_key(self, route):
@@ -266,9 +359,9 @@ class ClusterReference(Reference):
         narrowest = [key for key in stating if not any(other < topics[key] for other in topics.values())]
         return {self.entries[key][number] for key in narrowest}
 
-    def _depends_on(self, route, scenario, elements):
-        """Return whether a route delivers, but only through some of these clusters or links."""
-        return scenario.delivers(route) and not self._scenario(scenario.failed | elements).delivers(route)
+    def _depends_on(self, route, scenario, links):
+        """Return whether a route delivers, but only through some of these links."""
+        return scenario.delivers(route) and not self._scenario(scenario.failed | links).delivers(route)
 
     def _stream_violations(self, route, outage, scenario, ends):
         """Yield the faults of a route's streams. Those of normal operation must outlast the loss of any member."""
@@ -338,6 +431,11 @@ class ClusterReference(Reference):
             to_standby = route._replace(subscriber=route.subscriber._replace(home=target))
             if not self._scenario(without_backlog).delivers(to_standby):
                 yield "empty-standby", target
+
+
+def _stalled(scenario, clusters):
+    """Return a scenario in which some clusters forward nothing. They keep their connections, so no link moves."""
+    return scenario.with_network(scenario.network.without_arcs(senders=clusters))
 
 
 def _unions(units, most):

@@ -28,7 +28,7 @@ def with_levels(rng, original):
     """Return a copy of a topology in which at least one entry has `tolerate`."""
     topology = _with_random_levels(rng, original)
     if "recovery" in topology["failures"]:
-        topology = _planned(topology)
+        topology = planned_again(topology)
     if rng.random() < 0.8:
         _add_targets(rng, topology)
     if rng.random() < 0.7:
@@ -86,7 +86,7 @@ def _with_random_levels(rng, original):
             return topology
 
 
-def _planned(topology):
+def planned_again(topology):
     """Plan the recovery tables again, and list the colours that this adds. `with_recovery_tables` calls them c0 etc."""
     failures = topology["failures"]
     written = {name: items for name, items in failures["colours"].items() if not name.startswith("c")}
@@ -135,7 +135,7 @@ def _exempt_faulty_entries(topology):
             for entry in sound:
                 entry.setdefault("tolerate", "none")
     if "planned" in failures:
-        topology["failures"] = _planned(topology)["failures"]
+        topology["failures"] = planned_again(topology)["failures"]
 
 
 def _has_only_loops(topology):

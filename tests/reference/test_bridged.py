@@ -17,8 +17,6 @@ from tests.support.budget import SCALE, seeds
 
 #: The number of files in one test.
 BLOCK = 100
-#: A known disagreement. Behind a `prefix`, only the reference lets a publisher of ``+/x`` send ``$system/x``.
-PREFIXED_DOLLAR = 20_069
 TREE = {
     "momlint": 1,
     "brokers": {"plant": {}, "hub": {}, "cloud": {}},
@@ -133,7 +131,7 @@ def test_check_agrees_with_the_reference_and_the_laws_hold(first):
 @pytest.mark.slow
 @pytest.mark.parametrize("first", range(20_000, 20_000 + BLOCK * SCALE, BLOCK))
 def test_check_agrees_with_the_reference_on_outages_clusters_and_undeclared_loops(first):
-    for seed in sorted({*range(first, first + BLOCK)} - {PREFIXED_DOLLAR}):
+    for seed in range(first, first + BLOCK):
         document = bridged_mixed.generate(seed)
         assert disagreements(document, check(document, reduced=is_reduced(seed))) == [], seed
 
@@ -247,6 +245,27 @@ def test_no_client_publishes_the_empty_topic_behind_a_prefix(published):
     assert disagreements(document, check(document)) == []
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize("prefix", ["", "plant/"])
+@pytest.mark.parametrize("published", ["#", "+/x"])
+def test_a_leading_wildcard_publishes_no_reserved_topic(published, prefix):
+    """MQTT 3.1.1 says so in section 4.7.2. A client does not see the prefix of its broker."""
+    broker = {"prefix": prefix} if prefix else {}
+    filters = [{"filter": f"{prefix}$system/#", "deny": True}, {"filter": "#"}]
+    document = {
+        "momlint": 1,
+        "brokers": {"plant": broker, "cloud": broker},
+        "routing": {"protocol": "relay"},
+        "links": [{"id": "up", "from": "plant", "to": "cloud", "topics": filters}],
+        "topics": {
+            published: {"publishers": ["plant"], "subscribers": ["cloud"]},
+            "$system/#": {"publishers": ["plant"], "never": ["cloud"]},
+        },
+    }
+    assert [*faults_of(document)] == []
+    assert check(document).verdict.status == "proved"
+
+
 def test_a_takeover_with_a_prefix_separates_the_clients_of_one_broker():
     document = {
         "momlint": 1,
@@ -270,4 +289,36 @@ def test_a_hop_budget_assumes_that_a_fallback_takes_nothing_from_a_working_link(
     ]
     document = TREE | {"links": links, "topics": {"line/#": ENTRY | {"max_hops": 1}}}
     assert {fault.kind for fault in faults_of(document)} == kinds
+    assert disagreements(document, check(document)) == []
+
+
+def test_a_link_without_standby_addresses_keeps_its_backlog():
+    link = {"id": "up", "from": "plant", "to": "cloud", "durable": True, "alternatives": {"cloud": []}}
+    document = {
+        "momlint": 1,
+        "brokers": {"plant": {}, "cloud": {}},
+        "routing": {"protocol": "relay"},
+        "links": [link],
+        "topics": {"alarms": {"publishers": ["plant"], "subscribers": ["cloud"], "durable": True}},
+    }
+    assert [*faults_of(document)] == []
+    assert check(document).verdict.status == "proved"
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(("at_most", "faults"), [(1, {"detour"}), (2, set())])
+def test_hops_within_limits_each_pick_of_a_message_that_need_not_arrive(at_most, faults):
+    choice = {"group": "up", "optional": True}
+    document = {
+        "momlint": 1,
+        "brokers": {"plant": {}, "hub": {}, "cloud": {}},
+        "routing": {"protocol": "relay"},
+        "links": [
+            {"id": "direct", "from": "plant", "to": "cloud", "choice": choice},
+            {"id": "first", "from": "plant", "to": "hub", "choice": choice},
+            {"id": "second", "from": "hub", "to": "cloud"},
+        ],
+        "rules": {"hops-within": {"at_most": at_most}},
+    }
+    assert {fault.kind for fault in faults_of(document)} == faults
     assert disagreements(document, check(document)) == []
