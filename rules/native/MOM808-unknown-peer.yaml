@@ -45,6 +45,8 @@ why: >-
   object. The finding is an error if the files show both sides. Otherwise it is a warning that names the doubt, such as
   a proxy or a custom image. With `--base`, a doubt that is older than the change does not count. The rule then also
   reports a client or link that keeps the address of a removed broker.
+  A custom image, a start script, an unknown mount or a `rabbitmq-env.conf` can override RabbitMQ's configuration. A
+  missing plugin, port or user is then at most a warning.
 remedy: >-
   Correct the name or port, or declare the missing object. If the address is right, add it to the broker's `hosts` in a
   topology file. `momlint why` lists the conditions of each hop, with the line that breaks one.

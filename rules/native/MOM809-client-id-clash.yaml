@@ -13,6 +13,7 @@ why: >-
   An MQTT broker allows one connection per client id. The second connection disconnects the first, which reconnects and
   disconnects the second. Neither bridge stays up. This rule also warns about an application whose replicas share a
   client id, and about Strimzi MirrorMaker resources that share a Kafka Connect group id.
+  Client ids that come from the host name clash only if the brokers share a host.
 remedy: >-
   Give each connection a unique client id.
 mend: >-

@@ -54,7 +54,8 @@ why: >-
   bridge or divert whose messages have a routing type that the target address lacks.
   It reports a MirrorMaker checkpoint connector whose replication policy differs from that of its source connector.
   After a failover, consumers then skip or repeat messages.
-  It reports a chain of core address federations, because Artemis 2.57 ignores their `max-hops` in XML.
+  If you require delivery, it reports a chain of core address federations. Artemis 2.57 ignores their `max-hops` in XML,
+  and federates over only one hop. The checks for loops still use the written limit. AMQP federation applies its limit.
   It reports an ActiveMQ network connector whose `failover:` list lacks `maxReconnectAttempts=0`.
   It reports an EMQX action whose topic uses `${topic}`, if the rule does not select that field.
   It reports a link or a broker whose size limit is below the limit of the brokers before and after it.

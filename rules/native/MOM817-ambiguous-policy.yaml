@@ -15,6 +15,8 @@ why: >-
   Likewise, an SQS queue or SNS topic has only one policy, and a second one replaces the first. AWS also keeps
   only one notification resource for a bucket, one redrive policy for a queue, one rule for a name, one target for an id
   and one subscription for an endpoint.
+  momlint compares such declarations only within one deployment. Two optional declarations clash only if one exists
+  whenever the other does.
 remedy: >-
   Give one policy a higher priority, and put all the keys that its objects need in that policy.
 mend: >-

@@ -14,6 +14,8 @@ why: >-
   configured route loses them, the finding points to that route.
   Clients that lose their zone or their whole declared cluster always need a target. Otherwise, in a bridged topology,
   this rule reports only a broker that fails together with all its targets.
+  If the broker files contain a cluster, it looks for that only in the named scenarios, and not in the failures of
+  `tolerate`.
 remedy: >-
   Give a failover target to each broker that has clients and may fail. The target must fail independently and must
   reach the other clients without the failed broker. If only some brokers may fail, select them with `among` in

@@ -18,6 +18,7 @@ why: >-
   brokers. A loop that arises only when a link moves to its standby address is a warning, unless a failure scenario or
   `tolerate` covers that failure. So is a loop that no declared message enters, and a suppression accepts that one as an
   assumption. On AWS, dead-letter queues, buses and function destinations can form a loop.
+  A loop through an EMQX rule with a `WHERE` clause is only a warning, because momlint assumes that the clause is true.
 remedy: >-
   Remove one connection or direction from the loop, or narrow a filter so that returning messages no longer match.
   A full mesh in a topology file can keep its links with `max_hops: 1`, if the brokers enforce a hop limit.

@@ -112,6 +112,7 @@ kinds:
     why: >-
       The route has more hops than a TTL or hop limit allows, or loop prevention stops the message. ActiveMQ allows one
       hop by default.
+      The warning about that default tries 32 topics and 32 queues.
     remedy: >-
       Raise the limit, or link the two brokers directly.
     bad: |
