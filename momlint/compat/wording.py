@@ -30,6 +30,7 @@ _FORMER_CODES = {"MOM816": "MOM814"}
 _REPLACED_REASONS = {
     "chart-values-invalid": "chart-release-changed()",
     "replicas-with-cluster-fault": "cluster-does-not-form(why: `{why}`)",
+    "topic-not-allowed": "the link from `{tail}` to `{head}` denies the topic",
 }
 #: Maps a reason to the one from which it was split. They have the same fields, and the earlier one identifies both.
 _SPLIT_REASONS = {"computed-routes-loop": "mixed-colour-loop"}

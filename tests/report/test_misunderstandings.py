@@ -209,6 +209,43 @@ def test_a_leaf_link_that_only_denies_passes_the_other_subjects():
     assert "MOM803" in {finding.code for finding in faults(text % "sales")}
 
 
+def nats_design(link, topic=""):
+    return design("nats", link=link, topic=topic).replace("from: a, to: b", "between: [a, b]")
+
+
+@pytest.mark.parametrize(
+    ("filters", "why", "advice"),
+    [
+        ("stock", "allows only other topics", "add one that matches `sales`"),
+        ("{filter: debug, deny: true}, stock", "allows only other topics", "add one that matches `sales`"),
+        ('{filter: sales, deny: true}, ">"', "denies the topic", "remove or narrow the entry"),
+    ],
+)
+def test_a_subject_outside_an_allow_list_is_not_called_denied(filters, why, advice):
+    (finding,) = [found for found in faults(nats_design(f"kind: leaf, topics: [{filters}]")) if found.code == "MOM803"]
+    assert finding.message.endswith(f"the link from `a` to `b` {why}")
+    assert advice in finding.help
+
+
+OVERFLOW = "durable: true, max_outage: 1h, rate: 1/s"
+
+
+@pytest.mark.parametrize(
+    ("text", "name"),
+    [
+        (nats_design("kind: leaf", "durable: true"), "the link `a--b` is down"),
+        (nats_design("kind: leaf, id: uplink", "durable: true"), "the link `uplink` is down"),
+        (nats_design("kind: gateway", "durable: true"), "the link `a--b` is down"),
+        (nats_design("kind: leaf, durable: true", OVERFLOW), "the limits of `a--b` at `a` are unknown"),
+        (nats_design("kind: leaf, durable: true, backlog: {max_messages: 5}", OVERFLOW), "`a--b` at `a` must hold"),
+        (design(broker='version: "2.1"', link='topics: ["#", sales]'), "the filter `sales` from `a->b`"),
+    ],
+    ids=["leaf", "leaf with id", "gateway", "unknown limits", "overflow", "overlapping filters"],
+)
+def test_a_finding_names_a_link_as_the_file_does(text, name):
+    assert any(name in f"{finding.message}; {finding.help}" for finding in checked(text).findings)
+
+
 def test_a_topic_that_mirrormaker_excludes_by_default_leads_to_that_default():
     text = design("kafka", link="%s", topic="arrives_as: a.sales.replica").replace("  sales:", "  sales.replica:")
     (finding,) = faults(text % "")

@@ -151,6 +151,13 @@ class Link:
     wiring: Wiring = UNWIRED
     #: The limits that ``backlog`` states, for both directions together or for each.
     backlogs: tuple[Backlog, ...] = ()
+    #: The name of its connection in a design, if momlint has generated another `id` for this part of it.
+    written_id: str | None = field(default=None, compare=False)
+
+    @property
+    def shown_id(self) -> str:
+        """Return the name for messages. Baselines and JSON keep the `id`."""
+        return self.written_id or self.id
 
     def backlog_from(self, sender: str) -> Backlog | None:
         """Return the stated limits of the direction that leaves one of the link's own ends, given by its name."""

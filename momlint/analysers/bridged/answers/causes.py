@@ -56,7 +56,9 @@ def _crossing(message: TracedMessage, step: Passed) -> Crossing:
 
 
 def _reason(obstacle: DeliveryChange) -> str:
-    return obstacle.selector.reason if obstacle.selector else REASONS[obstacle.kind]
+    if obstacle.selector:
+        return obstacle.selector.reason
+    return REASONS["filter" if obstacle.is_unlisted else obstacle.kind]
 
 
 def _blocked_crossings(message: TracedMessage, obstacles: Sequence[DeliveryChange]) -> list[Crossing]:

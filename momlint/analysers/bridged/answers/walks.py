@@ -16,6 +16,7 @@ from momlint.analysers.answers import Hop, Stop, StopReason, Walk
 from momlint.analysers.bridged.answers.footprints import leaves_of
 from momlint.analysers.bridged.choices.timing import RouteTimes
 from momlint.analysers.bridged.matching.patterns import TopicSets, whole
+from momlint.analysers.bridged.model.arc_filters import ends_allow_list
 from momlint.analysers.bridged.model.delays import lacks_latency, path_time, states_latency
 from momlint.analysers.bridged.route_results import receiver_of
 from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
@@ -71,7 +72,7 @@ class Obstacles:
         if entry is None:
             return arc.entries[0].place if len(arc.entries) == 1 else arc.place, "filter"
         if entry.deny:
-            return entry.place, "denied"
+            return entry.place, "filter" if ends_allow_list(arc.entries, entry) else "denied"
         if number not in relay.outs[arc.tail]:
             return entry.place, "failed"
         if number not in self._refused:

@@ -264,10 +264,8 @@ def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Delivery
                 return reason, f"{first.selector.advice}{further}", first.selector.reason
             return reason, f"widen the filter, or add one that matches `{topic}`{further}", "does not forward the topic"
         case "denied":
-            reason = phrase("topic-denied", tail=tail, head=head)
-            if first.selector is not None:
-                return reason, f"{first.selector.advice}{further}", first.selector.reason
-            return reason, f"remove or narrow the entry that denies the topic{further}", "denied here"
+            reason, advice, label = _describe_denial(first, tail, head, topic)
+            return reason, f"{advice}{further}", label
         case "renamed":
             reason = phrase("topic-remapped", topic=relay.language.text(name_on_arrival(changes)))
             return reason, renaming_help(relay, cause.missing), "subscribed here"
@@ -288,6 +286,17 @@ def _describe(relay: Relay, kind: str, cause: _Cause, changes: Sequence[Delivery
         f"also forward messages from `{tail}` to `{head}`{further}",
         "one-way link",
     )
+
+
+def _describe_denial(change: DeliveryChange, tail: str, head: str, topic: str) -> tuple[str, str, str]:
+    """Return the reason, advice and label for a filter that blocks a topic."""
+    if change.is_unlisted:
+        reason = phrase("topic-not-allowed", tail=tail, head=head)
+        return reason, f"widen the allowed topics, or add one that matches `{topic}`", "not allowed here"
+    reason = phrase("topic-denied", tail=tail, head=head)
+    if change.selector is not None:
+        return reason, change.selector.advice, change.selector.reason
+    return reason, "remove or narrow the entry that denies the topic", "denied here"
 
 
 def _is_limited_by_guard(relay: Relay, change: DeliveryChange) -> bool:

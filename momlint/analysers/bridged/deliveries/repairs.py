@@ -16,6 +16,7 @@ from functools import cached_property
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.matching.patterns import Constraint, Pattern, Tokens, TooLarge, TopicSets, whole
+from momlint.analysers.bridged.model.arc_filters import ends_allow_list
 from momlint.analysers.bridged.model.form import NO_LINK, Arc, ArcFilter, Need, Relay
 from momlint.analysers.bridged.model.needs import by_broker
 from momlint.base.clock import with_timer_paused
@@ -73,6 +74,8 @@ class DeliveryChange(NamedTuple):
     away: int = 0
     #: For ``filter`` and ``denied``, what selects the link's topics, if that is not the entry at `place`.
     selector: LinkSelector | None = None
+    #: For ``denied``, whether the topic is only missing from a list of allowed topics.
+    is_unlisted: bool = False
 
     @property
     def setting(self) -> Place:
@@ -372,7 +375,8 @@ class RepairSearch:
             kind: Kind = "filter" if entry is None else "denied"
             place = _entry_place(arc) if entry is None else entry.place
             change = self._change(kind, place, at, arc)
-            change = change._replace(selector=self._selector(arc, entry))
+            is_unlisted = entry is not None and ends_allow_list(arc.entries, entry)
+            change = change._replace(selector=self._selector(arc, entry), is_unlisted=is_unlisted)
             yield _Step(self._advance(at, arc.head, unmapped, arc), (*changes, change))
             return
         renamed = entry.renamed(at.topic, glued=self.relay.language.glued)

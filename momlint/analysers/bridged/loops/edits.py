@@ -72,7 +72,7 @@ class LinkEdits:
     def name(self, arc: int) -> str:
         """Return the name of the bridge or link that a link direction belongs to."""
         traits = self.traits[arc]
-        return traits.name if traits else self._relay.topology.links[self._relay.arcs[arc].link].id
+        return traits.name if traits else self._relay.topology.links[self._relay.arcs[arc].link].shown_id
 
     def names(self, arcs: Iterable[int]) -> list[str]:
         """Return the distinct names of some directed links. One setting can create several links."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import Language, Pattern, Tokens
@@ -37,6 +38,12 @@ class ArcFilter(NamedTuple):
             if (empties and self.add) or (rest and not empties):
                 topic = rest
         return (*self.add, *topic)
+
+
+def ends_allow_list(entries: Sequence[ArcFilter], entry: ArcFilter) -> bool:
+    """Return whether an entry only denies the rest after a list of allowed topics, as NATS permissions do."""
+    denies_all = entry.deny and entry.given is not None and entry.given.filter in (">", "#")
+    return denies_all and entry is entries[-1] and not all(other.deny for other in entries)
 
 
 def entries_of(topology: Topology, language: Language, link: Link, variant: Variant | None) -> tuple[ArcFilter, ...]:

@@ -347,7 +347,7 @@ class OutageCheck:
 
     def _record(self, key: str, step: Passed, durability: Durability) -> None:
         link = self.relay.topology.links[self.relay.arcs[step.arc].link]
-        self.at_risk.setdefault((key, durability.state), link.id)
+        self.at_risk.setdefault((key, durability.state), link.shown_id)
 
     def _is_settled(self, cause: Passed, durability: Durability) -> bool:
         """Return whether a risk needs no finding, because its setting has one or the limit is reached."""
@@ -530,26 +530,25 @@ def _draft(ends: EndNodes, risk: Risk) -> Draft:
         routes = ends.routes[topic.name]
         clients = (*routes.publishers, *routes.subscribers.values())
         return _client_draft(next(end for end in clients if end.arc == risk.step.arc), risk)
-    link = relay.topology.links[relay.arcs[risk.step.arc].link].id
+    link = relay.topology.links[relay.arcs[risk.step.arc].link]
     place = relay.arcs[risk.cause.arc].place.at_setting(durability.location)
     related = (RelatedDraft(topic.durable_place, "`durable` is required here"),)
     if durability.state == "unknown":
         why = durability.reason or phrase("durability-not-modelled")
-        message = phrase("durability-unknown", topic=topic.name, link=link, why=why)
+        message = phrase("durability-unknown", topic=topic.name, link=link.shown_id, why=why)
         return Draft("MOM816", place, message, durability.advice or _ADVICE, related=related)
     walk = ids_on_path(relay, [node for node in risk.nodes if ends.at(node) is None])
     source, subscriber = walk[0], relay.names[relay.owners[risk.subscriber.broker]]
+    why = durability.reason
     return Draft(
         "MOM820",
         place,
-        phrase(
-            "lost-in-outage", topic=topic.name, source=source, subscriber=subscriber, link=link, why=durability.reason
-        ),
+        phrase("lost-in-outage", topic=topic.name, source=source, subscriber=subscriber, link=link.shown_id, why=why),
         durability.advice,
         Witness(source=source, destination=subscriber, topic=risk.topic, walk=walk),
         related=related,
         label="loses messages",
-        data={"topic": topic.name, "link": link},
+        data={"topic": topic.name, "link": link.id},
         wrong_value=durability.value,
         faults=route_sets(relay, risk.routes),
     )

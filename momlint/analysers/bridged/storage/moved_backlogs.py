@@ -265,7 +265,7 @@ def _confirmed_origins(relay: Relay, followed: Followed, cross_check: CrossCheck
 def _draft(relay: Relay, route: Requirement, arc_index: int, move: _Move, failover: BacklogFailover) -> Draft:
     """Report the only publisher and subscriber of `route`."""
     arc = relay.arcs[arc_index]
-    topic, link = route.topic, relay.topology.links[arc.link].id
+    topic, link = route.topic, relay.topology.links[arc.link]
     source, subscriber = relay.names[route.publishers[0]], relay.names[relay.owners[route.subscribers[0].broker]]
     target = relay.names[move.standby]
     if move.at_head:
@@ -280,9 +280,9 @@ def _draft(relay: Relay, route: Requirement, arc_index: int, move: _Move, failov
     return Draft(
         "MOM820",
         arc.place.at_setting(failover.location),
-        phrase("lost-in-outage", topic=topic.name, source=source, subscriber=subscriber, link=link, why=why),
+        phrase("lost-in-outage", topic=topic.name, source=source, subscriber=subscriber, link=link.shown_id, why=why),
         advice,
         related=(RelatedDraft(topic.durable_place, "`durable` is required here"),),
         label="the queued messages may go here" if move.at_head else "the link may move here",
-        data={"topic": topic.name, "link": link, "standby": target},
+        data={"topic": topic.name, "link": link.id, "standby": target},
     )

@@ -67,9 +67,9 @@ def senders_of(queues: Queues, room: Room, origins: Origins) -> list[Sender]:
 def queue_name(relay: Relay, room: Room) -> str:
     """Name the queue of a room by its link, and by its sender unless the link has only one."""
     link = relay.topology.links[room.arc.link]
-    if link.one_way and link.tail == room.arc.tail:
+    if link.one_way and link.tail == room.arc.tail and link.written_id is None:
         return f"`{link.id}`"
-    return f"`{link.id}` at `{relay.names[room.arc.tail]}`"
+    return f"`{link.shown_id}` at `{relay.names[room.arc.tail]}`"
 
 
 class OverflowFindings:
@@ -91,17 +91,16 @@ class OverflowFindings:
             return Draft("MOM816", room.place, message, help_, related=(*related, required))
 
         help_ = self._raising(room, [key for key in LIMIT_KEYS if room.is_short(key)])
-        link = self._relay.topology.links[room.arc.link].id
-        data: dict[str, str | int] = {"topic": topic.name, "link": link, "queue_at": self._relay.names[room.holder]}
+        link = self._relay.topology.links[room.arc.link]
+        data: dict[str, str | int] = {"topic": topic.name, "link": link.id, "queue_at": self._relay.names[room.holder]}
         senders: list[Sender] = []
         if room.is_short("max_messages"):
             senders = [sender for sender in senders_of(self._queues, room, self._origins) if sender.load]
             del senders[MAX_SENDERS:]
             data["needed_messages"] = room.need
             if unread := next((sender for sender in senders if not self._is_read_behind(room, sender)), None):
-                help_ = (
-                    f"filter `{unread.label}` out of `{link}`, since no subscriber behind it is declared; or {help_}"
-                )
+                filtering = f"filter `{unread.label}` out of `{link.shown_id}`"
+                help_ = f"{filtering}, since no subscriber behind it is declared; or {help_}"
         related = [RelatedDraft(sender.place.below("rate"), sender.describe(self._relay)) for sender in senders]
         walk = ids_on_path(self._relay, overflow.walk)
         destination = self._relay.names[overflow.subscriber]

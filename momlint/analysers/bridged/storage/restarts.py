@@ -199,7 +199,7 @@ class _Search:
                 durability = weakness.durability._replace(state="unknown", reason=phrase("other-path-unknown"))
             else:
                 durability = weakness.durability
-            link = remaining.topology.links[remaining.arcs[risk.step.arc].link].id
+            link = remaining.topology.links[remaining.arcs[risk.step.arc].link].shown_id
             place = self._relay.arcs[number].place
             yield RestartExposure(risk.requirement, weakness._replace(durability=durability), place, link)
 

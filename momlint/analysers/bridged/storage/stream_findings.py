@@ -175,7 +175,7 @@ class StreamFindings:
                 for pair in routes.sample_pairs(requirement, stored[subject_text]):
                     denying = next(filter(regions.denies, routes.working.path(*pair) or ()), None)
                     if denying is not None:
-                        link = self._relay.topology.links[denying.link].id
+                        link = self._relay.topology.links[denying.link].shown_id
                         message = phrase("core-route-denied", topic=requirement.label, link=link, subject=subject_text)
                         help_ = f"give the entry `replicas` too, or a subject that does not overlap `{subject_text}`"
                         self._undecided(requirement, requirement.topic.place.key, message, help_)
@@ -231,7 +231,7 @@ class StreamFindings:
         if fault.hop is not None:
             link = self._relay.topology.links[fault.hop.link]
             topic = route.requirement.label
-            message = phrase("stream-subject-filtered", link=link.id, topic=topic, broker=broker, cluster=cluster)
+            message = phrase("stream-subject-filtered", link=link.shown_id, topic=topic, broker=broker, cluster=cluster)
             help_ = f"let this link forward `{route.requirement.topic.filter}`, or set `placement` to another cluster"
             place = link.place
         else:

@@ -113,9 +113,11 @@ def _split(link: Link, subscriptions: Sequence[LinkFilter], copies: Sequence[boo
             parts += (replace(direction, filters=_filters_of(layer, link.filters or ())) for layer in layers)
         else:
             parts.append(direction)
-    names = (f"{link.id} #{number + 1}" if number else link.id for number in range(len(parts)))
     connection = link.connection or link.id
-    return [replace(part, id=name, connection=connection) for name, part in zip(names, parts, strict=True)]
+    named = [replace(parts[0], id=link.id, connection=connection)]
+    for number, part in enumerate(parts[1:], start=2):
+        named.append(replace(part, id=f"{link.id} #{number}", written_id=link.shown_id, connection=connection))
+    return named
 
 
 def _filters_of(layer: Sequence[LinkFilter], filters: Sequence[LinkFilter]) -> tuple[LinkFilter, ...]:

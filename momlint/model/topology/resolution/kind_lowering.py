@@ -281,6 +281,8 @@ class KindLowering:
         choice = link.choice and link.choice._replace(causes=tuple(map(self._cause, link.choice.causes)))
         if link.connection is None:  # No connection joins the directions, so each is a link like a written one.
             link = replace(link, id=written.id if written.one_way else route.id)
+        else:
+            link = replace(link, written_id=route.wiring.wire if is_implied(route.at) else written.id)
         kind = self._check.kind_of(written)
         if kind is not None and kind.keeps_filters:
             lowered[written.place].links.append(self._with_written_keys(link, written))
