@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
     from momlint.analysers.bridged.loops.advice import Adviser
     from momlint.analysers.bridged.propagation.outcomes import Outcomes
+    from momlint.analysers.bridged.storage.resumed_gateways import Network
     from momlint.findings.settings import Acknowledgement, Setting
     from momlint.findings.verdict import AssumedDetail, Limit
     from momlint.model.topology.load import LoadedTopology
@@ -59,6 +60,8 @@ class BridgedContext:
         #: The number of failure scenarios.
         self.scenarios = 0
         self.durable_routes = 0
+        #: The routes that fill the failover targets of the durable entries, as requirements.
+        self.standby_routes: list[Network] = []
         self.writable_stores = 0
         #: Describes each checked outage of machines or zones, with the number of the routes that must survive it.
         self.domain_outages: Counter[str] = Counter()

@@ -20,12 +20,13 @@ if TYPE_CHECKING:
 
 def find(context: BridgedContext) -> Iterator[Draft]:
     """Yield the findings about the entries with ``durable``."""
+    # The check of outages needs the routes to the standbys.
+    if context.topology.takeover_places:
+        yield from context.run(phrase("empty-standby-check"), check_standbys, context.durable_keys)
     if durable := context.durable_keys:
         yield from context.run(phrase("durability-check"), check_outages, durable)
     if restarting := context.restarting_keys:
         yield from context.run(phrase("restart-check"), check_stores_in_restarts, restarting)
-    if context.topology.takeover_places:
-        yield from context.run(phrase("empty-standby-check"), check_standbys, context.durable_keys)
 
 
 def check_outages(context: BridgedContext) -> list[Draft]:
@@ -48,7 +49,7 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     stranded: list[Draft] = []
     may_lose_in_failure = False
     context.durable_routes = 0
-    for network, configured in _parts(context, durable):
+    for network, configured in (*_parts(context, durable), *_timed_standby_parts(context)):
         requirements = network.requirements
         routes, found, assumed = check_durability(
             network.relay, requirements, configured, cross_check, context.ledger, check_survivors
@@ -88,6 +89,17 @@ def _parts(
             yield network, configured
 
 
+def _timed_standby_parts(context: BridgedContext) -> Iterator[tuple[Network, Mapping[str, LinkDurability]]]:
+    """Like `_parts`, for the routes to the standbys of the entries with ``max_outage``.
+
+    A standby never gets the messages that its link drops in an outage, so subscribers miss them after a later failover.
+    """
+    for network in context.standby_routes:
+        if timed := [route for route in network.requirements if route.topic.max_outage]:
+            for requirements, configured in _by_expiry(context, timed):
+                yield network._replace(requirements=requirements), configured
+
+
 def _by_expiry(
     context: BridgedContext, durable: Sequence[Requirement]
 ) -> list[tuple[Sequence[Requirement], Mapping[str, LinkDurability]]]:
@@ -118,7 +130,7 @@ def check_standbys(context: BridgedContext) -> list[Draft]:
 
 
 def _empty_standbys(context: BridgedContext, network: Network) -> list[Draft]:
-    from momlint.analysers.bridged.storage.empty_standbys import StandbySearch
+    from momlint.analysers.bridged.storage.empty_standbys import StandbySearch, with_subscriptions
     from momlint.analysers.bridged.storage.standby_findings import standby_findings
 
     assert context.verdict is not None
@@ -140,7 +152,11 @@ def _empty_standbys(context: BridgedContext, network: Network) -> list[Draft]:
     if durable.requirements:
         context.assumed |= network.conditions(search.assumptions())
     standbys = search.empty_standbys(durable, outcomes, context.verdict)
-    context.ledger.violate("MOM820", (standby.loss.requirement.topic.name for standby in standbys))
+    violated = dict.fromkeys(standby.loss.requirement.topic.name for standby in standbys)
+    context.ledger.violate("MOM820", violated)
+    if filling := [route for route in durable.requirements if route.topic.name not in violated]:
+        relay = with_subscriptions(network.relay, filling)
+        context.standby_routes.append(network._replace(relay=relay, requirements=filling))
     return [*standby_findings(outcomes.relay, search.copying, standbys)]
 
 

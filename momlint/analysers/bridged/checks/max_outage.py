@@ -8,6 +8,7 @@ from functools import partial
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.storage.backlog_settings import CONDITION, backlog_settings
 from momlint.analysers.bridged.storage.durability import outages_of
+from momlint.analysers.bridged.storage.empty_standbys import with_subscriptions
 from momlint.analysers.bridged.storage.overflow_findings import OverflowFindings
 from momlint.analysers.bridged.storage.overflows import Overflows
 from momlint.analysers.bridged.storage.queues import Queues, Room
@@ -22,7 +23,10 @@ from momlint.model.topology.load import LoadedTopology
 
 def start_overflows(context: BridgedContext) -> Overflows:
     """Return the object to which the check of ``durable`` passes its surviving routes."""
-    relay, loaded = context.outcomes.relay, context.loaded
+    loaded = context.loaded
+    # What a standby subscribes to also fills the queues on its way.
+    standby_routes = [route for network in context.standby_routes for route in network.requirements]
+    relay = with_subscriptions(context.outcomes.relay, standby_routes)
     connections = outages_of(relay, loaded.link_durability()).connections
     queues = Queues(relay, connections, has_files=loaded.configuration is not None)
     return Overflows(queues, partial(_written_entry, loaded))
@@ -41,7 +45,7 @@ def conclude_overflows(context: BridgedContext, overflows: Overflows) -> list[Dr
         if state == "lost":
             context.ledger.violate("MOM820", [key])
         else:
-            why = f"it is unknown whether the link `{links[room.arc.link].id}` holds the messages of an outage"
+            why = f"it is unknown whether the link `{links[room.arc.link].shown_id}` holds the messages of an outage"
             context.ledger.leave_unchecked(why, [key])
     findings = OverflowFindings(overflows.queues, context.loaded.origins)
     # A rate that looks unknown may only have a mistake, which has its own finding.

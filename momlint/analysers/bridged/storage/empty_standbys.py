@@ -91,7 +91,7 @@ class StandbySearch:
         """
         if not probes.requirements:
             return []
-        probed = outcomes.of(_with_subscriptions(self.copying, probes))
+        probed = outcomes.of(with_subscriptions(self.copying, probes.requirements))
         probed.listed = RequirementList(probes.requirements)
         search = Survival(probed, probed.pruner, DeliveryVerdict(probed.relay), reported=())
         verdict = search.normally()
@@ -161,12 +161,12 @@ def _is_overlap(topic: Topic) -> bool:
     return UNLISTED in topic.publisher_index
 
 
-def _with_subscriptions(relay: Relay, probes: Probes) -> Relay:
+def with_subscriptions(relay: Relay, probes: Sequence[Requirement]) -> Relay:
     """Add the subscription that each target has in advance, if a link forwards only on demand."""
     if not relay.has_demand_links:
         return relay
     wanted = [*relay.wanted]
-    for probe in probes.requirements:
+    for probe in probes:
         for target in probe.subscribers:
             pattern = probe.arriving(relay, target.broker) or probe.published(relay, target.broker)
             wanted.append(Need(target.broker, pattern, probe.label, target.place))
