@@ -6,7 +6,7 @@ With `widen`, a reader treats each topic filter that it cannot evaluate as one t
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from momlint.base.access import Access
@@ -142,7 +142,7 @@ def read_service(
     # A packaging that states the product may give only a stand-in for an image.
     image_doubt = "" if container.product and not service.is_product_implied else doubt_about_image(container)
     own = (doubted(problem, image_doubt) if stops_broker(problem) else problem for problem in broker.problems)
-    problems = (*own, *_added_problems(service, broker))
+    problems = (*_with_mount_variables(own, service), *_added_problems(service, broker))
     broker = replace(
         broker,
         project=project.file,
@@ -162,6 +162,21 @@ def read_service(
         assumed = Prerequisite(at, "Kubernetes accepts the fields that momlint does not check, and runs the pod", None)
         broker = replace(broker, prerequisites=(*broker.prerequisites, assumed))
     return broker
+
+
+def _with_mount_variables(problems: Iterable[Problem], service: Service) -> Iterator[Problem]:
+    """Name the variable in the help of each gap at a mount such as ``./${SITE}.conf``, if it has no value."""
+    variables = {}
+    for mount in service.files.mounts if isinstance(service.files, ContainerFiles) else ():
+        source = mount.at
+        # A script's unknown output also looks like a variable, but the user cannot set it.
+        if mount.unknown and source.unset and source.unset in source.source.text.text[source.start : source.end]:
+            variables[source.source.file, source.span] = source.unset
+    for problem in problems:
+        if isinstance(problem, Gap) and (name := variables.get((problem.file or "", problem.span))):
+            yield replace(problem, help=f"pass `--var {name}=VALUE`, because the mount's source depends on `{name}`")
+        else:
+            yield problem
 
 
 def _added_problems(service: Service, broker: Broker) -> list[Problem]:
