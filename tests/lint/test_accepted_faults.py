@@ -174,6 +174,16 @@ def test_the_search_goes_on_after_an_ignored_loop() -> None:
     assert looping_topics(momlint.check_text(text).findings) == ["orders"]
 
 
+@pytest.mark.every_case
+@pytest.mark.parametrize(("commented", "codes"), [("north", ["MOM109", "MOM801"]), ("south", [])])
+def test_a_comment_does_not_split_the_directions_of_a_loop(commented: str, codes: list[str]) -> None:
+    for name, other in (("north", "south"), ("south", "north")):
+        comment = "# momlint: ignore[MOM801]\n" if name == commented else ""
+        bridge = f"connection to-{other}\naddress {other}.example:1883\n{comment}topic # both 1\n"
+        Path(f"{name}.conf").write_text(f"listener 1883\npassword_file /passwords\n{bridge}")
+    assert [finding.code for finding in momlint.check(["."]).findings] == codes
+
+
 def test_a_suppressed_loop_of_undeclared_topics_still_allows_the_proof() -> None:
     text = LOOP.format(comment="  # momlint: ignore[MOM801]", further="", entries="")
     assert momlint.check_text(text).verdict.status == "proved"

@@ -112,6 +112,11 @@ class _Cycle:
         """Return what a baseline records of the cycle."""
         return faults_on(self._classes, self.analysed.topic_class, self.steps)
 
+    @cached_property
+    def places(self) -> frozenset[Place]:
+        """Return the filters that the cycle passes."""
+        return frozenset(place_of(self.relay, step) for step in self.steps)
+
     @property
     def key(self) -> str:
         """Identify the cycle in every scenario. No connection has such a name."""
@@ -227,14 +232,16 @@ def _without_accepted(
     for group in waiting:
         # The comment may stand at any filter of the shown cycle, because the advice can move the finding there.
         shown = group[0]
-        commented = accepted.places.intersection(place_of(shown.relay, step) for step in shown.steps)
+        commented = accepted.places & shown.places
         if not commented or not reported.isdisjoint(shown.connections):
             remaining += group
             continue
         suppressed: list[_Cycle] = []
         rest: list[_Cycle] = []
         for cycle in group:
-            is_suppressed = cycle.key == shown.key or place_of(cycle.relay, cycle.last()) in commented
+            # Two-way filters carry one loop in both directions.
+            is_same_loop = cycle.key == shown.key or accepted.written(cycle.places) == accepted.written(shown.places)
+            is_suppressed = is_same_loop or place_of(cycle.relay, cycle.last()) in commented
             (suppressed if is_suppressed else rest).append(cycle)
         accepted_groups.append(suppressed)
         waiting += _grouped(rest)

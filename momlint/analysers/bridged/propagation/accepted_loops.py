@@ -7,11 +7,11 @@ the second loop, so the first must leave their group, and must not end the searc
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import whole
-from momlint.findings import Place
+from momlint.findings import Place, Span
 from momlint.findings.routes import RouteSet
 
 if TYPE_CHECKING:
@@ -28,6 +28,12 @@ class AcceptedLoops(NamedTuple):
 
     places: frozenset[Place] = frozenset()
     recorded: Sequence[ShownFaults] = ()
+    #: Where each filter is written, if there is a comment. Both directions of a filter have the same location.
+    locations: Mapping[Place, tuple[str, Span]] = {}
+
+    def written(self, places: Iterable[Place]) -> set[Place | tuple[str, Span]]:
+        """Return the locations of some filters. One that only a scenario has stands for itself."""
+        return {self.locations.get(place, place) for place in places}
 
     def is_recorded(self, faults: Sequence[RouteSet]) -> bool:
         """Return whether the baseline has all the topics and hops of a loop."""
@@ -42,12 +48,15 @@ def accepted_loops(loaded: LoadedTopology, relay: Relay, acceptance: Acceptance)
     if not acceptance.lines:
         return AcceptedLoops(frozenset(), acceptance.recorded)
     places = set()
+    locations = {}
     for arc in relay.arcs:
         for entry in arc.entries:
-            for file, span, _ in (loaded.locate(entry.place), loaded.locate_entry(entry.place)):
+            located = loaded.locate(entry.place)
+            locations[entry.place] = located[:2]
+            for file, span, _ in (located, loaded.locate_entry(entry.place)):
                 if (file, span.start.line) in acceptance.lines:
                     places.add(entry.place)
-    return AcceptedLoops(frozenset(places), acceptance.recorded)
+    return AcceptedLoops(frozenset(places), acceptance.recorded, locations)
 
 
 def faults_on(classes: Classes, topic_class: TopicClass, steps: Sequence[Passed]) -> list[RouteSet]:
