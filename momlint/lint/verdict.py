@@ -364,13 +364,16 @@ def fails_strict_run(verdict: Verdict, proof: Proof) -> bool:
     """Return whether a requirement does not hold, unless only hidden findings are the reason.
 
     Declared subscriptions have no entries of their own, so the state of delivery stands for them. Nor do the routes of
-    a routed topology without topics.
+    a routed topology without topics, or the specifications.
     """
     required: list[RequirementState | PropertyState] = [*verdict.requirements]
     if proof.with_subscriptions:
         required += (entry for entry in verdict.properties if entry.name is Property.DELIVERY)
     if proof.estates:
         required += (entry for entry in verdict.properties if entry.name in REQUIRED and entry.state is State.DOUBTED)
+    for claim in verdict.properties:
+        if claim.name is Property.SPECIFICATIONS and claim.state is State.DOUBTED:
+            required.append(claim)
     for entry in required:
         is_refuted_or_doubted = entry.state in (State.FAILS, State.DOUBTED)
         is_accepted = is_refuted_or_doubted and all(evidence.is_hidden for evidence in entry.findings)

@@ -6,6 +6,11 @@ since: "0.6.0"
 verdict:
   fault: empty requirement
   doubts: all
+  by_reason:
+    impossible-premise:
+      doubts: [specifications]
+    unmet-premise:
+      doubts: [specifications]
 why: >-
   A topic, budget, `tolerate` item or `takeover` entry that selects nothing holds in every network. So does a key
   without a value, a specification whose premise no message meets, and a custom rule with a misspelt tag. Each would

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 import momlint
+from momlint.cli import main
 from momlint.model.topology.label_slips import SlipIndex
 
 pytestmark = pytest.mark.usefixtures("empty_folder")
@@ -104,6 +105,19 @@ def test_an_impossible_premise_withholds_the_proof(kind, formula):
     code, marked, finding = only_warning(kind, f"{CHAIN}{KEYS}specs: [{{name: safe, ctl: '{formula}'}}]")
     assert (code, marked.strip("'")) == ("MOM205", formula)
     assert finding.message == "specification `safe` checks nothing, because no message meets its premise"
+
+
+@pytest.mark.parametrize("kind", ROUTING)
+@pytest.mark.parametrize(
+    "spec",
+    ["ctl: 'src = bank & src = vault -> AG loc != lobby'", "ctl: 'AG loc = bank & src = vault -> AF loc = lobby'"],
+)
+def test_an_empty_premise_doubts_no_topic(kind, spec):
+    assert only_warning(kind, f"{CHAIN}{KEYS}specs: [{{{spec}}}]")[0] == "MOM205"
+    verdict = momlint.check("topology.yaml", engine="graph").verdict
+    assert [requirement.state for requirement in verdict.requirements] == ["holds"]
+    assert [claim.name for claim in verdict.properties if claim.state != "holds"] == ["specifications"]
+    assert main(["check", "topology.yaml", "--engine", "graph", "--strict", "--quiet"]) == 3
 
 
 @pytest.mark.parametrize(
