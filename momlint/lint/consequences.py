@@ -38,6 +38,7 @@ def with_consequences_merged(findings: Sequence[Finding]) -> list[Finding]:
             faults.setdefault((finding.related[0].file, finding.related[0].span), cause)
     _join_at_grants(findings, causes)
     _join_at_stores(findings, causes)
+    _join_at_lost_routes(findings, causes)
     groups: dict[Hashable, list[int]] = defaultdict(list)
     for position, (finding, cause) in enumerate(zip(findings, causes, strict=True)):
         is_consequence = Property.DELIVERY in finding.meaning.refutes and not finding.is_at_cause
@@ -110,6 +111,17 @@ def _join_at_stores(findings: Sequence[Finding], causes: list[Hashable]) -> None
     for position, finding in enumerate(findings):
         if finding.code == "MOM505":
             causes[position] = failing.get((finding.file, finding.span), causes[position])
+
+
+def _join_at_lost_routes(findings: Sequence[Finding], causes: list[Hashable]) -> None:
+    """Give an old duplicate the cause of the new route that takes it out of the baseline."""
+    reopened = {}
+    for finding, cause in zip(findings, causes, strict=True):
+        if finding.reason == "route-repeated":
+            reopened.update({(place.file, place.span): cause for place in finding.related})
+    for position, finding in enumerate(findings):
+        if finding.meaning.is_about_repeats:
+            causes[position] = reopened.get((finding.file, finding.span), causes[position])
 
 
 def _evidence(finding: Finding) -> Evidence:

@@ -35,7 +35,6 @@ from momlint.units.opening import open_unit
 from momlint.units.reopening import open_regrouped
 
 _CODE: Final = "MOM857"
-_HELP: Final = "restore it, unless the change means to promise less"
 #: The search for the edited lines of one run reads its inputs this often, and takes this many steps.
 _MAX_TRIALS, _MIN_TRIALS, _MAX_STEPS = 24, 2, 400_000
 
@@ -162,7 +161,8 @@ def notes_of(weakenings: Iterable[Weakening], options: Options) -> FileResult:
     result = FileResult()
     for weakening in weakenings:
         message, file, span = _identity(weakening)
-        add_problem(result, Problem(_CODE, span, message, _HELP, data={"promise": weakening.kind}), file, options)
+        help_ = f"{weakening.remedy}, unless the change means to promise less"
+        add_problem(result, Problem(_CODE, span, message, help_, data={"promise": weakening.kind}), file, options)
     return result
 
 

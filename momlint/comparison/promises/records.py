@@ -28,6 +28,8 @@ class Weakening(NamedTuple):
     location: Location
     subject: str = ""
     size: int = 1
+    #: The instruction that keeps the promise.
+    remedy: str = "restore it"
 
 
 class LowerEntry(NamedTuple):

@@ -88,7 +88,8 @@ def _new_suppressions(old: LoadedTopology, new: LoadedTopology) -> Iterator[Weak
         is_about_change = any(rule.family == "changes" and rule.code.startswith(selector) for rule in rule_names())
         if len(lines) > len(known) and not is_about_change:
             added = [location for location, text in lines.items() if text not in known.values()] or [*lines]
-            yield Weakening("new-exception", phrase("newly-ignored", rule=selector), added[-1], subject=selector)
+            message = phrase("newly-ignored", rule=selector)
+            yield Weakening("new-exception", message, added[-1], subject=selector, remedy="remove the exception")
 
 
 def _suppressions(loaded: LoadedTopology) -> dict[str, dict[Location, str]]:

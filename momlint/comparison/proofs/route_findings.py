@@ -15,7 +15,7 @@ from momlint.analysers.catalogue import selector_of
 from momlint.base.phrasing import listed, phrase
 from momlint.comparison.proofs.losses import PROOF_LOST
 from momlint.comparison.proofs.routes import LOST_CODES, RouteComparison, Version
-from momlint.findings import Finding, Problem, Severity, Span
+from momlint.findings import Finding, Problem, Related, Severity, Span
 from momlint.findings.root_causes import LostProof
 from momlint.findings.verdict import REQUIRED
 from momlint.lint.merging import reported_alone
@@ -88,7 +88,14 @@ class RouteFindings:
             return
         finding = _finding_of(loss, loaded)
         if not (any(map(self._is_newly_hidden, related)) or self._is_switched_off(loss, related, finding.file)):
-            self.own[loss] = finding
+            self.own[loss] = replace(finding, related=(*finding.related, *self._beyond_baseline(related)))
+
+    def _beyond_baseline(self, findings: Sequence[Finding]) -> Iterator[Related]:
+        """Locate the old findings that the baseline no longer hides. `momlint.lint.consequences` merges them."""
+        baseline = self._options.baseline
+        for finding in findings:
+            if _identity(finding) in self._shown and any(map(baseline.known.get, baseline.keys(finding.file, finding))):
+                yield Related(finding.file, finding.span, "the baseline accepts only the earlier routes here")
 
     def _is_about(self, finding: Finding, loss: RouteLoss) -> bool:
         meaning = finding.meaning

@@ -112,8 +112,24 @@ def test_a_duplicate_in_a_baseline_hides_no_new_one(run):
     assert blocks(compared(baseline="known.json")) == []
     append(FILE, SECOND_PATH)
     report = compared(baseline="known.json")
-    # The accepted warning now has a further route, so the baseline no longer hides it.
-    assert (errors(report), blocks(report)) == (["MOM858"], [f"{FILE}:13", f"{FILE}:9"])
+    assert [finding.code for finding in report.findings if finding.severity != "note"] == ["MOM858"]
+    assert (blocks(report), report.outdated) == ([f"{FILE}:13"], 0)
+    # If the change accepts the lost proof, the warning says what the baseline lacks.
+    change(FILE, SECOND_PATH, SECOND_PATH.replace("\n", "  # momlint: ignore[MOM858]\n"))
+    report = compared(baseline="known.json")
+    assert (errors(report), blocks(report)) == ([], [f"{FILE}:9"])
+    assert "the baseline has this finding, but not for the route from `stack`" in text_of(report)
+
+
+@pytest.mark.parametrize(("codes", "expected"), [("MOM804", ["MOM857"]), ("MOM804, MOM857", [])])
+def test_a_new_suppression_is_a_weaker_promise(codes, expected):
+    single_path = KILNS.replace("  - {from: kiln, to: right}\n", "")
+    start_from({FILE: single_path, "momlint.toml": '[severity]\nMOM857 = "error"\n'})
+    append(FILE, SECOND_PATH)
+    change(FILE, "right, to: desk}", f"right, to: desk}}  # momlint: ignore[{codes}]")
+    report = compared()
+    assert errors(report) == expected
+    assert ("help: remove the exception" in text_of(report)) == bool(expected)
 
 
 def test_a_duplicate_in_another_document():
