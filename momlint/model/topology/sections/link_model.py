@@ -103,7 +103,10 @@ class GuardEntry(Model):
 
 
 class FilterEntry(Model):
-    """A topic filter on a link in a bridged topology. The first matching filter applies."""
+    """A topic filter on a link in a bridged topology. The first matching filter applies.
+
+    With `product: mosquitto`, a filter with a prefix applies before an earlier one without.
+    """
 
     filter: Annotated[str, Field(min_length=1), Takes("a filter of topics"), WithJsonSchema({"type": "string"})] = (
         Field(description="The topics to forward, using the wildcards of `routing.syntax`.")
