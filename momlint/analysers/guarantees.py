@@ -33,7 +33,7 @@ from momlint.model.topology.written_entries import topic_label, written_items
 if TYPE_CHECKING:
     from momlint.analysers.interface import Outcome
     from momlint.model.topology.load import LoadedTopology
-    from momlint.model.topology.resolved import Tolerate, Topic, Topology
+    from momlint.model.topology.resolved import Link, Tolerate, Topic, Topology
 
 Number = TypeVar("Number", int, float)
 
@@ -45,9 +45,13 @@ _MAX_FAILOVERS: Final = 4
 
 def size_of(topology: Topology) -> TopologySize:
     """Count the clusters, servers and links that a topology file declares."""
-    clusters = [cluster for cluster in topology.clusters if cluster.is_designed]
-    connections: set[object] = set()
+    clusters = topology.clusters
+    # A link that sends a copy for each filter has several parts, which share its place and its ends.
+    first_parts: dict[tuple[Place, int, int], Link] = {}
     for link in topology.links:
+        first_parts.setdefault((link.place, link.tail, link.head), link)
+    connections: set[object] = set()
+    for link in first_parts.values():
         is_shared = link.kind is not None and link.wire is not None
         connections.add((link.wire, frozenset((link.tail, link.head))) if is_shared else link.id)
     return TopologySize(

@@ -50,6 +50,10 @@ LIMITS: Final = {
         "The `never` of {subjects} has one exception: it allows the routes that another entry or a subscription "
         "requires"
     ),
+    "never-through-jetstream": (
+        "A client can still read the stream of a subject with `never`, through JetStream's API across a leaf link. "
+        "To prevent that, keep the stream in an account that the link does not carry"
+    ),
     "stores-of-subscriptions": (
         "A failure may stop the queues, topics or streams behind `subscriptions`. List them in `topics` to check that"
     ),

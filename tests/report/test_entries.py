@@ -34,6 +34,23 @@ def verdict_of(text: str, *, verbose: bool = False) -> str:
     return verdict_in(render(report, verbose=verbose))
 
 
+def test_clusters_are_counted_after_an_input_error() -> None:
+    output = render(momlint.check_text(KAFKA.replace("replicas: 3", "placement: east", 1), engine="graph"))
+    assert "MOM102" in output
+    assert "\nChecked 2 Kafka clusters (12 brokers) and 1 link.\n" in output
+
+
+def test_a_link_that_sends_a_copy_for_each_filter_counts_once() -> None:
+    text = """\
+momlint: 1
+routing: {product: mosquitto}
+brokers: {mill: {version: "2.1"}, office: }
+links:
+  - {from: mill, to: office, topics: ["a/+", "+/b"]}
+"""
+    assert "\nChecked 2 Mosquitto brokers and 1 link.\n" in render(momlint.check_text(text, engine="graph"))
+
+
 def test_a_design_has_its_count_its_entry_and_its_lists() -> None:
     output = render(momlint.check_text(KAFKA, engine="graph"))
     assert "\nChecked 2 Kafka clusters (12 brokers) and 1 link.\n" in output

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING
 
 from momlint.analysers.broker_losses import BrokerLosses
 from momlint.findings.verdict import Limit, Property
+from momlint.model.facts.designed_stores import stored_subject
+from momlint.model.topology.covering import TopicIndex
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topic, Topology
@@ -23,8 +25,10 @@ def declared_limits(
         yield Limit("messages-during-failover")
     if any(topic.durable for topic in topology.topics) and _may_lose_whole_broker(topology):
         yield Limit("lost-broker")
-    if Property.DURABILITY in checked and topology.links and any(map(_has_outage_of_any_length, topology.topics)):
+    if Property.DURABILITY in checked and _has_outage_of_any_length(topology):
         yield Limit(_outage_length(topology))
+    if _forbids_stored_subject(topology):
+        yield Limit("never-through-jetstream")
     if Property.SPECIFICATIONS in checked:
         yield from _limits_of_specifications(topology)
     if Property.FAULT_TOLERANCE in checked and _has_subscriptions_beside_stores(topology):
@@ -41,8 +45,47 @@ def declared_limits(
         yield Limit("failed-targets")
 
 
-def _has_outage_of_any_length(topic: Topic) -> bool:
-    return topic.durable and topic.max_outage is None and bool(topic.routes)
+def _has_outage_of_any_length(topology: Topology) -> bool:
+    """Return whether a ``durable`` entry without ``max_outage`` may cross a link."""
+    if not topology.links:
+        return False
+    for topic in topology.topics:
+        if topic.durable and topic.max_outage is None and topic.routes and not _stays_at_one_broker(topology, topic):
+            return True
+    return False
+
+
+def _stays_at_one_broker(topology: Topology, topic: Topic) -> bool:
+    """Return whether one broker has all the clients of an entry, and also its stream if it has one."""
+    brokers = {*topic.publishers, *topic.subscribers}
+    if len(brokers) != 1 or topic.queues or topic.clients or topic.arrives_as or topology.takeover_places:
+        return False
+    stored = stored_subject(topology.entry_stores.get(topic.name, ()))
+    if stored is None:
+        return True
+    name = topology.brokers[brokers.pop()].id
+    return all(tuple(origin.brokers) == (name,) for origin in stored.origins)
+
+
+def _forbids_stored_subject(topology: Topology) -> bool:
+    """Return whether a JetStream stream may hold a subject with ``never``.
+
+    A client asks for stored messages on the subjects of JetStream's API, and gets them on its own inbox. A link that
+    blocks the stored subject passes both.
+    """
+    if topology.syntax != "nats" or not topology.links:
+        return False
+    forbidden = [topic.filter for topic in topology.topics if topic.forbids]
+    if not forbidden:
+        return False
+    if any(cluster.stores and not cluster.is_designed for cluster in topology.clusters):
+        return True
+    subjects = set()
+    for stores in topology.entry_stores.values():
+        if (stored := stored_subject(stores)) is not None:
+            subjects.add(stored.subject)
+    index = TopicIndex(sorted(subjects), "nats")
+    return any(index.overlapping(subject) for subject in forbidden)
 
 
 def _outage_length(topology: Topology) -> str:

@@ -43,6 +43,18 @@ links:
 topics:
   sales: {publishers: [shop], subscribers: [hq]}
 """
+REGIONS = """\
+momlint: 1
+routing: {product: nats}
+brokers:
+  "{r}-{n}": {for_each: {r: [eu, ap], n: 1..3}, cluster: "{r}"}
+links:
+  - {between: [ap, eu], kind: leaf, topics: ["sales.>"], durable: true, backlog: {max_age: 7d}}
+topics:
+  "sales.>": {publishers: [ap], subscribers: [eu], replicas: 3, durable: true, max_outage: 1d, rate: 1/s}
+  "people.>": {publishers: [ap], subscribers: [ap], never: [eu], replicas: 3, durable: true}
+"""
+ANY_OUTAGE = REGIONS.replace(", max_outage: 1d, rate: 1/s", "").replace(", backlog: {max_age: 7d}", "")
 
 
 def write_streams(folder, requirements):
@@ -72,8 +84,10 @@ def codes(text):
         ("messages-during-failover", FAILOVER, FAILOVER.replace("[hq]}", "[hq], durable: true}")),
         ("never-yields", RECIPES.replace("TOPIC", "recipes/cake"), RECIPES.replace("TOPIC", "prices")),
         ("picks-in-specifications", CHOICE + 'specs: [{ltl: "src = shop -> F loc = hq"}]\n', CHOICE),
+        ("never-through-jetstream", REGIONS, REGIONS.replace("[eu], replicas: 3, durable: true}", "[eu]}")),
+        ("outage-length", ANY_OUTAGE, REGIONS),
     ],
-    ids=["no failure", "durable", "never", "picks"],
+    ids=["no failure", "durable", "never", "picks", "stored subject", "no link on the way"],
 )
 def test_a_proof_names_a_limit_only_if_it_can_matter(name, limited, unlimited):
     for text in (limited, unlimited):

@@ -130,8 +130,8 @@ def _advice(relay: Relay, step: Passed, needed_by: str | None) -> str:
     kind = kind_of(link.kind, relay.topology.product)
     if kind is not None and not _has_filters(relay, step):
         return (
-            f"{kind.noun} has no filter, so a design cannot stop the topic there; remove `never` from the design, "
-            "restrict the topic in the servers' files, and state `never` in a file that names them with `deployment`"
+            f"{kind.noun} has no filter; replace it with a `leaf` link that denies the topic, or restrict the topic in "
+            "the servers' files, and move `never` to a file that names them with `deployment`"
         )
     if needed_by is not None:
         return (
