@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from typing import TypeVar
+
+T = TypeVar("T")
 
 #: The most rows that the loader takes from one file or folder.
 MAX_ROWS = 100_000
@@ -32,3 +35,12 @@ def stopping_at(rows: int | None) -> Iterator[None]:
         yield
     finally:
         STOP_AT_ROWS.reset(token)
+
+
+def unless_large(read: Callable[[], T], rows: int | None) -> T | None:
+    """Return the result of `read`, or None if it meets a table of topics or filters with so many `rows`."""
+    try:
+        with stopping_at(rows):
+            return read()
+    except LargeTables:
+        return None

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from momlint.model.topology import LoadedTopology
     from momlint.model.topology import Topology as ResolvedTopology
     from momlint.run.checking import Run
+    from momlint.run.opening import Opener
     from momlint.tools.flow.topology import OpenedTopology
 
 #: The most names that an error lists.
@@ -187,12 +188,17 @@ def open_all(
 
 
 def open_run(
-    run: Run, reading: ReadingOptions, *, allow_empty: bool = False, stdin: bytes | None = None
+    run: Run,
+    reading: ReadingOptions,
+    *,
+    allow_empty: bool = False,
+    stdin: bytes | None = None,
+    opener: Opener | None = None,
 ) -> list[Opened]:
     """Open the inputs of a run, as `open_all` does."""
     from momlint.run.opening import open_units
 
-    opened = open_units(run, lambda: read_stdin(reading.max_bytes) if stdin is None else stdin)
+    opened = open_units(run, lambda: read_stdin(reading.max_bytes) if stdin is None else stdin, opener=opener)
     failures = [failure for failure in run.failures if not (allow_empty and discover.is_nothing_found(failure))]
     if failures:
         raise UsageError(*failures)

@@ -364,6 +364,13 @@ class DeploymentChanges:
     resources: dict[str, tuple[Noun, str]] = field(default_factory=dict)
 
 
+class ComparedClasses(NamedTuple):
+    """A topology `file` with large tables. `sizes` has the size of the class that each compared topic stands for."""
+
+    file: str
+    sizes: dict[str, int]
+
+
 @dataclass(slots=True)
 class Review:
     """The changes in all deployments. `incomplete` lists unread input, and `undecided` lists skipped comparisons."""
@@ -376,6 +383,7 @@ class Review:
     #: The only message that was compared, in JSON, if one was given.
     message: str | None = None
     effects: list[AppliedEffect] = field(default_factory=list)
+    classes: list[ComparedClasses] = field(default_factory=list)
 
     @property
     def breaking(self) -> bool:

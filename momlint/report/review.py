@@ -19,6 +19,7 @@ from momlint.base.phrasing import LISTED, counted, joined, listed
 from momlint.findings.change_records import (
     BacklogChange,
     ClientChange,
+    ComparedClasses,
     DeploymentChanges,
     FactChange,
     FailureScenario,
@@ -105,6 +106,12 @@ def json_text(review: Review) -> str:
     }
     if review.effects:
         document["effects"] = [effect._asdict() | line_as_json(effect.line) for effect in review.effects]
+    if review.classes:
+        document["classes"] = [
+            {"file": file, "topic": topic, "alike": size}
+            for file, sizes in review.classes
+            for topic, size in sizes.items()
+        ]
     return json_printable(json.dumps(mask_data(document), ensure_ascii=False, indent=2) + "\n")
 
 
@@ -242,12 +249,19 @@ def _blocks(review: Review) -> Iterator[tuple[str, list[str]]]:
                 [line for comparison in deployment.routed for line in routed.omissions(comparison)],
             )
         )
+    blocks.append(("Compared by class", [*map(_classes_sentence, review.classes)]))
     for title, items in blocks:
         if len(items) > routed.SHOWN:
             more = f"and {len(items) - routed.SHOWN:,} more (`--format json` lists them all)"
             yield title, [*items[: routed.SHOWN], more]
         elif items:
             yield title, items
+
+
+def _classes_sentence(compared: ComparedClasses) -> str:
+    topics = counted(len(compared.sizes), "topic stands", "topics stand")
+    total = sum(compared.sizes.values())
+    return f"{compared.file}: {topics} for {total:,} alike ones, which change in the same way"
 
 
 def _items(deployment: DeploymentChanges, *, breaking: bool) -> Iterator[str]:

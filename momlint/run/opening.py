@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
+from typing import TypeAlias
 
 from momlint.base.access import reason
 from momlint.base.phrasing import phrase
@@ -14,17 +15,22 @@ from momlint.run.checking import Run
 from momlint.source.workspace import ReadTimeout
 from momlint.units.opening import open_unit
 
+#: Opens a topology file. The second argument opens all of it, within the time limit.
+Opener: TypeAlias = Callable[[str, Callable[[], Opened]], Opened]
 
-def open_units(run: Run, read_stdin: Callable[[], bytes], *, remainders: bool = False) -> list[Opened]:
+
+def open_units(
+    run: Run, read_stdin: Callable[[], bytes], *, remainders: bool = False, opener: Opener | None = None
+) -> list[Opened]:
     """Open each deployment or topology that is not included in another one.
 
     Add those that cannot be read to `Run.failures`. See `momlint.readers.inputs.census` for `remainders`.
     """
     with run.reading():
-        return without_included(_open_each(run, read_stdin, remainders=remainders))
+        return without_included(_open_each(run, read_stdin, opener, remainders=remainders))
 
 
-def _open_each(run: Run, read_stdin: Callable[[], bytes], *, remainders: bool) -> list[Opened]:
+def _open_each(run: Run, read_stdin: Callable[[], bytes], opener: Opener | None, *, remainders: bool) -> list[Opened]:
     read_stdin = run.take_piped_packaging(read_stdin)
     options, opened = run.options, []
     for unit in run.units(supplements=remainders):
@@ -33,7 +39,8 @@ def _open_each(run: Run, read_stdin: Callable[[], bytes], *, remainders: bool) -
         workspace = options.workspace({options.stdin_name: read_stdin()} if unit == STDIN else None)
         try:
             read = partial(open_unit, options.stdin_name if unit == STDIN else unit, workspace)
-            opened.append(workspace.in_time(read, file_count(unit)))
+            in_time = partial(workspace.in_time, read, file_count(unit))
+            opened.append(opener(unit, in_time) if opener and isinstance(unit, str) and unit != STDIN else in_time())
         except OSError as error:
             run.failures.append(phrase("input-failed", file=first_file(unit), why=reason(error)))
         except ReadTimeout as error:

@@ -98,6 +98,14 @@ class LargeTable(ABC):
         """Return the files and folders that the table depends on."""
         return [self.file]
 
+    def positions_at(self, locations: Collection[tuple[str, int]]) -> list[int]:
+        """Return a position within the row at each file and line of this table. By default, a position is a line."""
+        return [line for file, line in locations if file == self.file]
+
+    def locations_of(self, positions: Sequence[int]) -> list[tuple[str, int]]:
+        """Return the file and the first line of the row at each position."""
+        return [(self.file, position) for position in positions]
+
     def column_named(self, name: str) -> int | None:
         """Return the position of a column, or None if the table has none or several of that name."""
         exact = [column for column, heading in enumerate(self.headings) if heading == name]
@@ -270,6 +278,17 @@ class LargeParquet(LargeTable):
     def most_rows(self) -> int:
         """Return the number of rows that the files state."""
         return self._reader.count()
+
+    def positions_at(self, locations: Collection[tuple[str, int]]) -> list[int]:
+        """Return the position of the row at each file and number."""
+        if {file for file, _ in locations}.isdisjoint(self._reader.files):
+            return []
+        return [position for position, row in enumerate(self._reader.rows()) if (row.file, row.number) in locations]
+
+    def locations_of(self, positions: Sequence[int]) -> list[tuple[str, int]]:
+        """Return the file and the number of the row at each position."""
+        locations = [(row.file, row.number) for row in self._reader.rows()]
+        return [locations[position] for position in positions]
 
     def rows(self) -> Iterator[tuple[int, Sequence[str]]]:
         """Yield the rows. Raise `InvalidParquet` or `OSError`."""

@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from momlint.analysers.bridged.independence import why_topics_mix
 from momlint.analysers.bridged.matching.patterns import Language, Tokens, TooLarge
 from momlint.analysers.bridged.model.prefixes import PrefixIndex, prefix_of
 from momlint.model.topology.resolved import NOWHERE, Link, LinkFilter, Topic, Topology
@@ -56,21 +57,16 @@ def affected_part(before: Topology, after: Topology, further_keys: Collection[st
 
 def _has_separate_topics(topology: Topology) -> bool:
     """Return whether ``topics`` states all messages and claims, and each topic keeps its name and its own paths."""
-    has_other_claims = topology.specs or topology.clusters or topology.client_hops
-    has_other_messages = topology.publications is not None or topology.subscriptions is not None
-    if topology.protocol != "relay" or topology.incomplete or has_other_claims or has_other_messages:
-        return False
-    if any(broker.prefix for broker in topology.brokers) or topology.links_without_pools is not None:
+    if topology.incomplete or topology.clusters or topology.client_hops or topology.links_without_pools is not None:
         return False
     if any(topic.arrives_as or topic.queues or topic.clients for topic in topology.topics):
         return False
     for link in topology.links:
         if link.demand_hops is not None or link.per_subscription or link.wiring.variants:
             return False
-        for entry in link.filters or ():
-            if entry.strip or entry.add or entry.to is not None or entry.syntax not in (None, topology.syntax):
-                return False
-    return True
+        if any(entry.strip or entry.add for entry in link.filters or ()):
+            return False
+    return why_topics_mix(topology) is None
 
 
 def _has_same_network(before: Topology, after: Topology) -> bool:

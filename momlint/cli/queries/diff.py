@@ -22,7 +22,6 @@ breaking if ``diff`` lists the paths under that failure.
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 from collections.abc import Callable, Sequence
@@ -38,8 +37,9 @@ from momlint.base.errors import UsageError
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, refuse_input, write
 from momlint.cli.queries.evaluating import reports_on
+from momlint.cli.queries.large_tables import PairedSamples, Version
 from momlint.findings import Report
-from momlint.findings.change_records import AppliedEffect, ChangedLine, Comparison, Review
+from momlint.findings.change_records import AppliedEffect, ChangedLine, ComparedClasses, Comparison, Review
 from momlint.findings.verdict import State
 from momlint.model.network.facts import reading_all_grants
 from momlint.model.opened import Opened
@@ -48,6 +48,7 @@ from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.report import changes as routed_report
 from momlint.report import review as review_report
 from momlint.run import config
+from momlint.run.opening import Opener
 from momlint.run.reading import ReadingOptions
 from momlint.source.workspace import ReadTimeout
 from momlint.tools.diff.fact_lines import FactLines
@@ -82,6 +83,7 @@ class _Input(NamedTuple):
     missing: Sequence[str] = ()
     #: What applying it does to a system that runs the old input.
     effects: Sequence[AppliedEffect] = ()
+    classes: Sequence[ComparedClasses] = ()
 
 
 def diff(arguments: DiffArguments) -> int:
@@ -108,15 +110,32 @@ def diff(arguments: DiffArguments) -> int:
     return exits.UNDECIDED if result.undecided or (strict and is_unproved) else exits.OK
 
 
-def _open(
-    paths: Sequence[str], root: str, reading: ReadingOptions, arguments: DiffArguments, new: _Input | None = None
-) -> _Input:
+def _open_both(old: Version, new: Version, arguments: DiffArguments) -> tuple[_Input, _Input]:
+    """Open the old and the new version. Of a large table, both get the rows of the same topics."""
+
+    def open_both(old_opener: Opener | None, new_opener: Opener | None) -> tuple[_Input, _Input]:
+        after = _open(new, arguments, new_opener)
+        with old.entered():
+            try:
+                return _open(old, arguments, old_opener, after), after
+            except UsageError as error:
+                if arguments.base is None:
+                    raise
+                raise UsageError(f"--base: in `{arguments.base}`: {error}") from error
+
+    samples = PairedSamples(old, new)
+    before, after = samples.opening(open_both)
+    return before, after._replace(classes=samples.classes)
+
+
+def _open(version: Version, arguments: DiffArguments, opener: Opener | None, new: _Input | None = None) -> _Input:
     """Open the new version, or else the one before `new`. Also check it, which may read the files again."""
+    paths, root, reading, _ = version
     if not paths:
         return _Input([], [], root, {})
     run = topologies.run_of(paths, reading)
     with reading_all_grants():
-        units = topologies.open_run(run, reading, allow_empty=True)
+        units = topologies.open_run(run, reading, allow_empty=True, opener=opener)
     if new is None or arguments.base is None:  # The files of a revision are copies.
         refuse_input([("--output", arguments.output)], [*run.option_files(), *topologies.input_files(units)])
     opened = topologies_of(units)
@@ -144,8 +163,9 @@ def _open_paths(arguments: DiffArguments) -> tuple[_Input, _Input]:
     if len(arguments.paths) != 2:
         raise UsageError("name two versions, as in `momlint diff OLD NEW`, or use `momlint diff --base GIT_REF [PATH]`")
     old_path, new_path = arguments.paths
-    new = _open([new_path], topologies.shown(new_path), arguments.reading, arguments)
-    old = _open([old_path], topologies.shown(old_path), arguments.reading, arguments, new)
+    old_version = Version([old_path], topologies.shown(old_path), arguments.reading)
+    new_version = Version([new_path], topologies.shown(new_path), arguments.reading)
+    old, new = _open_both(old_version, new_version, arguments)
     for version, other in ((old, new), (new, old)):
         if not version.topologies and (version.units or not (other.topologies or _allows_empty(arguments))):
             raise topologies.nothing_found(version.root)
@@ -198,16 +218,12 @@ def _open_revision(arguments: DiffArguments, ref: str) -> tuple[_Input, _Input]:
             copy = revision.path_of(path)
             return str(copy) if copy is not None and copy.exists() else os.path.abspath(path)
 
-        new = _open([*filter(_exists, paths)], root, reading, arguments)
         old_root = reading.root and str(revision.path_of(reading.root) or revision.folder)
         old_reading = reading._replace(
             root=old_root, var_file=[*map(former, reading.var_file)], values=[*map(former, reading.values)]
         )
-        with contextlib.chdir(folder):
-            try:
-                old = _open(old_paths, os.curdir, old_reading, arguments, new)
-            except UsageError as error:
-                raise UsageError(f"--base: in `{ref}`: {error}") from error
+        old_version = Version(old_paths, os.curdir, old_reading, folder)
+        old, new = _open_both(old_version, Version([*filter(_exists, paths)], root, reading), arguments)
         if _may_have_effects(old, arguments):
             from momlint.cli.queries.diff_effects import effects_since
 
@@ -297,7 +313,7 @@ def _compare(
     if name is not None:
         files = {*map(os.path.abspath, topologies.files_of([topology.opened for topology in (*olds, *news)]))}
         effects = [effect for effect in effects if os.path.abspath(effect.line.file) in files]
-    return replace(result, incomplete=incomplete, effects=effects), None
+    return replace(result, incomplete=incomplete, effects=effects, classes=[*new.classes]), None
 
 
 def _only_comparison(result: Review, incomplete: Sequence[str]) -> Comparison:

@@ -15,6 +15,7 @@ from momlint.base.escaping import json_printable, printable
 from momlint.cli import topologies
 from momlint.cli.console import write
 from momlint.cli.queries.ends import broker_index, end_names, hops_called, id_of, origin_of
+from momlint.cli.queries.large_tables import TopicSamples
 from momlint.findings.masking import mask, mask_data
 from momlint.model.facts.clients import ClientHop
 from momlint.run import config
@@ -66,7 +67,8 @@ class FlowQuery:
         if arguments.fail and arguments.colour is not None:
             raise UsageError("--scenario and --fail both select a failure scenario; choose one")
         run = topologies.run_of(arguments.paths, arguments.reading)
-        units = topologies.open_run(run, arguments.reading)
+        samples = TopicSamples(arguments.topic, run.options)
+        units = topologies.open_run(run, arguments.reading, opener=samples.open)
         self.options = run.options
         everything = topologies_of(units)
         arguments = _with_full_names(arguments, everything)
@@ -99,6 +101,11 @@ class FlowQuery:
         is_here = not elsewhere and not self.receivers
         self.goal = broker_index(self.opened, dest, "--to") if dest is not None and is_here else None
         self.incomplete = unread_input(units, [self.opened, *elsewhere])
+        file = self.opened.loaded.source.file
+        #: Whether the topology lacks the rows of other topics, because its tables are large.
+        self.is_sample = file in samples.files
+        if file in samples.omissions:
+            self.incomplete.append(samples.omissions[file])
         topologies.note_errors(self.opened)
 
     def variants(self) -> Iterator[FlowQuery]:

@@ -31,6 +31,11 @@ def check_by_class(file: str, options: Options, services: FleetServices, check: 
         catalogue = Catalogue(file, options)
     except Unreadable as error:
         return _mistakes(error, options, check)
+    return check_classes(catalogue, options, services, check)
+
+
+def check_classes(catalogue: ClassIndex, options: Options, services: FleetServices, check: Check) -> FileResult:
+    """Return the result of a file whose tables are read, or raise `Dependent`."""
     sizes = catalogue.sizes
 
     def checked_slices(units: Sequence[int], own: Options | None, *, is_repeat: bool) -> Iterator[CheckedSlice]:

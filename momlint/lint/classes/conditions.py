@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from pydantic import BaseModel
 
-from momlint.analysers.bridged.matching.tokenising import ends_within, has_dollar_topics
+from momlint.analysers.bridged.independence import why_topics_mix
+from momlint.analysers.bridged.matching.tokenising import has_dollar_topics
 from momlint.base.phrasing import fields_of, reason_of
 from momlint.base.table_limit import MAX_ROWS, Dependent
 
@@ -113,21 +114,11 @@ def _unknown_keys(value: object) -> Iterator[str]:
 
 def require_whole_levels(topology: Topology) -> None:
     """Raise `Dependent` unless the links of a network change a name only by whole leading levels."""
-    if topology.protocol != "relay":
-        raise Dependent("it is routed")
+    # A product may add what the keys of the file do not show.
+    if reason := why_topics_mix(topology):
+        raise Dependent(reason)
     if has_dollar_topics(topology):
         raise Dependent("a topic starts with `$`")
-    # A product may add what the keys of the file do not show.
-    if topology.publications is not None or topology.subscriptions is not None:
-        raise Dependent("its product adds publications or subscriptions")
     # One stream may hold several subjects.
     if topology.product == "nats" and any(topic.durable or topic.replicas for topic in topology.topics):
         raise Dependent("it has JetStream streams")
-    for link in topology.links:
-        if any(variant.filters is not None for variant in link.wiring.variants):
-            raise Dependent(f"the link `{link.id}` has other filters at a standby address")
-        for entry in link.filters or ():
-            if entry.to is not None or entry.syntax not in (None, topology.syntax):
-                raise Dependent(f"the link `{link.id}` replaces whole names, or has another syntax")
-            if ends_within(topology, entry):
-                raise Dependent(f"a prefix of the link `{link.id}` ends inside a level")

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from itertools import repeat
-from typing import Final, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
 import numpy as np
 
@@ -13,6 +13,9 @@ from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.table_limit import Dependent
 from momlint.model.topology.table_layout import Layout
 from momlint.source.large_tables import LargeTable, RowBatch
+
+if TYPE_CHECKING:
+    from numpy.typing import NDArray
 
 Value = TypeVar("Value", bound=Hashable)
 
@@ -88,6 +91,21 @@ class TableRows:
             # An empty cell is an error, so its row must not pass for one of a class.
             names.append(substitute(core, dict(zip(variables, values, strict=True))) if all(values) else "")
         return names
+
+    def rows_at(self, locations: Collection[tuple[str, int]]) -> NDArray[np.intp]:
+        """Return the numbers of the rows at some files and lines. Those of other files or of the header have none."""
+        numbers = self.positions.searchsorted(self.table.positions_at(locations), side="right") - 1
+        return np.sort(numbers[numbers >= 0])
+
+    def network_cells(self) -> set[tuple[int | str, ...]]:
+        """Return each set of cells that makes a link or a service level, after the number of its entry."""
+        cells: set[tuple[int | str, ...]] = set()
+        for shape in np.unique(self.shape_numbers[self.is_plain]).tolist():
+            values = self.shapes[shape]
+            for number, user in enumerate(self.layout.users):
+                if user.selects(values):
+                    cells.add((number, *(values[name] for name in user.network)))
+        return cells
 
     def network_rows(self) -> list[int]:
         """Return the numbers of the rows that give each entry all its brokers, links and service levels.

@@ -62,6 +62,11 @@ class Slice(NamedTuple):
         read = partial(open_bytes, contents[self.file], self.file, access, settings=workspace)
         return workspace.in_time(read, sum(text.count(b"\n") for text in self.texts.values())), options
 
+    def opened(self) -> Opened:
+        """Open the slice for a command that checks other inputs in the same run."""
+        with ReadCache().active():  # The whole tables have the same names.
+            return self.open()[0]
+
     def check(self, check: Check) -> SliceResult:
         """Check the slice. A failure becomes part of the result."""
         entries: dict[str, str] = {}

@@ -67,7 +67,7 @@ class Units:
         self.tables = [rows for rows in tables if rows.layout.core]
         self.numbers: dict[str, int] = {}
         self._prefixes: dict[str, int] = {}
-        unit_of_name, prefix_of_name = self._split(names, stems)
+        unit_of_name, self._prefix_of_name = self._split(names, stems)
         #: The stem of each unit.
         self.stems: list[str | None] = list(self.numbers)
         #: The unit of each row of each table.
@@ -80,7 +80,7 @@ class Units:
             self.stems += [None] * len(skipped)
             self.of_rows.append(units)
             shapes = rows.shape_numbers.astype(np.int64) + first_shape
-            codes.append(shapes * len(self._prefixes) + prefix_of_name[rows.name_numbers])
+            codes.append(shapes * len(self._prefixes) + self.prefixes_of(rows))
             first_shape += len(rows.shapes)
         self._shapes = [(rows, values) for rows in self.tables for values in rows.shapes]
         self._prefix_texts = list(self._prefixes)
@@ -105,6 +105,10 @@ class Units:
         prefix_texts = map(list(self._prefixes).__getitem__, prefixes.tolist())
         units = np.fromiter(numbered(map(str.removeprefix, names, prefix_texts), self.numbers), np.int64)
         return units, prefixes
+
+    def prefixes_of(self, rows: TableRows) -> NDArray[np.int64]:
+        """Return a number for the prefix of each row's name."""
+        return self._prefix_of_name[rows.name_numbers]
 
     def patterns(self) -> list[bytes]:
         """Return a value for each unit. Two units get the same one if their rows differ only in the stem.

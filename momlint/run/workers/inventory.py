@@ -10,10 +10,11 @@ import os
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import reduce
+from functools import partial, reduce
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from momlint.base.errors import UsageError
+from momlint.base.table_limit import MAX_ROWS, unless_large
 from momlint.findings import Place, Report
 from momlint.findings.masking import mask
 from momlint.lint import (
@@ -55,6 +56,7 @@ from momlint.units.overview import broker_infos, overviews
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame
 
+    from momlint.lint.classes.catalogue import Catalogue
     from momlint.run.workers.spark import OnSpark
 
 
@@ -93,13 +95,22 @@ class TakeInventory(Work[FileTables]):
 def tables_of(unit: Unit, options: Options, fetched: Tables | None = None) -> FileTables:
     """Check one topology file or deployment and return its inventory rows."""
     tables, file = FileTables(), first_file(unit)
+    catalogue: Catalogue | None = None
 
     def check() -> FileResult:
-        opened = open_input(unit, options, FleetServices(tables=fetched))
-        tables.wanted = opened.wanted
-        if opened.wanted:
+        nonlocal catalogue
+        read = partial(open_input, unit, options, FleetServices(tables=fetched))
+        # The table `filters` needs all rows, so a file is read by class only if they are too many.
+        opened = unless_large(read, MAX_ROWS if isinstance(unit, str) else None)
+        if opened is None:
+            from momlint.lint.classes.samples import check_tables
+
+            result, opened, catalogue = check_tables(file, options)
+        elif opened.wanted:
+            tables.wanted = opened.wanted
             return FileResult()
-        result = check_opened(opened, options)
+        else:
+            result = check_opened(opened, options)
         _add_opened(tables, file, opened)
         return result
 
@@ -108,6 +119,10 @@ def tables_of(unit: Unit, options: Options, fetched: Tables | None = None) -> Fi
     report = merge([result], options)
     _add_findings(tables, report)
     _add_requirements(tables, file, report)
+    if catalogue is not None:
+        from momlint.run.workers.inventory_classes import for_each_topic
+
+        for_each_topic(tables, catalogue, report.verdict.requirements, result.proof.requirements)
     return tables
 
 
@@ -346,6 +361,8 @@ class SparkInventory:
         """Return each table by its name."""
         combined = reduce(lambda first, second: first.union(second), self._frames)
         tables = {name: combined.selectExpr(f"inline({name})") for name in TABLES}
+        for name, rows in _alike_rows(combined).items():
+            tables[name] = tables[name].unionByName(rows)
         # Two files that include the same file both report its findings.
         tables["findings"] = tables["findings"].distinct()
         return tables
@@ -381,6 +398,22 @@ class SparkInventory:
             if row["wanted"]:
                 waiting[work.paths[row["unit"]]] = row["wanted"]
         return waiting
+
+
+def _alike_rows(units: DataFrame) -> dict[str, DataFrame]:
+    """Expand the classes of large tables into a row for each topic, by the name of its table."""
+    topics = units.selectExpr("inline(alike_topics)").selectExpr("row.*", "explode(names) AS name")
+    members = units.selectExpr("inline(alike_requirements)").selectExpr(
+        "row", "level", "inline(arrays_zip(names, lines))"
+    )
+    requirements = members.selectExpr("row.*", "names", "lines").drop("topic", "line")
+    return {
+        "topics": topics.drop("topic").withColumnRenamed("name", "topic"),
+        "requirements": requirements.withColumnRenamed("names", "topic").withColumnRenamed("lines", "line"),
+        "service_levels": members.where("level IS NOT NULL").selectExpr(
+            "level.file", "names AS topic", "level.survives"
+        ),
+    }
 
 
 def _tries_to_cache(frame: DataFrame) -> bool:

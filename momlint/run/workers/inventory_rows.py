@@ -167,6 +167,24 @@ class ServiceLevelRow:
     survives: str | None
 
 
+@dataclass(frozen=True, slots=True)
+class AlikeTopics:
+    """The rows of `topics` for one class of a large table. They are equal to `row` apart from their `names`."""
+
+    row: TopicRow
+    names: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class AlikeRequirements:
+    """The rows of `requirements` and `service_levels` for one class. They differ only in their `names` and `lines`."""
+
+    row: RequirementRow
+    level: ServiceLevelRow | None
+    names: tuple[str, ...]
+    lines: tuple[int, ...]
+
+
 @dataclass(slots=True)
 class FileTables:
     """The table rows of one unit. `failure` holds a read error, and `wanted` the URLs of tables to fetch."""
@@ -182,9 +200,13 @@ class FileTables:
     inputs: list[InputRow] = field(default_factory=list)
     requirements: list[RequirementRow] = field(default_factory=list)
     service_levels: list[ServiceLevelRow] = field(default_factory=list)
+    #: Spark expands these into further rows. The rows of a million topics would not fit into one of its own.
+    alike_topics: list[AlikeTopics] = field(default_factory=list)
+    alike_requirements: list[AlikeRequirements] = field(default_factory=list)
     failure: str | None = None
     wanted: list[str] = field(default_factory=list)
 
 
+_OTHER_FIELDS = "alike_topics", "alike_requirements", "failure", "wanted"
 #: The tables, by the names of their folders.
-TABLES = tuple(item.name for item in fields(FileTables) if item.name not in {"failure", "wanted"})
+TABLES = tuple(item.name for item in fields(FileTables) if item.name not in _OTHER_FIELDS)

@@ -18,6 +18,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -25,6 +26,7 @@ from momlint.analysers.registry import analysers_of, complete
 from momlint.base.access import reason
 from momlint.base.errors import InputTooLarge
 from momlint.base.read_cache import caching
+from momlint.base.table_limit import unless_large
 from momlint.compat.part_names import current_part_name
 from momlint.findings.masking.reports import as_printed
 from momlint.findings.verdict import State
@@ -38,6 +40,7 @@ from momlint.tools.view.cases import add_service_levels, add_worst_cases
 from momlint.tools.view.clients import add_clients
 from momlint.tools.view.finding_cases import case_of
 from momlint.tools.view.form import DrawOptions, Picture, SourceLocations
+from momlint.tools.view.large_tables import open_sample, sample_notes
 from momlint.tools.view.levels import arrange
 from momlint.tools.view.merging import merged
 from momlint.tools.view.parts import add_parts
@@ -130,17 +133,25 @@ def gather(
     opened: list[Opened] = []
     results: list[FileResult] = []
     checked: list[tuple[Opened, FileResult]] = []
+    searching = replace(options, finds_root_causes=True)
     with caching():  # Grouping and opening need the same brokers.
         for unit in units_of(files, options.workspace(contents)):
             progress(f"reading {first_file(unit)}")
-            opened_unit, failures = open_unit(unit, options, contents)
-            if opened_unit is None:
-                results.append(FileResult(failure="\n".join(failures)))
-            else:
-                opened.append(opened_unit)
+            # The check by class reads its tables from the disk.
+            large = options.rows_for_classes if isinstance(unit, str) and not contents else None
+            if attempted := unless_large(partial(open_unit, unit, options, contents), large):
+                opened_unit, failures = attempted
+                if opened_unit is None:
+                    results.append(FileResult(failure="\n".join(failures)))
+                    continue
                 progress(f"checking {opened_unit.deployment.name if opened_unit.deployment else first_file(unit)}")
-                results.append(check_opened(opened_unit, replace(options, finds_root_causes=True)))
-                checked.append((opened_unit, results[-1]))
+                result = check_opened(opened_unit, searching)
+            else:
+                progress(f"checking {first_file(unit)}")
+                opened_unit, result = open_sample(first_file(unit), searching, pairs)
+            opened.append(opened_unit)
+            results.append(result)
+            checked.append((opened_unit, result))
     report = merge(results, options)
 
     # Find the networks, and the one that each finding belongs to.
@@ -170,6 +181,7 @@ def gather(
     for number in range(len(content.networks)):
         progress(f"drawing topology {number + 1} of {len(content.networks)}")
         content.pictures.append(_diagram(content, number, options, looking, wanted=pairs))
+        content.pictures[-1].notes += sample_notes(drawn[number][0], result_of[id(drawn[number][0])])
     if len(networks) > MAX_TOPOLOGIES:
         content.pictures[0].notes.append(
             f"Showing {MAX_TOPOLOGIES} of {len(networks):,} topologies. Pass fewer files to see the others."

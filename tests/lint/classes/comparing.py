@@ -5,6 +5,8 @@ from dataclasses import replace
 
 from momlint.findings.verdict import State
 from momlint.lint import Options, lint_unit, merge
+from momlint.lint.classes.catalogue import Catalogue
+from momlint.lint.classes.members import MemberRows
 
 
 def check_file(file="topology.yaml", *, units_per_slice=None, **options):
@@ -37,9 +39,26 @@ def outcome_of(report):
     return outcome
 
 
+def topic_states(report, file):
+    """Count the name, the row and the state of each topic, also of those that a class stands for."""
+    entries = {(entry.topic, entry.file, entry.span.start.line): entry for entry in report.proof.requirements}
+    members = None
+    if any(entry.alike > 1 for entry in entries.values()):
+        members = MemberRows(Catalogue(str(file), Options()), report.proof.requirements)
+    states = Counter()
+    for record in report.verdict.requirements:
+        entry = entries[record.topic, record.file, record.line]
+        topics = members.of(entry) if members else [(entry.stated_filter or entry.topic, record.file, record.line)]
+        states.update((*topic, record.state.value) for topic in topics)
+    return states
+
+
 def differences(file="topology.yaml", *, units_per_slice, **options):
     """Return how the check by class differs from the ordinary one, and its report."""
     by_class = check_file(file, units_per_slice=units_per_slice, **options)
-    expected, actual = outcome_of(check_file(file, **options)), outcome_of(by_class)
+    ordinary = check_file(file, **options)
+    expected, actual = outcome_of(ordinary), outcome_of(by_class)
+    expected_states, states = topic_states(ordinary, file), topic_states(by_class, file)
+    expected["states"], actual["states"] = expected_states - states, states - expected_states
     keys = [key for key in expected | actual if expected.get(key) != actual.get(key)]
     return {key: (expected.get(key), actual.get(key)) for key in keys}, by_class

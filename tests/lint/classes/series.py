@@ -1,13 +1,18 @@
-"""Shows that slices change no result: `python -m tests.lint.classes.series {random,registries} FIRST COUNT`.
+"""Shows that slices change no result.
+
+Run `python -m tests.lint.classes.series {random,registries} FIRST COUNT [SECONDS]`.
 
 `random` rewrites each file of the reference's generator as tables. Each entry of `topics` gets a row for several names
 that its filter matches, and each link lists the names that its filters match. A few rows are dropped, so that the
 units differ. `registries` checks generated registries of 3,000 topics with mistakes.
+
+A few random files take minutes. `SECONDS` limits the CPU time of one seed, and the series names those that exceed it.
 """
 
 import contextlib
 import copy
 import random
+import signal
 import sys
 import tempfile
 from collections import Counter
@@ -119,15 +124,35 @@ def compare_registry(seed, folder, shape, topics=3_000, sites=28):
         return differences(units_per_slice=max(topics // 40, 5), engine="graph")
 
 
-def main(kind, first, count):
+class _TooSlow(BaseException):
+    """A seed has used its CPU seconds. The check must not report this as an internal error."""
+
+
+def _compare_within(seconds, kind, seed):
+    def stop(*_):
+        raise _TooSlow
+
+    signal.signal(signal.SIGPROF, stop)
+    signal.setitimer(signal.ITIMER_PROF, seconds)
+    try:
+        with tempfile.TemporaryDirectory() as folder:
+            if kind == "random":
+                return compare_random(seed, folder)
+            return compare_registry(seed, folder, [*SHAPES][seed % len(SHAPES)])
+    finally:
+        signal.setitimer(signal.ITIMER_PROF, 0)
+
+
+def main(kind, first, count, seconds=0):
     """Print each seed with a difference, and count the files by their status or by their reason to fall back."""
     outcomes = Counter()
     for seed in range(int(first), int(first) + int(count)):
-        with tempfile.TemporaryDirectory() as folder:
-            if kind == "random":
-                compared = compare_random(seed, folder)
-            else:
-                compared = compare_registry(seed, folder, [*SHAPES][seed % len(SHAPES)])
+        try:
+            compared = _compare_within(float(seconds), kind, seed)
+        except _TooSlow:
+            outcomes["over the limit"] += 1
+            print(seed, "is over the limit", flush=True)
+            continue
         if compared is None:
             outcomes["without tables"] += 1
             continue
