@@ -13,6 +13,8 @@ T = TypeVar("T")
 MAX_ROWS = 100_000
 #: A table of topics or filters with this many rows is large, and is checked by class.
 LARGE_ROWS = 20_000
+#: The most bytes of a table that is checked by class, unless ``--max-file-mb`` is given.
+MAX_TABLE_BYTES = 2_000_000_000
 #: The key of `Access.kept` that has the rows of a Parquet table starts with this text, and ends with its path.
 KEPT_ROWS = "rows"
 

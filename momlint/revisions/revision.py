@@ -17,7 +17,13 @@ from momlint.base.access import read_regular
 from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.signals import raising_on_termination
+from momlint.base.table_limit import MAX_TABLE_BYTES
 from momlint.revisions.git import SUBMODULE, SYMLINK, GitRepository, TreeEntry, not_fetched
+
+#: A check by class may read such a file beyond the usual limit.
+_TABLE_SUFFIXES = ".csv", ".tsv", ".parquet"
+#: The end of a copy that was cut. The file then exceeds the limit, and is binary for a reader with a wider one.
+_CUT = b"\0\xff"
 
 
 class Revision(NamedTuple):
@@ -112,8 +118,9 @@ def _extract(repository: GitRepository, revision: Revision, entries: Mapping[str
             elif mode == SYMLINK:
                 links[target] = os.fsdecode(_blob(git, object_id, max_bytes))
             else:
-                # One extra byte is enough for the readers to report a file as too large.
-                target.write_bytes(_blob(git, object_id, max_bytes + 1))
+                most = max(max_bytes, MAX_TABLE_BYTES) if name.lower().endswith(_TABLE_SUFFIXES) else max_bytes
+                data = _blob(git, object_id, most + 1)
+                target.write_bytes(data if len(data) <= most else data[:most] + _CUT)
     for link, destination in links.items():
         # An absolute link into the work tree must lead into the copy instead.
         in_copy = revision.path_of(destination) if os.path.isabs(destination) else None

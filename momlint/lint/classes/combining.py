@@ -112,6 +112,8 @@ def combined(catalogue: ClassIndex, slices: Sequence[CheckedSlice]) -> FileResul
         requirements = [entry._replace(violated=frozenset(), undecided="") for entry in requirements]
     summary = replace(
         first.summary,
+        # An input error in one slice may remove a link.
+        links=min(links for _, links in sizes),
         topics=sum(requirement.alike for requirement in requirements),
         undecided=sum(checked.result.summary.undecided for checked in slices),
         complete=all(checked.result.summary.complete for checked in slices),

@@ -92,16 +92,18 @@ class TakeInventory(Work[FileTables]):
         return tables
 
 
-def tables_of(unit: Unit, options: Options, fetched: Tables | None = None) -> FileTables:
-    """Check one topology file or deployment and return its inventory rows."""
+def tables_of(unit: Unit, options: Options, fetched: Tables | None = None, most_rows: int = MAX_ROWS) -> FileTables:
+    """Check one topology file or deployment and return its inventory rows.
+
+    The table `filters` needs every row, so a file is checked by class only if one of its tables has `most_rows`.
+    """
     tables, file = FileTables(), first_file(unit)
     catalogue: Catalogue | None = None
 
     def check() -> FileResult:
         nonlocal catalogue
         read = partial(open_input, unit, options, FleetServices(tables=fetched))
-        # The table `filters` needs all rows, so a file is read by class only if they are too many.
-        opened = unless_large(read, MAX_ROWS if isinstance(unit, str) else None)
+        opened = unless_large(read, most_rows if isinstance(unit, str) else None)
         if opened is None:
             from momlint.lint.classes.samples import check_tables
 

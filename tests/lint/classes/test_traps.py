@@ -137,6 +137,18 @@ def test_a_scenario_is_empty_only_if_every_slice_says_so(topics, expected):
     assert codes(by_class("not-proved" if expected else "proved")) == expected
 
 
+def test_parallel_federation_links_are_compared_in_every_class():
+    rows = [f"{link},t{number}" for number in range(5) for link in "xy" if (link, number) != ("y", 2)]
+    link = '{for_each: allow.csv, group_by: [id], id: "{id}", from: a, to: b, kind: federation, topics: ["{name}"]}'
+    write(
+        {
+            "topology.yaml": f"momlint: 1\nrouting: {{product: rabbitmq}}\nbrokers: [a, b]\nlinks: [{link}]\n",
+            "allow.csv": "\n".join(["id,name", *rows, ""]),
+        }
+    )
+    assert "MOM206" in codes(by_class("failed"))
+
+
 def test_each_topic_of_a_failing_class_gets_its_own_finding():
     write_estate([f"t{number},a,c,,std" for number in range(3)])
     report = by_class("failed", 100)

@@ -198,3 +198,20 @@ def test_spark_writes_the_rows_of_deployments(spark: OnSpark, bridged: list[Any]
             == sum(len(getattr(file_tables, table)) for file_tables in expected)
             > 0
         )
+
+
+@pytest.mark.slow
+def test_spark_writes_a_row_for_each_topic_of_a_large_table(spark: OnSpark, tmp_path: Path) -> None:
+    names = [f"t{number}" for number in range(100_001)]
+    rows = "".join(f"{name},{'c' if name == 't500' else 'b'}\n" for name in names)
+    (tmp_path / "topics.csv").write_text(f"name,to\n{rows}")
+    (tmp_path / "topology.yaml").write_text(
+        "momlint: 1\nrouting: {product: mosquitto}\nbrokers: [a, b, c]\nlinks: [{from: a, to: b}]\n"
+        'topics: {"{name}": {for_each: topics.csv, publishers: [a], subscribers: ["{to}"], tolerate: {brokers: 1}}}\n'
+    )
+    assert write_inventory(spark, [str(tmp_path / "topology.yaml")], Options(), str(tmp_path / "out")) == []
+    requirements = ds.dataset(tmp_path / "out" / "requirements").to_table().sort_by("line").to_pydict()
+    assert (requirements["topic"], requirements["line"]) == (names, [*range(2, 100_003)])
+    assert requirements["state"] == ["fails" if name == "t500" else "holds" for name in names]
+    for table in ("topics", "service_levels"):
+        assert sorted(ds.dataset(tmp_path / "out" / table).to_table()["topic"].to_pylist()) == sorted(names)
