@@ -10,25 +10,10 @@ from bench.topologies.registries import write_registry
 from momlint.lint.classes import catalogue, conditions
 from tests.deployments.changes.effects.histories import commit
 from tests.lint.classes.comparing import check_file, differences
+from tests.lint.classes.two_classes import TOPOLOGY, write_rows
 from tests.support.repositories import run
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_folder")]
-
-TOPOLOGY = """momlint: 1
-routing: {product: kafka}
-brokers: [east, west, north]
-links:
-  - {for_each: allow.csv, group_by: [from, to], from: "{from}", to: "{to}", kind: identity, topics: ["{name}"]}
-topics:
-  all: {for_each: topics.csv, topic: "{name}", publishers: ["{from}"], subscribers: ["{to}"]}
-"""
-
-
-def write_rows(count, *, topics="", topology=TOPOLOGY):
-    rows = "name,from,to\n" + "".join(f"t{number},east,{('west', 'north')[number % 2]}\n" for number in range(count))
-    Path("topology.yaml").write_text(topology)
-    Path("topics.csv").write_text(rows + topics)
-    Path("allow.csv").write_text(rows)
 
 
 def test_the_verdict_counts_all_topics_and_credits_the_classes():

@@ -17,7 +17,7 @@ from momlint.run.workers.inventory import tables_of
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.page import page
 from tests.deployments.changes.effects.histories import commit
-from tests.lint.classes.test_commands import TOPOLOGY, write_rows
+from tests.lint.classes.two_classes import TOPOLOGY, write_rows
 from tests.support.repositories import run
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("empty_folder")]

@@ -142,7 +142,8 @@ def test_parallel_federation_links_are_compared_in_every_class():
     link = '{for_each: allow.csv, group_by: [id], id: "{id}", from: a, to: b, kind: federation, topics: ["{name}"]}'
     write(
         {
-            "topology.yaml": f"momlint: 1\nrouting: {{product: rabbitmq}}\nbrokers: [a, b]\nlinks: [{link}]\n",
+            "topology.yaml": f"momlint: 1\nrouting: {{product: rabbitmq}}\nbrokers: [a, b]\nlinks: [{link}]\n"
+            "topics: {t0: {publishers: [a], subscribers: [b]}}\n",
             "allow.csv": "\n".join(["id,name", *rows, ""]),
         }
     )
