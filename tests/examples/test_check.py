@@ -47,6 +47,7 @@ ESTATES = {
     "designs/nats-zones.yaml": 4,
     "designs/rabbitmq-zones.yaml": 2,
     "service-levels/topology.yaml": 15,
+    "registry/topology.yaml": 5,
     "estates/routers.yaml": 2108,
     "estates/weather.yaml": 209,
     "retail/topology.yaml": 16,

@@ -18,7 +18,7 @@ EXAMPLES = CHECKOUT / "examples"
 #: The examples that have only topology files, and so no broker files to draft from.
 OTHER_EXAMPLES = {
     *("clients", "fifty-brokers", "first", "own-rules", "real-networks", "relayed", "ring", "simulation", "sites"),
-    *("six-brokers", "three-brokers", "triangle", "estates", "designs", "service-levels"),
+    *("six-brokers", "three-brokers", "triangle", "estates", "designs", "service-levels", "registry"),
 }
 
 
