@@ -43,6 +43,7 @@ SMALL: dict[str, list[list[str]]] = {
     "large": [],  # it needs scipy
     "path_lengths": [["--graphs", "2"]],
     "pubsub": [["--quick"]],
+    "registry": [],  # it needs Spark
     "smt": [["--quick"], ["--growth", "--quick"]],
     "smv": [["render"]],
     "specs": [["latency", "--runs", "1"]],
@@ -58,6 +59,7 @@ FULL: dict[str, list[list[str]]] = {
     "driver": [["tables"], ["edges", "--edges", "2000"]],
     "engines": [["--colours"]],
     "fleet": [["work"], ["overlay"], ["estate"], ["executors"], ["memory", "--spark"]],
+    "registry": [["time"], ["memory"]],
     "smt": [[], ["--growth"]],
     "smv": [["render"], ["topics"], ["engines"]],
 }

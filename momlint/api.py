@@ -49,6 +49,7 @@ def check(  # noqa: PLR0913  one keyword for each command-line option
     other thread may depend on that folder.
 
     `spark` runs the check on that session, like ``--runner spark``. The session stays open and keeps its settings.
+    The logger ``momlint`` gets the notes about each stage and its progress, at the level ``INFO``.
 
     Unreadable files are listed in `Report.failures`. Raise `momlint.UsageError` for invalid arguments or configuration.
     """
@@ -68,7 +69,11 @@ def check(  # noqa: PLR0913  one keyword for each command-line option
     )
     arguments = arguments._replace(protocol=protocol, var=_assignments(variables), render=render, values=_paths(values))
     arguments = arguments._replace(base=base, runner=None if spark is None else "spark")
-    return Run(arguments, spark=spark).check()
+    if spark is None:
+        return Run(arguments).check()
+    import logging
+
+    return Run(arguments, logging.getLogger("momlint").info, spark=spark).check()
 
 
 def inventory(

@@ -41,15 +41,17 @@ from bench.topologies.bench_estates import CHECKOUT, estate_text
 from momlint.model.topology.resolved import Topology
 
 ROLES = ("driver", "Java", "workers")
+HEADINGS = f"{'':18}{''.join(f'{role:>18}' for role in ROLES)}\n{'':18}{'     cpu s      MB' * len(ROLES)}"
 #: The role, CPU seconds and peak MB of each process.
 Usage = dict[int, tuple[str, float, float]]
 
 
 class Run(NamedTuple):
-    """The output of a command, and the CPU seconds of each role."""
+    """The output of a command, and the CPU seconds and the memory of each role."""
 
     output: str
     seconds: dict[str, float]
+    megabytes: dict[str, float]
 
 
 def topology_text(topology: Topology) -> str:
@@ -108,10 +110,13 @@ def measure(title: str, arguments: list[str], folder: Path) -> Run:
             raise SystemExit(f"{title}: exit code {process.returncode}")
         output.seek(0)
         printed = output.read()
-    used = [[(seconds, peak) for own, seconds, peak in usage.values() if own == role] for role in ROLES]
-    cells = (f"{sum(seconds for seconds, _ in own):10.1f}{sum(peak for _, peak in own):8,.0f}" for own in used)
+    run = Run(printed, dict.fromkeys(ROLES, 0.0), dict.fromkeys(ROLES, 0.0))
+    for role, seconds, peak in usage.values():
+        run.seconds[role] += seconds
+        run.megabytes[role] += peak
+    cells = (f"{run.seconds[role]:10.1f}{run.megabytes[role]:8,.0f}" for role in ROLES)
     print(f"{title:18}{''.join(cells)}", flush=True)
-    return Run(printed, {role: sum(seconds for seconds, _ in own) for role, own in zip(ROLES, used, strict=True)})
+    return run
 
 
 def main() -> None:
@@ -126,7 +131,7 @@ def main() -> None:
     parser.add_argument("--master", default="local[2]")
     parser.add_argument("--no-serial", action="store_true", help="omit the check in one process")
     options = parser.parse_args()
-    print(f"{'':18}{''.join(f'{role:>18}' for role in ROLES)}\n{'':18}{'     cpu s      MB' * len(ROLES)}")
+    print(HEADINGS)
     with tempfile.TemporaryDirectory() as name:
         folder, target = Path(name), "fleet" if options.work == "edges" else "estate.mom.yaml"
         if options.work == "tables":

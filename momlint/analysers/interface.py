@@ -29,12 +29,14 @@ class FleetServices(NamedTuple):
 
     `spread` distributes queries to workers (see `momlint.analysers.routed.questions.spread`). `excerpts` holds
     what workers found in recovery tables, by file and index of the topology (see `momlint.analysers.routed.stages`).
-    `tables` holds the remote tables fetched so far, or is None if fetching is unavailable.
+    `tables` holds the remote tables fetched so far, or is None if fetching is unavailable. `catalogue` lets Spark's
+    executors read the large tables of a file (see `momlint.run.workers.spread_catalogue`).
     """
 
     spread: Any = None
     excerpts: Mapping[tuple[str, int], Any] | None = None
     tables: Tables | None = None
+    catalogue: Any = None
 
 
 class Acceptance(NamedTuple):

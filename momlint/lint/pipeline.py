@@ -59,7 +59,8 @@ def _check_large_tables(file: str, options: Options, services: FleetServices) ->
         return check_by_class(file, options, services, check_opened)
     except Dependent as error:
         reason = str(error)
-    return with_reason(check_opened(open_input(file, options, services), options, services), reason)
+    result = check_opened(open_input(file, options, services), options, services)
+    return with_reason(result, reason, is_on_spark=services.catalogue is not None)
 
 
 def check_opened(opened: Opened, options: Options, services: FleetServices = ALONE) -> FileResult:

@@ -15,7 +15,7 @@ from typing import NamedTuple, TypeAlias
 
 from momlint.source.csv_table import CsvTable, WantedColumns
 from momlint.source.csv_text import InvalidCsv, column_key, plain_columns, records
-from momlint.source.decoding import REPLACEMENT, Text, decode
+from momlint.source.decoding import REPLACEMENT, decode
 from momlint.source.doubtful_rows import COMMENT_MARK, commented_rows, doubt_about_line
 from momlint.source.parquet_table import ParquetReader, ParquetRow, ParquetTable
 
@@ -307,7 +307,7 @@ class LargeParquet(LargeTable):
     def sources(self, part: TablePart) -> dict[str, Sequence[str]]:
         """Return the lines of each file that has a row of the part."""
         assert isinstance(part, ParquetTable)
-        return {file: Text(text).lines for file, text in part.texts().items()}
+        return part.lines()
 
     def lines_of(self, part: TablePart, positions: Collection[int]) -> Iterator[tuple[str, int, int]]:
         """Yield the one line of each row."""

@@ -15,6 +15,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Position, Span
 from momlint.findings.masking.text import find_secrets
 from momlint.source.csv_text import column_key
+from momlint.source.decoding import Text
 from momlint.source.tables import Table
 
 _BATCH_ROWS = 50_000
@@ -187,6 +188,10 @@ class ParquetTable(Table):
             pieces.setdefault(row.file, []).append(line_breaks + _SEPARATOR.join(self._shown(number)))
             last_lines[row.file] = row.number
         return {file: "".join(own) for file, own in pieces.items()}
+
+    def lines(self) -> dict[str, Sequence[str]]:
+        """Return the lines of the `texts`."""
+        return {file: Text(text).lines for file, text in self.texts().items()}
 
     def _shown(self, row: int) -> list[str]:
         shown = []

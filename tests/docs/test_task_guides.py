@@ -7,8 +7,7 @@ from pathlib import Path
 import pytest
 
 import momlint
-from tests.docs.walking import Walk, steps
-from tests.support.paths import CHECKOUT
+from tests.docs.walking import write_files
 
 pytestmark = pytest.mark.slow
 
@@ -16,14 +15,6 @@ FILTERS = "filter-topics"
 FAILURES = "survive-failures"
 ZONES = "survive-the-loss-of-a-zone"
 OUTAGES = "survive-a-long-outage"
-
-
-def write_files(guide: str, folder: Path) -> None:
-    """Write the files of a guide as they are after its last repair."""
-    walk = Walk(folder, "")
-    for step in steps(CHECKOUT / "docs" / "guides" / f"{guide}.md"):
-        if step.title:
-            walk.save(step.language, step.title, step.body)
 
 
 @pytest.mark.parametrize("guide", ["write-a-topology", FILTERS, FAILURES, ZONES, OUTAGES])

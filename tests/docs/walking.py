@@ -67,3 +67,11 @@ def steps(path: Path) -> list[Step]:
         Step(match[1], match[2] or "", match[3], text.count("\n", 0, match.start()) + 1)
         for match in _STEP.finditer(text)
     ]
+
+
+def write_files(guide: str, folder: Path) -> None:
+    """Write the files of a guide as they are after its last repair."""
+    walk = Walk(folder, "")
+    for step in steps(CHECKOUT / "docs" / "guides" / f"{guide}.md"):
+        if step.title:
+            walk.save(step.language, step.title, step.body)

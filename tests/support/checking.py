@@ -33,6 +33,9 @@ def check_files(
     large: float = LARGE,
     least: float = FROM,
     fetch: Fetch | None = None,
+    *,
+    is_eager: bool = False,
+    note: Callable[[str], None] = lambda _: None,
 ) -> Report:
     """Group the files at `paths` and check them with `check_units`."""
     with caching():
@@ -48,4 +51,6 @@ def check_files(
             large=large,
             least=least,
             fetch=fetch,
+            is_eager=is_eager,
+            note=note,
         )

@@ -16,11 +16,14 @@ A *slice* is the same topology file with the rows of some units, and passes the 
 *anchors*, which are in every slice. They give it all links, all entries and the failures of all service levels.
 
 1. `conditions` refuses every key that is not known to keep the units independent. The ordinary check runs instead.
-2. `rows` reads each table into arrays. `momlint.model.topology.table_layout` finds the columns that hold a name.
+2. `table_files` opens each table, and `rows` reads it into arrays, as its `momlint.model.topology.table_layout` says.
 3. `units` groups the rows by stem, and `anchors` picks the anchors.
 4. `partition` divides the other units into classes by their `signatures`, and `index` counts them.
 5. `slices` checks one unit of each class. If a unit has a finding, all units of its class are checked themselves.
 6. `combining` merges the results.
+
+One process keeps all rows in a `catalogue`. On Spark, executors run steps 2 to 5 and send each other `blocks` of rows
+(see `momlint.run.workers.spread_catalogue`).
 
 Start with `check`.
 """

@@ -152,7 +152,7 @@ class Anchors:
     def _under_arrivals(self) -> Iterator[str]:
         """Yield both stems if an ``arrives_as`` such as ``*.orders`` also subscribes to one such as ``eu.orders``.
 
-        Both have the same last level, so `momlint.lint.classes.blocks` puts them in one partition.
+        Both have the same last level, so `RowBlock.by_stem` puts them in one partition.
         """
         if not any(roles.wide_heads for roles in self._roles.values()):
             return

@@ -2,37 +2,22 @@
 
 from __future__ import annotations
 
-import os
-from collections.abc import Callable, Collection, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Callable, Collection, Sequence
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from momlint.base.spreading import spread
 from momlint.base.table_limit import Dependent
-from momlint.lint.classes.conditions import require_few_rows, require_text
-from momlint.lint.classes.index import (
-    ClassIndex,
-    Cut,
-    UnitsByLine,
-    Unreadable,
-    cuts_of,
-    most_table_bytes,
-    read_documents,
-)
+from momlint.lint.classes.index import ClassIndex, Cut, UnitsByLine, Unreadable, cuts_of, read_documents
 from momlint.lint.classes.partition import Partition
-from momlint.lint.classes.rows import MissingColumn, TableRows
+from momlint.lint.classes.rows import TableRows
 from momlint.lint.classes.slices import Check, Slice, SliceResult
+from momlint.lint.classes.table_files import TableFile, opening_of, reading_tables, table_files
 from momlint.model.topology.files import is_address
-from momlint.model.topology.short_forms.row_tables import wanted_columns
-from momlint.model.topology.table_layout import layout_of
-from momlint.source.large_tables import LargeCsv, LargeParquet, LargeTable, TablePart
-from momlint.source.parquet_table import InvalidParquet, ParquetReader, is_parquet
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
     from momlint.lint.options import Options
-    from momlint.model.topology.short_forms.row_tables import WrittenEntry
 
 T = TypeVar("T")
 
@@ -47,14 +32,14 @@ class Catalogue(ClassIndex):
         documents = read_documents(file, options)
         super().__init__(file, documents, options)
         self._needs_folder = documents.needs_folder
+        sources = table_files(documents.entries)
+        for source in sources:
+            if is_address(source.file):
+                raise Dependent(f"only Spark reads `{source.file}`")
         names: dict[str, int] = {}
-        try:
-            self.tables = [self._open_table(file, users) for file, users in documents.entries.items()]
-            self.rows = self._read_rows(documents.entries, names)
-        except InvalidParquet as error:
-            raise Dependent(error.message) from error
-        except (OSError, ValueError) as error:
-            raise Dependent("one of its files cannot be read") from error
+        with reading_tables():
+            self.tables = [source.open(source.access(file, options)) for source in sources]
+            self.rows = self._read_rows(sources, names)
         self.most_rows = max((len(rows.positions) for rows in self.rows), default=0)
         self.unselected = {rows.table.file: rows.count_unselected() for rows in self.rows}
         network, all_names = self._open_network(self.rows), list(names)
@@ -63,39 +48,15 @@ class Catalogue(ClassIndex):
         self.units = self._partition.units
         self._classify([self._partition.survey(self._first_rows)])
 
-    def _open_table(self, file: str, users: Sequence[WrittenEntry]) -> LargeTable:
-        if is_address(file):
-            raise Dependent(f"only Spark reads `{file}`")
-        options, wanted = self._options, wanted_columns(users)
-        # A Spark worker has the content of a small file only under the usual limit.
-        is_small = os.path.isfile(file) and os.path.getsize(file) <= options.max_bytes
-        if os.path.exists(file) and not is_small:
-            options = replace(options, max_bytes=most_table_bytes(options))
-        access = options.access(self.file)
-        table: LargeTable
-        if is_parquet(users[0].model.for_each):
-            table = LargeParquet(file, ParquetReader(file, wanted.all, access))
-        else:
-            table = LargeCsv(file, access.read(file), wanted)
-            require_text(table)
-        require_few_rows(file, table.most_rows(), layout_of(users))
-        return table
-
-    def _read_rows(self, entries: Mapping[str, Sequence[WrittenEntry]], names: dict[str, int]) -> list[TableRows]:
+    def _read_rows(self, sources: Sequence[TableFile], names: dict[str, int]) -> list[TableRows]:
+        """Read every table, so that the mistakes of all are reported together."""
         all_rows = []
-        for table in self.tables:
-            layout = layout_of(entries[table.file])
-            try:
-                all_rows.append(TableRows(table, layout, names if layout.core else {}))
-            except MissingColumn:
-                raise self._unreadable() from None
-            if isinstance(table, LargeCsv) and table.malformed:
-                raise self._unreadable()
-        return all_rows
-
-    def _unreadable(self) -> Unreadable:
-        parts = {table.file: opening_of(table) for table in self.tables}
-        return Unreadable(self._empty_slice()._replace(tables=parts), self.tables)
+        for source, table in zip(sources, self.tables, strict=True):
+            all_rows.append(source.rows(table, names if source.layout.core else {}))
+        if None in all_rows:
+            parts = {table.file: opening_of(table) for table in self.tables}
+            raise Unreadable(self._empty_slice()._replace(tables=parts), self.tables)
+        return [*filter(None, all_rows)]
 
     @cached_property
     def classes(self) -> list[list[int]]:
@@ -128,9 +89,3 @@ class Catalogue(ClassIndex):
         if results is None:
             results = list(spread([partial(cut.slice.check, check) for cut in cuts]))
         return [(result, cut.lines) for result, cut in zip(results, cuts, strict=True)]
-
-
-def opening_of(table: LargeTable) -> TablePart:
-    """Return the header and the first row of a table, with any malformed row that its reader has met."""
-    first = next(table.rows(), None)
-    return table.parts([first[:1] if first else ()])[0]

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -11,7 +12,7 @@ from momlint.findings import Finding, Proof, Severity
 from momlint.lint.classes.catalogue import Catalogue
 from momlint.lint.classes.combining import CheckedSlice, combined, input_error_of
 from momlint.lint.classes.conditions import require_plain_run
-from momlint.lint.classes.index import ClassIndex, Unreadable
+from momlint.lint.classes.index import ClassIndex, NotSpread, Unreadable
 from momlint.lint.classes.slices import Check
 from momlint.lint.merging import reported_alone
 
@@ -27,8 +28,18 @@ MAX_UNITS_WITH_CAUSES: Final = 500
 def check_by_class(file: str, options: Options, services: FleetServices, check: Check) -> FileResult:
     """Return the result of a file, or raise `Dependent`. `check` has the ordinary stages, which each slice passes."""
     require_plain_run(options)
+    if services.catalogue is not None:
+        with suppress(NotSpread):
+            return _check_tables(services.catalogue, file, options, services, check)
+    return _check_tables(Catalogue, file, options, services, check)
+
+
+def _check_tables(
+    read: Callable[[str, Options], ClassIndex], file: str, options: Options, services: FleetServices, check: Check
+) -> FileResult:
+    """Return the result of a file whose tables `read` divides into classes."""
     try:
-        catalogue = Catalogue(file, options)
+        catalogue = read(file, options)
     except Unreadable as error:
         return _mistakes(error, options, check)
     return check_classes(catalogue, options, services, check)

@@ -46,8 +46,8 @@ _KNOWN_FIELDS: Final = {
 }
 
 
-def with_reason(result: FileResult, reason: str) -> FileResult:
-    """Record why a file was checked as a whole. Add that to the refusal of a table that is too large for this."""
+def with_reason(result: FileResult, reason: str, *, is_on_spark: bool) -> FileResult:
+    """Record why a file was checked as a whole. Add that to the refusal of a table that is too large, or at a URL."""
     result.proof.without_classes = (f"`{result.file}` was not checked by class, because {reason}",)
     help_ = (
         f"a table may have {MAX_TABLE_ROWS:,} rows if the file is checked by class; this one is not, because {reason}"
@@ -56,6 +56,9 @@ def with_reason(result: FileResult, reason: str) -> FileResult:
         is_too_long = reason_of(fields_of(finding.phrase).get("why", "")) == "file-too-large"
         if finding.reason == "too-many-table-rows" or is_too_long:
             result.findings[position] = replace(finding, help=help_)
+        elif finding.reason == "remote-table" and is_on_spark:
+            remote_help = f"Spark reads a table only if the file is checked by class; this one is not, because {reason}"
+            result.findings[position] = replace(finding, help=remote_help)
     return result
 
 

@@ -11,7 +11,6 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias, TypeVar
 
-from momlint.base.access import MAX_MEGABYTES, MEGABYTE
 from momlint.base.table_limit import Dependent
 from momlint.lint.classes.anchors import Misspelt, Network, network_of
 from momlint.lint.classes.conditions import require_known_keys, require_whole_levels
@@ -33,8 +32,6 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-#: The most bytes of a table that is checked by class, unless ``--max-file-mb`` is given.
-MAX_TABLE_BYTES: Final = 2_000 * MEGABYTE
 #: The most anchors beyond those that the links and entries need. Each is checked again in every slice.
 MAX_FURTHER_ANCHORS: Final = 2_000
 
@@ -49,6 +46,10 @@ class Unreadable(Exception):
         super().__init__()
         self.slice = slice_
         self.sources = sources_of(tables, slice_)
+
+
+class NotSpread(Exception):
+    """The executors do not take the tables of a file, so this process must read them."""
 
 
 class Cut(NamedTuple):
@@ -86,11 +87,6 @@ def read_documents(file: str, options: Options) -> Documents:
     for checked in loaded.checked:
         needs_folder |= any(map(is_pattern, (checked.model and checked.model.include) or ()))
     return Documents(texts, TableFiles(loaded.documents, access).users_of_files(loaded.checked), needs_folder)
-
-
-def most_table_bytes(options: Options) -> int:
-    """Return the size limit of a table that is checked by class."""
-    return MAX_TABLE_BYTES if options.max_bytes == MAX_MEGABYTES * MEGABYTE else options.max_bytes
 
 
 class ClassIndex(ABC):

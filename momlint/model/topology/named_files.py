@@ -16,7 +16,7 @@ from momlint.source.parquet_table import is_parquet, parquet_files
 
 
 def _files_of_table(path: str, access: Access) -> list[str]:
-    return parquet_files(path, access) if is_parquet(path) else [path]
+    return parquet_files(path, access) if is_parquet(path) and not is_address(path) else [path]
 
 
 def includes_and_tables(source: Source, access: Access) -> list[str] | None:

@@ -2,7 +2,8 @@
 
 Start with `work`, which defines jobs, work units, shards and runners. The runners are in `serial`, `processes` and
 `spark`, and `choose` selects one. `guard` and `child` isolate a unit that hangs or crashes. `check` checks files,
-`divided` and `spread` divide one large topology. `planning`, `simulations` and `inventory` define other jobs.
+`divided` and `spread` divide one large topology, and `spread_catalogue` its large tables. `planning`, `simulations` and
+`inventory` define other jobs.
 
 `check.check_units` returns the same report as `momlint.lint.lint_units` with any runner. Only Spark runs import
 pyspark.

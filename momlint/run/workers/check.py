@@ -13,15 +13,17 @@ from functools import cache
 from typing import TYPE_CHECKING
 
 from momlint.lint import FileResult, FleetServices, Options, Tables, lint_stdin, merge
-from momlint.model.units import Deployment, Unit
+from momlint.model.units import Deployment, Unit, first_file
 from momlint.readers.inputs.reading.outlines import READ_STAGE, BrokerOutline
 from momlint.run.workers.divided import DividedCheck, check_divided
+from momlint.run.workers.exchanges import Exchanging
 from momlint.run.workers.expected import FEW, expected_seconds, reading_seconds, size_of_unit
 from momlint.run.workers.files import CheckBytes, CheckFiles, without_unused_sources
 from momlint.run.workers.guard import ChildSupervisor, ShardLimits
 from momlint.run.workers.reading import read_files
 from momlint.run.workers.serial import Serial
 from momlint.run.workers.shards import FROM
+from momlint.run.workers.sources import has_tables_for_spark
 from momlint.source.workspace import Workspace
 
 if TYPE_CHECKING:
@@ -76,6 +78,13 @@ def check_units(
     seconds = expected_seconds(paths, options.engine, limits, inspect=not is_decided)
     read_once = None if read_stdin is None else cache(read_stdin)
     divided = _largest(paths) if is_eager else []
+    can_exchange = isinstance(runner, Exchanging)
+    if can_exchange:
+        # The size of a topology file does not show that of its tables.
+        for index, path in enumerate(paths):
+            is_undivided = isinstance(path, str) and path != "-" and index not in (dominant, *divided)
+            if is_undivided and has_tables_for_spark(first_file(path), options, takes_paths=is_eager):
+                divided.append(index)
     results: dict[int, FileResult] = {}
 
     def check_singly(indices: Iterable[int], tables: Tables | None, guard: ChildSupervisor) -> list[int]:
@@ -90,7 +99,7 @@ def check_units(
             elif is_serial or (isinstance(path, str) and path in staged):
                 batched.append(index)
             elif index in (dominant, *divided) or (seconds[index] >= large and seconds[index] > sum(seconds) / 2):
-                divided_check = DividedCheck(path, options, least, is_eager, tables)
+                divided_check = DividedCheck(path, options, least, is_eager, tables, can_exchange)
                 results[index] = check_divided(divided_check, runner, guard, note)
             else:
                 batched.append(index)

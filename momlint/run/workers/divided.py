@@ -3,6 +3,7 @@
 The driver builds the network and runs the check. It does so in a supervised child process, which has the time and
 memory limits of a work unit. Each expensive query becomes a `Stage`: the child passes it to its parent, and the
 parent runs it on the pool or on Spark. A stage holds all its data, so any task may be lost, repeated or run twice.
+The rows of large tables are too many for that, and pass between the workers in an `Exchange`.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ import gc
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property, partial
-from typing import Any, ClassVar, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, TypeVar
 
 from momlint.analysers.solving.contexts import own_contexts
 from momlint.base.access import MEGABYTE
@@ -19,12 +20,16 @@ from momlint.base.clock import off_the_clock
 from momlint.lint import FileResult, FleetServices, Options, Tables, Unit, undecided_file
 from momlint.model.units import first_file
 from momlint.run.workers.child import ask_supervisor
+from momlint.run.workers.exchanges import Exchange, Exchanged, Exchanging
 from momlint.run.workers.files import check_on_worker
 from momlint.run.workers.frames import packed, unpacked
 from momlint.run.workers.guard import ChildSupervisor
 from momlint.run.workers.shards import BLOCK_TARGET
 from momlint.run.workers.work import Runner, UnitFault, Work
 from momlint.source.collector import collecting_afterwards, collector_paused
+
+if TYPE_CHECKING:
+    from momlint.lint.classes.index import ClassIndex
 
 R = TypeVar("R")
 
@@ -83,7 +88,8 @@ class Stage(Work[ShareResult]):
 class DividedCheck(Work[FileResult]):
     """Checks `path` in a supervised child. A query becomes a stage if it needs `least` CPU seconds.
 
-    For `is_eager`, see `EagerParts`, and for `tables`, see `FleetServices`.
+    For `is_eager`, see `EagerParts`, and for `tables`, see `FleetServices`. If the runner `can_exchange`, its workers
+    read each table at a URL, and with `is_eager` every large table.
     """
 
     path: Unit
@@ -91,6 +97,7 @@ class DividedCheck(Work[FileResult]):
     least: float
     is_eager: bool = False
     tables: Tables | None = None
+    can_exchange: bool = False
 
     @property
     def units(self) -> int:
@@ -104,7 +111,13 @@ class DividedCheck(Work[FileResult]):
 
         gc.collect()  # Free the network of an earlier check.
         parts = (EagerParts if self.is_eager else Parts)(_ThroughSupervisor(), self.least)
-        return check_on_worker(self.path, self.options, FleetServices(parts, tables=self.tables))
+        services = FleetServices(parts, tables=self.tables, catalogue=self._catalogue if self.can_exchange else None)
+        return check_on_worker(self.path, self.options, services)
+
+    def _catalogue(self, file: str, options: Options) -> ClassIndex:
+        from momlint.run.workers.spread_catalogue import SpreadCatalogue
+
+        return SpreadCatalogue(file, options, executors=_ThroughSupervisor(), takes_paths=self.is_eager)
 
     def undecided(self, unit: int, fault: UnitFault) -> FileResult:
         """Report the fault as MOM901 on the first file."""
@@ -114,9 +127,15 @@ class DividedCheck(Work[FileResult]):
 def check_divided(
     check: DividedCheck, runner: Runner, guard: ChildSupervisor, note: Callable[[str], None]
 ) -> FileResult:
-    """Run `check` in the child of `guard`, and its stages on `runner`. `note` reports a stage that is too large."""
+    """Run `check` in the child of `guard`, and its stages on `runner`. `note` reports work that stays here."""
 
-    def answer(request: Stage | _CountWorkers) -> list[ShareResult] | int:
+    def answer(request: Stage | Exchange | _CountWorkers | _Note) -> list[ShareResult] | Exchanged | int | None:
+        if isinstance(request, _Note):
+            note(request.text)
+            return None
+        if isinstance(request, Exchange):
+            assert isinstance(runner, Exchanging)
+            return runner.exchange(request)
         if isinstance(request, _CountWorkers):
             return runner.workers_for(request.seconds)
         if len(request.job) <= MAX_STAGE_BYTES:
@@ -125,7 +144,11 @@ def check_divided(
         with ChildSupervisor(guard.limits, guard.folder) as local:
             return [share for _, share in local.run(request, range(request.units))]
 
-    ((_, result),) = guard.run(check, [0], answer=answer)
+    try:
+        ((_, result),) = guard.run(check, [0], answer=answer)
+    finally:
+        if isinstance(runner, Exchanging):
+            runner.release()
     return result
 
 
@@ -135,12 +158,25 @@ class _CountWorkers(NamedTuple):
     seconds: float
 
 
+class _Note(NamedTuple):
+    """A line for the user."""
+
+    text: str
+
+
 class _ThroughSupervisor:
     """The runner of a `DividedCheck`. Its time counts against no limit of the check."""
 
     def workers_for(self, seconds: float) -> int:
         workers: int = off_the_clock(partial(ask_supervisor, _CountWorkers(seconds)))
         return workers
+
+    def exchange(self, request: Exchange) -> Exchanged:
+        exchanged: Exchanged = off_the_clock(partial(ask_supervisor, request))
+        return exchanged
+
+    def note(self, text: str) -> None:
+        off_the_clock(partial(ask_supervisor, _Note(text)))
 
     def run(self, work: Work[R], seconds: Sequence[float]) -> Iterator[R]:
         return iter(off_the_clock(partial(self._results, work, seconds)))

@@ -8,6 +8,7 @@ from contextlib import ExitStack
 from types import TracebackType
 from typing import TYPE_CHECKING, Self, TypeVar
 
+from momlint.run.workers.exchanges import Exchange, Exchanged
 from momlint.run.workers.processes import Processes
 from momlint.run.workers.work import Work
 
@@ -79,6 +80,15 @@ class Measured:
     def fetch(self, addresses: Sequence[str]) -> Mapping[str, Fetched]:
         """Read remote recovery tables, which needs Spark."""
         return self._started().fetch(addresses)
+
+    def exchange(self, request: Exchange) -> Exchanged:
+        """Run a chain of steps, which needs Spark."""
+        return self._started().exchange(request)
+
+    def release(self) -> None:
+        """Drop the pieces that exchanges have kept."""
+        if self._spark is not None:
+            self._spark.release()
 
     def _started(self) -> OnSpark:
         if self._spark is None:

@@ -30,5 +30,9 @@ class CheckSlices(Work[SliceResult]):
 
     def undecided(self, unit: int, fault: UnitFault) -> SliceResult:
         """Report the fault as MOM901 on the topology file."""
-        lost = self.slices[unit]
-        return SliceResult(undecided_file(lost.file, fault.reason, fault.help, lost.options), {}, {}, frozenset())
+        return undecided_slice(self.slices[unit], fault)
+
+
+def undecided_slice(lost: Slice, fault: UnitFault) -> SliceResult:
+    """Return the result of a slice whose check has hung or crashed."""
+    return SliceResult(undecided_file(lost.file, fault.reason, fault.help, lost.options), {}, {}, frozenset())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from functools import partial
 from typing import NamedTuple
@@ -10,6 +11,7 @@ from momlint.base.access import MEGABYTE
 from momlint.base.read_cache import ReadCache
 from momlint.base.snapshots import Snapshot
 from momlint.lint import Options
+from momlint.model.topology.files import is_address
 from momlint.readers.inputs.kinds import TOPOLOGY, kind_of_named
 from momlint.run.workers.work import JobInputs
 from momlint.source.utf8 import as_utf8
@@ -19,6 +21,10 @@ from momlint.source.workspace import attempt
 MAX_BYTES = 64 * MEGABYTE
 #: A key that may name another file. The same word inside a sentence does not match.
 _NAMING_KEY = re.compile(rb"(?:include|for_each|message|config|deployment|file)\b(?![ \t]+\w)")
+#: A key that may name a table, or a file that names one.
+_TABLE_KEY = re.compile(rb"""include["']?\s*[:=]|for_each["']?\s*[:=]\s*[^\s\[{-]""")
+#: Tables with fewer bytes have too few rows to be worth stages of their own.
+_LARGE_TABLES = MEGABYTE
 
 
 class Sources(NamedTuple):
@@ -43,6 +49,25 @@ def sources_of(inputs: JobInputs | None) -> Sources:
             else:
                 is_complete = False
     return Sources(snapshot, is_complete)
+
+
+def has_tables_for_spark(file: str, options: Options, *, takes_paths: bool) -> bool:
+    """Return whether a topology file names a table at a URL, or with `takes_paths` large tables on the disk."""
+    names = attempt(partial(options.workspace().in_time, partial(_named_tables, file, options))) or ()
+    if any(map(is_address, names)):
+        return True
+    return takes_paths and sum(os.path.getsize(name) for name in names if os.path.isfile(name)) >= _LARGE_TABLES
+
+
+def _named_tables(file: str, options: Options) -> list[str] | None:
+    access = options.access(file)
+    data = access.read(file)
+    if not _TABLE_KEY.search(as_utf8(data)) or kind_of_named(file, data) != TOPOLOGY:
+        return None
+    from momlint.model.topology.named_files import includes_and_tables
+    from momlint.source.readers import read_any
+
+    return includes_and_tables(read_any(data, file), access)
 
 
 def _read_topology(file: str, options: Options) -> bool:

@@ -1,6 +1,7 @@
 """Run shards as Spark tasks and collect their results as Arrow columns.
 
-A stage is one ``mapInArrow`` over the numbers of its shards, on classic Spark and on Spark Connect alike.
+A stage is one ``mapInArrow`` over the numbers of its shards, on classic Spark and on Spark Connect alike. The stages
+that pass data to each other are in `spark_exchanges`.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from momlint.analysers.routed.recovery.parts import COLUMNS, EXCEPT
 from momlint.base.errors import InternalError, UsageError
 from momlint.base.phrasing import phrase
 from momlint.run.workers import bootstrap, columns
+from momlint.run.workers.exchanges import Exchange, Exchanged, PackedStep
 from momlint.run.workers.existing_spark import session_for
 from momlint.run.workers.frames import packed
 from momlint.run.workers.guard import ShardLimits
@@ -29,6 +31,7 @@ from momlint.run.workers.package import REQUIREMENTS, packed_momlint
 from momlint.run.workers.session import STOP_SECONDS, SparkDriver, first_line, is_local, run_in_thread, text_of
 from momlint.run.workers.shards import cut, planned_workers
 from momlint.run.workers.sources import Sources, sources_of
+from momlint.run.workers.spark_exchanges import ExchangeFrames
 from momlint.run.workers.spark_jobs import expected_cores, jobs_on
 from momlint.run.workers.spark_progress import ShardRun, SparkProgress
 from momlint.run.workers.work import Work, new_key
@@ -86,6 +89,7 @@ class OnSpark:
         self.session.__enter__()
         try:
             self._jobs = jobs_on(self.session.spark)
+            self._frames = ExchangeFrames(self.session.spark, self._jobs.errors)
             self._expected_cores = self.watched(partial(expected_cores, self._setting), 1)
         except BaseException:
             self.session.__exit__(None, None, None)
@@ -144,10 +148,38 @@ class OnSpark:
 
     def frame(self, work: Work[Any], shards: Sequence[Sequence[int]], sources: Sources) -> Any:
         """Return a lazy DataFrame of results and `SHARD_RUN`, with a row per work unit and a partition per shard."""
-        from pyspark import cloudpickle
         from pyspark.sql.pandas.types import from_arrow_schema
 
         stage = self._notes.begin(work.sharded_by, len(shards), time.monotonic())
+        function = self._task_function(stage, work, shards, sources)
+        schema = columns.schema(work.result_type).append(pa.field(SHARD_RUN, SHARD_RUNS.type))
+        numbers = self.session.spark.range(0, len(shards), 1, max(1, len(shards)))
+        return numbers.mapInArrow(function, from_arrow_schema(schema))
+
+    def exchange(self, request: Exchange) -> Exchanged:
+        """Run a chain of steps as one job. Raise `UsageError` if Spark itself fails."""
+        functions: list[Callable[..., Any]] = []
+        tasks = self._frames.tasks_before(request)
+        for step in request.steps:
+            stage = self._notes.begin(step.sharded_by, step.groups, time.monotonic(), tasks, follows=bool(functions))
+            functions.append(self._task_function(stage, step, (), Sources()))
+            tasks += step.groups
+        exchanged, runs = self.watched(partial(self._frames.run, request, functions), tasks)
+        self._cores = None
+        self.shard_runs += runs
+        return exchanged
+
+    def release(self) -> None:
+        """Drop the pieces that exchanges have kept."""
+        with contextlib.suppress(TimeoutError):  # Java may hang, which must not hide the result.
+            run_in_thread(self._frames.release, STOP_SECONDS)
+
+    def _task_function(
+        self, stage: int, work: Work[Any] | PackedStep, shards: Sequence[Sequence[int]], sources: Sources
+    ) -> Callable[..., Any]:
+        """Return the function for the ``mapInArrow`` of a stage."""
+        from pyspark import cloudpickle
+
         job = SparkJob(
             check=self._key,
             stage=stage,
@@ -161,16 +193,13 @@ class OnSpark:
         by_value(bootstrap)
         # An archive from `addArtifacts` would stay in the caller's session, and its later jobs would need the file.
         archive = packed_momlint()
-        function = bootstrap.shard_function(
+        return bootstrap.shard_function(
             package=archive.name,
             archive=archive.data,
-            requirements={**REQUIREMENTS, **work.requirements},
+            requirements={**REQUIREMENTS, **work.requirements} if isinstance(work, Work) else REQUIREMENTS,
             key=new_key(),
             job=packed(job),
         )
-        schema = columns.schema(work.result_type).append(pa.field(SHARD_RUN, SHARD_RUNS.type))
-        numbers = self.session.spark.range(0, len(shards), 1, max(1, len(shards)))
-        return numbers.mapInArrow(function, from_arrow_schema(schema))
 
     def sources(self, work: Work[Any]) -> Sources:
         """Return the text of a job. Call this outside `watched`, because only the main thread has time limits."""

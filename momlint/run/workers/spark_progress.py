@@ -27,6 +27,8 @@ class ShardRun(NamedTuple):
 class _Stage(NamedTuple):
     sharded_by: str
     shards: int
+    #: The number of tasks that its Spark job runs before it.
+    tasks_before: int
 
 
 class SparkProgress:
@@ -36,24 +38,31 @@ class SparkProgress:
         self._note = note
         self._stages: list[_Stage] = []
         self._noted_at = 0.0
-        self._noted_shards = 0
+        self._noted_tasks = 0
+        #: The number of the first stage of the latest job.
+        self._first_of_job = 1
 
-    def begin(self, sharded_by: str, shards: int, now: float) -> int:
-        """Announce a stage and return its number."""
-        self._stages.append(_Stage(sharded_by, shards))
-        self._noted_at, self._noted_shards = now, 0
+    def begin(self, sharded_by: str, shards: int, now: float, tasks_before: int = 0, *, follows: bool = False) -> int:
+        """Announce a stage and return its number. If it `follows` the last one, both run in one Spark job."""
+        self._stages.append(_Stage(sharded_by, shards, tasks_before))
+        if not follows:
+            self._first_of_job = len(self._stages)
+        self._noted_at, self._noted_tasks = now, 0
         self._note(f"Spark stage {len(self._stages)}: {counted(shards, 'shard')} by {sharded_by}")
         return len(self._stages)
 
     def update(self, tasks: int, now: float) -> None:
-        """Note that the latest stage has finished `tasks`, if it has advanced and `INTERVAL` has passed."""
+        """Note that the latest job has finished `tasks`, if it has advanced and `INTERVAL` has passed."""
         if not self._stages or now - self._noted_at < INTERVAL:
             return
-        stage = len(self._stages)
-        done = min(tasks, self._stages[-1].shards)
-        if done > self._noted_shards:
-            self._noted_at, self._noted_shards = now, done
-            self._note(f"Spark stage {stage}: {done:,} of {counted(self._stages[-1].shards, 'shard')} done")
+        number = len(self._stages)
+        while number > self._first_of_job and tasks <= self._stages[number - 1].tasks_before:
+            number -= 1
+        stage = self._stages[number - 1]
+        done = min(tasks - stage.tasks_before, stage.shards)
+        if done > 0 and stage.tasks_before + done > self._noted_tasks:
+            self._noted_at, self._noted_tasks = now, stage.tasks_before + done
+            self._note(f"Spark stage {number}: {done:,} of {counted(stage.shards, 'shard')} done")
 
     def summarise(self, runs: Iterable[ShardRun]) -> None:
         """Note how the work was divided, and which workers did it. A shard that Spark repeated counts once."""

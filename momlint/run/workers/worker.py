@@ -20,7 +20,8 @@ import pyarrow as pa
 from momlint import version
 from momlint.base.access import MEGABYTE
 from momlint.run.workers.columns import batch, column_of
-from momlint.run.workers.frames import unpacked
+from momlint.run.workers.exchanges import ANSWER, PackedStep, Piece, RunGroup
+from momlint.run.workers.frames import packed, unpacked
 from momlint.run.workers.guard import ChildSupervisor, ShardLimits
 from momlint.run.workers.sources import MAX_BYTES, Sources
 from momlint.run.workers.spark_progress import ShardRun
@@ -29,18 +30,21 @@ from momlint.run.workers.work import UnitFault, Work
 #: The column in which the first row of each shard holds its `ShardRun`.
 SHARD_RUN = "shard_run"
 SHARD_RUNS = column_of(ShardRun | None)
+#: The columns of a `Piece`.
+PIECES = pa.schema([("group", pa.int64()), ("sender", pa.string()), ("data", pa.binary())])
 
 
 @dataclass(frozen=True, slots=True)
 class SparkJob:
     """The data that each worker receives once per job.
 
-    `check` identifies the runner, `stage` counts its jobs, and `folder` is the working directory.
+    `check` identifies the runner, `stage` counts its jobs, and `folder` is the working directory. A step has no
+    `shards`, because its groups come with their pieces.
     """
 
     check: str
     stage: int
-    work: Work[Any]
+    work: Work[Any] | PackedStep
     shards: Sequence[Sequence[int]]
     limits: ShardLimits
     folder: str
@@ -67,9 +71,12 @@ class _WorkerState:
 def serve(key: str, job: bytes, batches: Iterable[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
     """Run the shards whose numbers are in `batches` and yield their results as record batches.
 
-    `job` is a `packed` `SparkJob`, and `key` identifies it among all checks.
+    `job` is a `packed` `SparkJob`, and `key` identifies it among all checks. For a step, the batches hold pieces.
     """
     spark_job = _job(key, job)
+    if isinstance(spark_job.work, PackedStep):
+        yield from _serve_groups(spark_job, spark_job.work, batches)
+        return
     _require_folder(spark_job)
     for numbers in batches:
         for number in numbers.column(0).to_pylist():
@@ -79,6 +86,23 @@ def serve(key: str, job: bytes, batches: Iterable[pa.RecordBatch]) -> Iterator[p
             runs[0] = ShardRun(spark_job.stage, number, platform.node(), os.getpid(), time.monotonic() - begun)
             results = batch(spark_job.work.result_type, rows)
             yield pa.record_batch([*results.columns, SHARD_RUNS.write(runs)], [*results.schema.names, SHARD_RUN])
+
+
+def _serve_groups(job: SparkJob, step: PackedStep, batches: Iterable[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
+    """Run a step on each group of a task. Each group sends the driver its `ShardRun`, with its answer if it has one."""
+    groups: dict[int, list[Piece]] = {}
+    for rows in batches:
+        for piece in map(Piece, *(column.to_pylist() for column in rows.columns)):
+            groups.setdefault(piece.group, []).append(piece)
+    for group in sorted(groups):
+        pieces = groups.pop(group)
+        if group >= 0:
+            begun = time.monotonic()
+            ((_, pieces),) = _guard(job).run(RunGroup(step, group, pieces), [0])
+            answer = pieces.pop(0).data if pieces[0].group == ANSWER else None
+            run = ShardRun(job.stage, group, platform.node(), os.getpid(), time.monotonic() - begun)
+            pieces.append(Piece(ANSWER, "", packed((run, answer))))
+        yield pa.record_batch([list(column) for column in zip(*pieces, strict=True)], schema=PIECES)
 
 
 def _job(key: str, job: bytes) -> SparkJob:

@@ -7,14 +7,18 @@ from momlint.findings.verdict import State
 from momlint.lint import Options, lint_unit, merge
 from momlint.lint.classes.catalogue import Catalogue
 from momlint.lint.classes.members import MemberRows
+from momlint.lint.pipeline import ALONE
+from tests.lint.classes.exchanging import LocalExecutors
+from tests.run.workers.reports import rendered
 
 
-def check_file(file="topology.yaml", *, units_per_slice=None, **options):
+def check_file(file="topology.yaml", *, units_per_slice=None, executors=None, **options):
     """Return the report of the ordinary check, or with `units_per_slice` that of the check by class."""
     settings = Options(rows_for_classes=None, finds_corrections=False, **options)
     if units_per_slice is not None:
         settings = replace(settings, rows_for_classes=0, units_per_slice=units_per_slice)
-    return merge([lint_unit(str(file), settings)], settings)
+    services = executors.services() if executors else ALONE
+    return merge([lint_unit(str(file), settings, services)], settings)
 
 
 def outcome_of(report):
@@ -54,11 +58,16 @@ def topic_states(report, file):
 
 
 def differences(file="topology.yaml", *, units_per_slice, **options):
-    """Return how the check by class differs from the ordinary one, and its report."""
+    """Return how the check by class differs from the ordinary one, and its report.
+
+    The steps for Spark must give the very report of one process.
+    """
     by_class = check_file(file, units_per_slice=units_per_slice, **options)
     ordinary = check_file(file, **options)
     expected, actual = outcome_of(ordinary), outcome_of(by_class)
     expected_states, states = topic_states(ordinary, file), topic_states(by_class, file)
     expected["states"], actual["states"] = expected_states - states, states - expected_states
+    spread = check_file(file, units_per_slice=units_per_slice, executors=LocalExecutors(), **options)
+    expected["on Spark"], actual["on Spark"] = rendered(by_class, ["json", "text"]), rendered(spread, ["json", "text"])
     keys = [key for key in expected | actual if expected.get(key) != actual.get(key)]
     return {key: (expected.get(key), actual.get(key)) for key in keys}, by_class

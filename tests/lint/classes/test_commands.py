@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from bench.topologies.registries import write_registry
-from momlint.lint.classes import catalogue, conditions
+from momlint.lint.classes import conditions, table_files
 from tests.deployments.changes.effects.histories import commit
 from tests.lint.classes.comparing import check_file, differences
 from tests.lint.classes.two_classes import TOPOLOGY, write_rows
@@ -85,7 +85,7 @@ def test_the_refusal_of_a_large_table_says_what_prevents_classes():
 def test_a_table_above_the_limit_is_refused_before_its_rows_are_read(monkeypatch):
     write_rows(20)
     monkeypatch.setattr(conditions, "MAX_TABLE_ROWS", 10)
-    monkeypatch.delattr(catalogue, "TableRows")
+    monkeypatch.delattr(table_files, "TableRows")
     assert "has more than 10 rows" in check_file(units_per_slice=1).proof.without_classes[0]
 
 

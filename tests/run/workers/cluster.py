@@ -72,6 +72,15 @@ class Cluster:
         workers = {process.pid for process in self._processes[1:]}
         return [pid for pid, parent in children().items() if parent in workers]
 
+    def kill_executors(self, count: int) -> int:
+        """Kill some executors with their Python processes, and return their number. Their workers start new ones."""
+        executors = self.executors()[:count]
+        for executor in executors:
+            for pid in [executor, *descendants(executor)]:
+                with suppress(ProcessLookupError):  # a child may exit with its parent
+                    os.kill(pid, signal.SIGKILL)
+        return len(executors)
+
     def kill_a_worker(self, number: int = 0) -> None:
         """Kill a worker with its executors and their Python processes, as if its machine had failed."""
         worker = self._processes[1 + number]

@@ -25,6 +25,7 @@ from momlint.run.workers.tables import CheckBlocks
 from tests.run.workers.gated import Watching
 from tests.run.workers.hanging import HANGING, hanging_site
 from tests.run.workers.processes import INTERRUPTIBLE, descendants
+from tests.run.workers.registries import OPTIONS, registry
 from tests.run.workers.reports import rendered
 from tests.run.workers.topologies import planned, write_many
 from tests.support.checking import check_files, lint_files
@@ -178,6 +179,39 @@ def test_two_workers_run_colour_shards_and_one_may_die(needs_spark: None, tmp_pa
         assert expected.summary.errors
         assert checking.result() == rendered(expected)
     assert workers == {"worker-0", "worker-1"}
+
+
+def check_registries(folder: Path) -> None:
+    """Check a sound and a faulty registry on a new cluster, and then the faulty one while executors die."""
+    from momlint.run.workers.spark import OnSpark
+    from tests.run.workers.cluster import Cluster
+
+    notes: list[str] = []
+    killed: list[int] = []
+    # The number of executors to kill once the slices of each further job are under way.
+    to_kill: list[int] = []
+
+    def say(_: str) -> None:
+        if to_kill and notes[-1].endswith("by class of topics"):
+            notes.append("killing")
+            killed.append(cluster.kill_executors(to_kill.pop()))
+
+    with Cluster(folder) as cluster, OnSpark(cluster.master, ShardLimits(), say, note=notes.append) as spark:
+        for status, kills in (("proved", []), ("failed", []), ("failed", [1, 2])):
+            files, expected = registry(folder / status, status)
+            to_kill += kills
+            assert rendered(check_files(files, OPTIONS, spark, is_eager=True, note=notes.append)) == expected
+    assert killed[0] == 2  # No cached row was left.
+    assert killed[1:] == [1]
+    assert not [text for text in notes if "the driver reads" in text]
+
+
+def test_two_workers_give_the_serial_report_of_a_registry_and_executors_may_die(
+    needs_spark: None, tmp_path: Path
+) -> None:
+    # The driver gets its own process, because this one may already have a Spark session.
+    with ProcessPoolExecutor(1, get_context("spawn")) as driver:
+        driver.submit(check_registries, tmp_path).result()
 
 
 def shards_are_running(cluster: Cluster) -> bool:

@@ -17,6 +17,16 @@ def test_progress_needs_both_time_and_a_finished_shard() -> None:
     assert notes[1:] == ["Spark stage 1: 1 of 3 shards done"]
 
 
+def test_stages_of_one_job_report_their_progress_in_turn() -> None:
+    notes: list[str] = []
+    progress = SparkProgress(notes.append)
+    progress.begin("block of rows", 4, now=0.0, tasks_before=2)
+    progress.begin("stem", 3, now=0.0, tasks_before=6, follows=True)
+    for step, tasks in enumerate((2, 5, 7), 1):
+        progress.update(tasks, step * INTERVAL)
+    assert notes[2:] == ["Spark stage 1: 3 of 4 shards done", "Spark stage 2: 1 of 3 shards done"]
+
+
 def test_the_summary_counts_a_repeated_shard_once() -> None:
     notes: list[str] = []
     progress = SparkProgress(notes.append)

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple, TypeVar
 
-from momlint.base.access import Access, Refused
+from momlint.base.access import Access, Refused, read_start
 from momlint.base.name_patterns import VARIABLE
 from momlint.base.phrasing import phrase, reason_of
 from momlint.base.table_limit import KEPT_ROWS, MAX_ROWS, STOP_AT_ROWS, LargeTables
@@ -31,7 +33,10 @@ T = TypeVar("T")
 _MAX_KEYS = 200
 #: The keys of an entry in which a row replaces no variable.
 _WITHOUT_VARIABLES = ("for_each", "where", "group_by", "except", "message")
+#: So many bytes at the start of a CSV file usually show that it is large.
+_START_BYTES = 1 << 22
 _SAVE_AS_CSV = "save the sheet as CSV in UTF-8"
+_ON_SPARK = "check the file with `--runner spark`, or copy the table and name its path"
 _RELATIVE = "name a CSV or Parquet file, relative to this file"
 
 
@@ -138,7 +143,7 @@ class TableFiles:
         file = self._path_of(entry)
         if is_parquet(entry.model.for_each):
             return self._from_parquet(file, entries)
-        data = self._read(file, entries, self._access.read)
+        data = self._read(file, entries, partial(self._csv_data, entries=entries))
         if data is None:
             return None
         _stop_if_large(entries, max(data.count(b"\n"), data.count(b"\r")))
@@ -164,6 +169,15 @@ class TableFiles:
             _refuse(entry, phrase("table-without-rows", file=entry.model.for_each), "write a header, and rows below it")
             return None
         return table
+
+    def _csv_data(self, file: str, entries: Sequence[WrittenEntry]) -> bytes:
+        """Read a CSV file. Stop at the start of a large one, which a Spark driver must not hold in memory."""
+        if STOP_AT_ROWS.get() is not None and self._access.content_instead(file) is None:
+            self._access.check(file)
+            with suppress(OSError):  # Reading the whole file reports the error.
+                if os.path.getsize(file) > _START_BYTES:
+                    _stop_if_large(entries, read_start(file, _START_BYTES).count(b"\n"))
+        return self._access.read(file)
 
     def _from_parquet(self, file: str, entries: Sequence[WrittenEntry]) -> Table | None:
         entry = entries[0]
@@ -199,8 +213,10 @@ class TableFiles:
     def _read(self, file: str, entries: Sequence[WrittenEntry], read: Callable[[str], T]) -> T | None:
         entry = entries[0]
         written = entry.model.for_each
-        if is_address(file):
-            _refuse(entry, phrase("not-a-path", path=written), _RELATIVE)
+        if is_address(file) and not self._has_part_of(file):
+            _stop_if_large(entries, MAX_ROWS)  # Its size is unknown, and only a check by class can read it.
+            entry.checked.is_too_large = True  # Without these rows, the other tables would get false findings.
+            _refuse(entry, phrase("remote-table", address=written), _ON_SPARK)
             return None
         try:
             return read(file)
@@ -219,6 +235,10 @@ class TableFiles:
         except ValueError:
             _refuse(entry, phrase("not-a-path", path=written), _RELATIVE)
         return None
+
+    def _has_part_of(self, address: str) -> bool:
+        """Return whether the file is a slice, which brings some rows of the table at a URL."""
+        return (KEPT_ROWS, address) in self._access.kept or self._identity(address) in self._access.contents
 
     def _add_source(self, file: str, text: Text) -> None:
         self.sources.append(Source(file, text, documents=[], problems=[], suppressions=[], unreadable=0))

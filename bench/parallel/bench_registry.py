@@ -1,0 +1,134 @@
+"""Measure the check of a topic registry on Spark.
+
+    python -m bench.parallel.bench_registry time [--topics 100000]
+    python -m bench.parallel.bench_registry memory [--topics 100000]
+
+`time` gives each topic its own random ends, so that most topics are a class of their own. It compares one process with
+a warm `local[2]`, and fails if the reports differ. Run it on an idle Linux machine.
+
+The time with 16 executors is computed, and not measured. For each stage, it replays the measured tasks on 2 and on 16
+cores, and subtracts the difference from the elapsed time. All other time remains: that of the Python driver, and that
+of Java, including its shuffles and its cache. The start of a worker is added once more.
+
+`memory` checks `--topics` and ten times as many, with 500 shared sets of ends. Each check is a new command on
+`local[2]`. The driver's memory is the sum of the peak resident sizes of the command and of the child that runs the
+check. It omits Java, which also serves the executors here.
+"""
+
+from __future__ import annotations
+
+import argparse
+import heapq
+import sys
+import tempfile
+import time
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+from unittest.mock import patch
+
+from bench.parallel import bench_driver
+from bench.parallel.bench_divided import CORES, EXECUTORS, Cost, by_command, on_spark
+from bench.topologies.registries import SHAPES, TEAMS, write_registry
+
+if TYPE_CHECKING:
+    from momlint.run.workers.exchanges import Exchange, Exchanged
+
+
+class StepCost(NamedTuple):
+    """The elapsed seconds of each task of a step, in the order in which Spark starts them."""
+
+    name: str
+    tasks: Sequence[float]
+
+    def seconds_on(self, cores: int) -> float:
+        """Return the time until all tasks have ended, if each free core takes the next one."""
+        ends = [0.0] * cores
+        for seconds in self.tasks:
+            heapq.heapreplace(ends, ends[0] + seconds)
+        return max(ends)
+
+
+def registry(folder: Path, shape: str, topics: int, teams: int) -> Path:
+    """Write a registry in a folder of its own, and return its topology file."""
+    folder /= f"{topics}-{teams}"
+    write_registry(folder, shape, topics, teams=teams)
+    return folder / "topology.yaml"
+
+
+def with_steps(file: Path) -> tuple[Cost, list[StepCost]]:
+    """Check a file on the active session, and return the cost of each step."""
+    from momlint.run.workers.spark import OnSpark
+
+    steps, exchange = [], OnSpark.exchange
+
+    def recording(runner: OnSpark, request: Exchange) -> Exchanged:
+        earlier = len(runner.shard_runs)
+        exchanged = exchange(runner, request)
+        runs = sorted(runner.shard_runs[earlier:])
+        for step, stage in zip(request.steps, sorted({run.stage for run in runs}), strict=True):
+            steps.append(StepCost(step.name, [run.seconds for run in runs if run.stage == stage]))
+        return exchanged
+
+    with patch.object(OnSpark, "exchange", recording):
+        return on_spark(file)[0], steps
+
+
+def compare_times(folder: Path, shape: str, topics: int) -> bool:
+    """Print the times of one process and of Spark. Return whether the reports are equal."""
+    from momlint.run.workers import ShardLimits
+    from momlint.run.workers.spark import OnSpark
+
+    file = registry(folder, shape, topics, 0)
+    with OnSpark(f"local[{CORES}]", ShardLimits()) as session:
+        on_spark(registry(folder, shape, 20_000, TEAMS))
+        started = time.monotonic()
+        session.places(CORES)
+        worker_start = time.monotonic() - started
+        spark, steps = with_steps(file)
+    serial = by_command(file, 1)
+    for runner, cost in (("one process", serial), ("Spark", spark)):
+        ratios = f"{cost.elapsed / serial.elapsed:.2f} in elapsed time, {cost.cpu / serial.cpu:.2f} in CPU time"
+        print(f"{runner:12} {cost.elapsed:6.1f} s elapsed {cost.cpu:6.1f} s of CPU {cost.megabytes:6,.0f} MB  {ratios}")
+    remainder = spark.elapsed - sum(step.seconds_on(CORES) for step in steps)
+    for step in steps:
+        times = f"{step.seconds_on(CORES):.1f} s on {CORES} cores, {step.seconds_on(EXECUTORS):.1f} s on {EXECUTORS}"
+        print(f"  {step.name}: {len(step.tasks)} tasks of {sum(step.tasks):.1f} s in all, {times}")
+    print(f"  the driver and Java: {remainder:.1f} s; the start of a worker: {worker_start:.1f} s")
+    computed = remainder + worker_start + sum(step.seconds_on(EXECUTORS) for step in steps)
+    print(f"  computed for {EXECUTORS} executors: {computed:.1f} s, a speed-up of {serial.elapsed / computed:.1f}")
+    return spark.report == serial.report != ""
+
+
+def compare_memory(folder: Path, shape: str, topics: int) -> None:
+    """Print the driver's memory for `topics`, and for ten times as many."""
+    print(bench_driver.HEADINGS)
+    peaks = []
+    for count in (topics, 10 * topics):
+        file = registry(folder, shape, count, TEAMS)
+        arguments = ["check", file.name, "--runner", "spark", "--spark", f"local[{CORES}]"]
+        run = bench_driver.measure(f"{count:,} topics", arguments, file.parent)
+        if f"Proved: {count:,} topics" not in run.output:
+            raise SystemExit(f"the registry is not proved:\n{run.output}")
+        peaks.append(run.megabytes["driver"])
+    print(f"ten times the topics take {peaks[1] / peaks[0]:.2f} times the driver's memory")
+
+
+def main() -> int:
+    """Print the figures, and return 1 if the reports differ."""
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("measure", choices=("time", "memory"))
+    parser.add_argument("--topics", type=int, default=100_000)
+    parser.add_argument("--shape", choices=SHAPES, default="kafka-lists")
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory() as folder:
+        if options.measure == "memory":
+            compare_memory(Path(folder), options.shape, options.topics)
+        elif not compare_times(Path(folder), options.shape, options.topics):
+            print("the reports differ")
+            return 1
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
