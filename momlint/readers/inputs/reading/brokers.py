@@ -166,8 +166,9 @@ def read_service(
 
 def _with_mount_variables(problems: Iterable[Problem], service: Service) -> Iterator[Problem]:
     """Name the variable in the help of each gap at a mount such as ``./${SITE}.conf``, if it has no value."""
+    mounts = service.files.mounts if isinstance(service.files, ContainerFiles) else ()
     variables = {}
-    for mount in service.files.mounts if isinstance(service.files, ContainerFiles) else ():
+    for mount in mounts:
         source = mount.at
         # A script's unknown output also looks like a variable, but the user cannot set it.
         if mount.unknown and source.unset and source.unset in source.source.text.text[source.start : source.end]:
