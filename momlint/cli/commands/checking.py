@@ -223,7 +223,7 @@ def check(
     ] = None,
     strict: Annotated[
         bool,
-        typer.Option("--strict", help="Exit with 3 if a requirement is not proved, or some input cannot be evaluated."),
+        typer.Option("--strict", help="Exit with 3 if a required route is not proved, or the input is incomplete."),
     ] = False,
     allow_empty: Annotated[
         bool, typer.Option("--allow-empty", help="Exit with 0, not 2, if a folder has no broker or topology.")
