@@ -267,8 +267,9 @@ class _Collector:
         topology = self._topology
         is_routed = topology.protocol != "relay"
         colours = [colour for colour in topology.colours if not colour.incomplete]
-        # A routed topology with colours is checked only in those.
-        has_normal_operation = not (is_routed and topology.colours_declared)
+        # Recovery tables have routes only for the declared colours.
+        has_tables = topology.recovery_rows is not None or topology.recovery_file is not None
+        has_normal_operation = not (is_routed and topology.colours_declared and has_tables)
         has_normal_operation = has_normal_operation or not all(colour.has_failures for colour in colours)
         scenarios = [colour.name for colour in colours if colour.has_failures]
         if self._proof.with_planned_levels and topology.planned is not None:
@@ -286,7 +287,7 @@ class _Collector:
             return ""
         length = f" for up to {max_outage}" if max_outage else ""
         if tolerate is None or not tolerate.restarts:
-            return f"the outage of any one link{length}"
+            return f"the outage of any one link{length}" if self._topology.links else ""
         if self._topology.links:
             return f"the restart of any one broker, also during the outage of a link{length}"
         return "the restart of any one broker"

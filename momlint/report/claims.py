@@ -50,6 +50,8 @@ def all_claims(report: Report, *, with_counts: bool = False) -> list[str]:
     The lines of the entries state some results. Only `with_counts` are those counted here too.
     """
     delivery = [*_delivery(report)] if holds(report.verdict, Property.DELIVERY) else []
+    if report.proof.accepted:  # The user has hidden a finding about routes that a scenario cuts.
+        delivery = [f"{claim}, except for the exempt routes" for claim in delivery]
     has_entries = bool(delivery) and any(levels_of(report.proof.guarantees))
     if with_counts and has_entries:
         delivery += _route_count(report)

@@ -192,7 +192,7 @@ def test_the_verdict_names_the_property_and_the_engines() -> None:
     ("failures", "said"),
     [
         ("", "in normal operation"),
-        ("colours: {red: [a--b]}", "in the scenario `red`"),
+        ("colours: {red: [a--b]}", "in normal operation, and in the scenario `red`"),
         ("colours: {green: [], red: [a--b]}", "in normal operation, and in the scenario `red`"),
         ("failures: {tolerate: {links: 1}}", "in normal operation, and if any one link is lost"),
         (

@@ -67,9 +67,10 @@ def _durable(topology: Topology, *, has_restarts: bool) -> ProvedStatement:
             conditions.append("brokers-stay-up")
     if not topology.links:  # Otherwise ``max_outage`` sizes the queues, or a limit says that nothing does.
         conditions.append("records-kept" if topology.syntax == "kafka" else "queues-have-room")
-    return ProvedStatement(
-        f"durable route survives {event}", f"durable routes survive {event}", tuple(conditions), is_in_entries=True
-    )
+    singular, plural = f"durable route survives {event}", f"durable routes survive {event}"
+    if not (topology.links or has_restarts):
+        singular, plural = "durable route needs no link", "durable routes need no link"
+    return ProvedStatement(singular, plural, tuple(conditions), is_in_entries=True)
 
 
 def _unknown_publishers(topology: Topology) -> set[str]:
