@@ -15,7 +15,9 @@ why: >-
   as two links in one duct, is reported if it disconnects pairs that no single member does. Clients on the failed
   broker itself are not counted. If `tolerate` covers the failure, momlint reports the error MOM502 instead.
   The rule applies to routed topologies, such as the Qpid Dispatch routers below. For bridges, it checks `publications`
-  and `subscriptions`, but not the `topics` of a file with `deployment`. Declare `failures.tolerate` to check those.
+  and `subscriptions`. It checks their `topics` only if each entry names one topic and its brokers. A wildcard, or a key
+  such as `arrives_as`, `durable` or `never`, turns these notes off for all entries. So do `deployment` and a choice
+  between links or addresses. Declare `failures.tolerate` to check the failures of such a file.
 remedy: >-
   Add a redundant path if the affected topics need one. For a group, move one of its links out of the shared risk. To
   accept the risk, add `# momlint: ignore[MOM501]` to the line.
