@@ -179,6 +179,14 @@ _OF_DURABILITY: Final = {
         "The MQTT clients of durable topics use QoS 1 or 2, and their subscribers keep their sessions",
         "A broker queues nothing with QoS 0, and nothing for a clean session",
     ),
+    "bridge-acls": Wording(
+        "An access control list blocks the topics that each Mosquitto link denies, and no others",
+        "The `topic` lines of a bridge cannot exclude a topic",
+    ),
+    "connector-merges-topics": Wording(
+        "A connector or another client runs each link whose filter has a wildcard and `to`",
+        "A Mosquitto bridge cannot give one name to several topics",
+    ),
     "link-settings": Wording(
         "Each link has the settings that its keys stand for", "The product's defaults give a link other properties"
     ),

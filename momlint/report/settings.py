@@ -31,6 +31,10 @@ _WITHOUT_EQUALS_SIGN: Final = frozenset({"mosquitto"})
 #: Where a setting goes, by its product and name, if neither its label nor its name says so.
 _PLACES: Final = {
     ("mosquitto", "qos-level"): "as the QoS field of each `topic` line",
+    ("mosquitto", "topic deny"): (
+        "in the sender's `acl_file`, for the bridge's own user. "
+        "Let the receiver open the bridge, and grant that user the other topics"
+    ),
     ("rabbitmq", "queue-type"): "in the federation upstream",
     ("rabbitmq", "src-queue"): "in the shovel",
 }

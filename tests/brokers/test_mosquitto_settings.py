@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import getpass
 from pathlib import Path
 
 import pytest
 
 from tests.brokers.deployed_mosquitto import deployed
+from tests.brokers.mosquitto import observe, on_loopback
 from tests.brokers.proved_designs import ProvedDesign
 
 pytestmark = pytest.mark.slow
@@ -45,6 +47,14 @@ links:
   - {from: plant, to: office, durable: true}
 topics:
   "power/#": {publishers: [meter], subscribers: [office], durable: true, duplicates: allow}
+"""
+DENYING = """momlint: 1
+routing: {product: mosquitto}
+brokers: [plant, cloud]
+links: [{from: plant, to: cloud, topics: [{filter: "line/recipes/#", deny: true}, "line/#"]}]
+topics:
+  line/speed: {publishers: [plant], subscribers: [cloud]}
+  "line/recipes/#": {publishers: [plant], never: [cloud]}
 """
 SENT = {"first", "second", "third"}
 #: The settings of `SHIP` that differ from their defaults.
@@ -117,3 +127,17 @@ def test_the_links_before_a_durable_one_must_keep_the_qos(keeps_qos: bool, tmp_p
         site.wait_until_idle()
         site.cut()
         assert site.flush("meter", "power/#", subscriber) == (SENT if keeps_qos else set())
+
+
+def test_the_listed_line_of_an_acl_blocks_only_the_denied_topics(tmp_path: Path) -> None:
+    (setting,) = ProvedDesign(DENYING).settings
+    denial = f"{setting['name']} {setting['value']}"
+    acl = tmp_path / "plant.acl"
+    acl.write_text(f"user watcher\ntopic #\nuser uplink\ntopic read line/#\n{denial}\n")
+    # Without `user`, a broker that starts as root could not read the temporary folder.
+    head = f"user {getpass.getuser()}\nlistener 1883\nallow_anonymous true\n"
+    bridge = "connection uplink\naddress plant.example\nremote_username uplink\ntopic line/# in\nnotifications 0\n"
+    files, ports = on_loopback({"plant": f"{head}acl_file {acl}\n", "cloud": head + bridge})
+    seen = observe(files, ports, [("plant", "line/speed"), ("plant", "line/recipes/cake")], [], tmp_path, bridges=1)
+    assert seen.at("plant", "line/speed") == {("plant", "line/speed"): 1, ("cloud", "line/speed"): 1}
+    assert seen.at("plant", "line/recipes/cake") == {("plant", "line/recipes/cake"): 1}

@@ -156,6 +156,9 @@ MOSQUITTO_BRIDGE_QOS: Final = ProductSetting(
 MOSQUITTO_CLEAN_BRIDGE: Final = ProductSetting(
     "mosquitto", "cleansession", "false", "link-settings", "the link is not `durable`, so it must not replay a backlog"
 )
+MOSQUITTO_DENIAL: Final = ProductSetting(
+    "mosquitto", "topic deny", None, "link-settings", "the `topic` lines of a bridge cannot exclude a topic"
+)
 MOSQUITTO_PERSISTENCE: Final = ProductSetting(
     "mosquitto",
     "persistence",

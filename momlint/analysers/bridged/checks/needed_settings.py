@@ -18,9 +18,16 @@ if TYPE_CHECKING:
 
 def find(context: BridgedContext) -> Iterator[Draft]:
     """Fill the context, and yield no finding. Without its settings, a proof is undecided."""
-    may_need_settings = context.topology.clusters or context.durable_keys
-    if may_need_settings and context.verdict is not None and not context.request.is_trial:
+    if context.verdict is None or context.request.is_trial:
+        return iter(())
+    if context.topology.clusters or context.durable_keys:
         context.ask(phrase("settings-check"), partial(_record, context))
+    if context.topology.product == "mosquitto" and context.loaded.configuration is None:
+        from momlint.analysers.bridged.settings.mosquitto_filters import filter_needs
+
+        settings, conditions = filter_needs(context.outcomes.relay)
+        context.settings.update(merged_settings(settings))
+        context.assumed.update(conditions)
     return iter(())
 
 
