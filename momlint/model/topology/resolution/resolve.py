@@ -21,6 +21,7 @@ from momlint.model.topology.guards import Guard
 from momlint.model.topology.key_expressions import is_refused
 from momlint.model.topology.membership import ClusterMembership
 from momlint.model.topology.resolution.backlogs import complete_backlogs
+from momlint.model.topology.resolution.bridge_connections import separate_bridges
 from momlint.model.topology.resolution.bridged import resolve_bridged
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.clients import ClientResolver
@@ -176,6 +177,7 @@ class Resolver:
         reject_unchecked_forms(context, topology)
         topics.check_simulation(declared_topics, relays=protocol == "relay")
         self._resolve_bridged(brokers, topology)
+        separate_bridges(topology, self._completing)
         apply_product(context, topology, has_files=self._completing < len(context.documents))
         filters, syntax = {topic.filter for topic in topology.topics}, topology.key_syntax
         may_overlap = len(filters) < len(topology.topics) or any(has_wildcards(key, syntax) for key in filters)

@@ -287,7 +287,9 @@ class LinkEntry(Model):
         "RabbitMQ has shovel and federation.",
     )
     connection: Id | None = Field(
-        None, description="Bridged topologies: the connection that the link belongs to, for split horizon."
+        None,
+        description="Bridged topologies: a name that makes several links one connection. They fail together, and share "
+        "split horizon and the sender's queue. With a `product`, each pair of brokers has its own connection.",
     )
     topics: Annotated[list[Filter], Takes("a list such as {filter: …, strip: …, add: …}")] | None = Field(
         None,
