@@ -34,6 +34,10 @@ LIMITS: Final = {
         "A long outage may outlast a topic's retention, which is 7 days by default. Set `max_outage` on each `durable` "
         "topic to check that"
     ),
+    "outage-length-in-failures": (
+        "`max_outage` was checked for one link at a time, with everything else up. Messages may be lost if another "
+        "failure happens during that outage"
+    ),
     "subscriber-queues": "A subscriber's own queue may overflow when the backlog of an outage arrives: {phrases}",
     "lost-sessions": ("If a node of {subjects} is lost, so are its sessions and the messages that wait in them"),
     "empty-standby": "After a failover, subscribers get only the new messages of {subjects}. Nothing copies the rest",

@@ -27,6 +27,9 @@ def declared_limits(
         yield Limit("lost-broker")
     if Property.DURABILITY in checked and _has_outage_of_any_length(topology):
         yield Limit(_outage_length(topology))
+    has_max_outage = Property.DURABILITY in checked and any(topic.max_outage for topic in topology.topics)
+    if has_max_outage and Property.FAULT_TOLERANCE in checked:
+        yield Limit("outage-length-in-failures")
     if _forbids_stored_subject(topology):
         yield Limit("never-through-jetstream")
     if Property.SPECIFICATIONS in checked:

@@ -54,6 +54,7 @@ topics:
   "sales.>": {publishers: [ap], subscribers: [eu], replicas: 3, durable: true, max_outage: 1d, rate: 1/s}
   "people.>": {publishers: [ap], subscribers: [ap], never: [eu], replicas: 3, durable: true}
 """
+SERVER_LOSS = "failures: {tolerate: {brokers: 1}}\n"
 ANY_OUTAGE = REGIONS.replace(", max_outage: 1d, rate: 1/s", "").replace(", backlog: {max_age: 7d}", "")
 
 
@@ -86,8 +87,19 @@ def codes(text):
         ("picks-in-specifications", CHOICE + 'specs: [{ltl: "src = shop -> F loc = hq"}]\n', CHOICE),
         ("never-through-jetstream", REGIONS, REGIONS.replace("[eu], replicas: 3, durable: true}", "[eu]}")),
         ("outage-length", ANY_OUTAGE, REGIONS),
+        ("outage-length-in-failures", REGIONS + SERVER_LOSS, REGIONS),
+        ("outage-length-in-failures", REGIONS + SERVER_LOSS, ANY_OUTAGE + SERVER_LOSS),
     ],
-    ids=["no failure", "durable", "never", "picks", "stored subject", "no link on the way"],
+    ids=[
+        "no failure",
+        "durable",
+        "never",
+        "picks",
+        "stored subject",
+        "no link on the way",
+        "outage alone",
+        "failure alone",
+    ],
 )
 def test_a_proof_names_a_limit_only_if_it_can_matter(name, limited, unlimited):
     for text in (limited, unlimited):
