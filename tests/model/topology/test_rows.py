@@ -133,6 +133,14 @@ def test_an_unusable_sheet_gets_one_finding_with_the_cause(shops, words):
     assert words in finding.message
 
 
+def test_a_variable_of_a_selector_must_be_a_column_if_the_link_has_rows():
+    text = 'momlint: 1\nbrokers: [hub-eu, shop-eu-1]\nlinks: [{for_each: %s, between: ["hub-{r}", "shop-{r}-%s"]}]\n'
+    (finding,) = checked(text % ("{r: [eu]}", "{n}")).findings
+    assert finding.help == "the columns are `r`; add the column `n`, or write `*` to select any text"
+    assert checked(text % ("{r: [eu], n: [1]}", "{n}")).verdict.status == "proved"
+    assert checked(text % ("{r: [eu]}", "*")).verdict.status == "proved"
+
+
 def test_a_link_cannot_lead_a_table_out_of_the_root():
     write({"inner/topology.yaml": TOPOLOGY, "private.csv": SHOPS})
     Path("inner/shops.csv").symlink_to("../private.csv")

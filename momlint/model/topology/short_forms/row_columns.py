@@ -90,7 +90,7 @@ class ColumnFinder:
         elif isinstance(table, CsvTable) and not any(table.columns_named(other.variable) for other in entry.uses):
             help_ += "; the header must be the first line with several filled cells"
         elif use.path and use.path[0] in _BINDING_KEYS:
-            help_ += "; write `*` to select any text"
+            help_ += f"; add the column `{use.variable}`, or write `*` to select any text"
         self._report_once(entry, table, use, phrase("no-such-column", name=use.variable), help_)
 
     def _report_once(self, entry: WrittenEntry, table: Table, use: Use, message: str, help_: str) -> None:
