@@ -49,7 +49,10 @@ def page(rule: Rule) -> str:
         parts.append(f"## Superseded by\n\n{yields(rule)}\n")
     parts += examples(rule, "## {}")
     for kind in rule.kinds:
-        parts += [f"## {kind.id}\n", f"{kind.title}. Severity: {kind.severity.value}.\n", f"{kind.why} {kind.remedy}\n"]
+        # The remedy must not continue the last item of a list.
+        separator = "\n\n" if "\n- " in kind.why else " "
+        text = f"{kind.why}{separator}{kind.remedy}\n"
+        parts += [f"## {kind.id}\n", f"{kind.title}. Severity: {kind.severity.value}.\n", text]
         parts += examples(kind, "**{}**")
     return "\n".join(parts)
 

@@ -8,7 +8,8 @@ verdict:
   doubts: all
 why: >-
   In `till-new-york-1`, the pattern `till-{t}-*` can bind `new` or `new-york`. If both values match throughout the
-  entry and give different networks, a proof could be about the wrong one.
+  entry and give different networks, a proof could be about the wrong one. momlint prefers the values that
+  `for_each` declares, and otherwise takes the shortest text, which is `new` here.
 remedy: >-
   Declare the brokers with `for_each`, so that the variable takes its declared value. Or give them a `site` or a tag,
   and select them with `{site: "{t}"}` or `{tag: "till-{t}"}`.

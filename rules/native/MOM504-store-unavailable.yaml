@@ -27,6 +27,19 @@ why: >-
   survive no failure. In a deployment with `machines`, `zones` or `drains`, the brokers may also lie wherever the hard rules of Kubernetes
   permit, and a cluster without a working broker fails too. In a NATS supercluster, only one stream may listen to a
   subject. The loss of its whole cluster therefore stops the subject, wherever the clients move.
+
+
+  The check can give a false alarm, but no false proof, in these cases:
+
+
+  - The requirement `orders.*` passes through a cluster in which only `orders.eu` is unwritable. momlint treats that
+  path as stopped for all of `orders.*`. If the topics have different other paths, write a requirement for each.
+
+  - On Kubernetes, the search of placements ignores `podAffinity` between pools. It also simplifies a spread over
+  machines, and a spread that counts other pods.
+
+  - In NATS, momlint requires the direct path from each publisher to each subscriber. It reports a scenario that fails
+  only that gateway, although the messages may still pass through a stream in a third cluster.
 remedy: >-
   Set the number that the finding gives. A majority survives one failure with three replicas, and two with five. A Kafka
   topic needs `min.insync.replicas` plus one replica for each failure. If the cluster is too small for that, add brokers.

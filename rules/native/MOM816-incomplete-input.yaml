@@ -164,7 +164,19 @@ kinds:
     severity: note
     why: >-
       The requirement depends on a fact that the files do not show, such as a store's copies, a pod's placement or a
-      client's rights.
+      client's rights. A topology file for NATS also gets this note in these cases:
+
+
+      - momlint cannot choose a stream for the messages of a publisher.
+
+      - A requirement has `replicas` but no publishers, and no stream stores its messages.
+
+      - Such a requirement has a `placement` outside the supercluster of a subscriber.
+
+      - A subject has `max_hops` or `max_latency_ms`, and its stream is not on the direct path from a publisher to a
+      subscriber.
+
+      - A subject without a stream crosses a `durable` leaf link that must deny a part of that subject.
     remedy: >-
       Add the setting that the finding names, or narrow the requirement.
     bad: |

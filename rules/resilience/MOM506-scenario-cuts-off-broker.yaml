@@ -13,6 +13,8 @@ why: >-
   Both ends of a required route are up in the scenario, but no chain of working links joins them. No routing can deliver
   its messages. A route whose own broker is down is exempt. MOM502 reports the scenario instead if `tolerate`
   covers it, and MOM503 if it leaves no route at all. The rule skips the scenarios that `momlint plan` added.
+  A scenario requires delivery while it lasts, even for a `durable` topic. To require only that messages wait while one
+  link is down, use `durable` without a scenario.
 remedy: >-
   Add a link or a standby address around the failure. If you expect the cut, ignore this rule for the scenario, or
   lower its severity. The verdict can then be `Proved`, and it names the exempt routes.
