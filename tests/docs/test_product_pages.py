@@ -65,7 +65,7 @@ def test_a_repair_that_prints_no_finding_is_proved(page: str, name: str, tmp_pat
         ("mqtt", "overlap.yaml", '"2.1"', '"2.0"', "proved"),
         ("mqtt", "overlap.yaml", '{version: "2.1"}', "", "incomplete"),
         ("mqtt", "overlap.yaml", ', "+/b"', "", "proved"),
-        ("kafka", "cluster.yaml", "roles: [broker]", "roles: [broker, controller]", "proved"),
+        ("kafka", "east.yaml", "roles: [broker]", "roles: [broker, controller]", "proved"),
         ("kafka", "standby.yaml", "links:\n  - {from: east, to: west, topics: [orders]}\n", "", "failed"),
         ("nats", "local.yaml", '"orders.us.>": {publishers: [us]', '"orders.us.>": {publishers: [us, ap]', "failed"),
     ],
@@ -76,6 +76,27 @@ def test_an_edit_has_the_stated_effect(page: str, name: str, old: str, new: str,
     assert old in text
     (tmp_path / name).write_text(text.replace(old, new), encoding="utf-8")
     assert outcome(tmp_path / name)[0] == status
+
+
+TWO_RETENTIONS = """\
+momlint: 1
+routing: {product: kafka}
+brokers: [east, west]
+links:
+  - {id: long-retention, from: east, to: west, topics: [orders], backlog: {max_age: 4d}}
+  - {id: short-retention, from: east, to: west, topics: [clicks], backlog: {max_age: 1d}}
+topics:
+  orders: {publishers: [east], subscribers: [west], arrives_as: east.orders, durable: true, max_outage: 3d}
+  clicks: {publishers: [east], subscribers: [west], arrives_as: east.clicks, durable: true, max_outage: 3h}
+"""
+
+
+def test_each_retention_can_have_its_own_link(tmp_path: Path) -> None:
+    file = tmp_path / "topology.yaml"
+    file.write_text(TWO_RETENTIONS, encoding="utf-8")
+    assert outcome(file) == ("proved", set())
+    file.write_text(TWO_RETENTIONS.replace("max_outage: 3h", "max_outage: 3d"), encoding="utf-8")
+    assert outcome(file) == ("failed", {"MOM820"})
 
 
 @pytest.mark.parametrize(
