@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.read_cache import real_path
 from momlint.base.table_limit import Dependent
-from momlint.lint.classes.catalogue import Catalogue
+from momlint.lint.classes.catalogue import EDITED_CATALOGUES, Catalogue
 from momlint.lint.classes.samples import MAX_STEMS, catalogue_of, one_of_each_class, sample_of, stems_with_findings
 from momlint.lint.classes.versions import change_between
 from momlint.source.large_tables import CsvPart
@@ -35,7 +35,7 @@ class ChangedRows(NamedTuple):
 
 def changed_rows(file: str, result: FileResult, base: BaseCopy, options: Options) -> ChangedRows:
     """Reduce the tables of a file that was checked by class. Raise `Dependent` if that is impossible."""
-    new = catalogue_of(file, options)
+    new = EDITED_CATALOGUES.take(file, None) or catalogue_of(file, options)
     with base.entered():
         old = catalogue_of(file, replace(options, root=base.workspace.root))
     change = change_between(old, new)

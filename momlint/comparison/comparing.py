@@ -89,6 +89,8 @@ class BaseComparison:
         self._used: set[str] = set()
         #: The paths of the run that have inputs in the base.
         self._former_paths: set[str] = set()
+        #: The content of each large table in the work tree, with only the rows that the copy of the base has too.
+        self._reduced_tables: dict[str, bytes] = {}
         self._files: EditedFiles | None = None
         self._promises: WeakerPromises | None = None
         #: Reads a file of the base that the copy may lack.
@@ -221,6 +223,7 @@ class BaseComparison:
                 continue
             options = replace(options, piped={**options.piped, **rows.new, **rows.old})
             self._copy.workspace = self._copy.workspace._replace(contents={**self._copy.workspace.contents, **rows.old})
+            self._reduced_tables |= rows.new
             result.sources |= rows.sources
             reduced.update(rows.sources)
         return options, reduced
@@ -399,7 +402,7 @@ class BaseComparison:
 
     def _text_of(self, workspace: Workspace, file: str) -> Text | None:
         if not is_old(file):
-            return text_of(file, workspace)
+            return text_of(file, workspace._replace(contents={**workspace.contents, **self._reduced_tables}))
         if self._copy and (text := self._copy.text_of(plain_name(file))):
             return text
         entry = self._edited_files(workspace.max_bytes).old_files.get(plain_name(file))

@@ -10,7 +10,7 @@ from bisect import bisect_right
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property, lru_cache
-from itertools import accumulate
+from itertools import accumulate, compress
 from typing import Final, Literal, NamedTuple, TypeAlias
 
 from momlint.base.spelling import WORD, SuggestedEdit, differ_in_number, is_near
@@ -95,13 +95,15 @@ class NearMisses:
     ) -> None:
         self._switches = [*switches]
         self._required = required
-        self._texts = {
-            file: ["" if _COMMENT.match(line) else line for line in mask_lines(lines)] for file, lines in texts.items()
-        }
+        self._texts = {file: [*mask_lines(lines)] for file, lines in texts.items()}
         #: The file, line number and offset of each use of a word.
         self._places: dict[str, list[tuple[str, int, int]]] = defaultdict(list)
         for file, lines in self._texts.items():
-            for number, line in enumerate(lines, 1):
+            # The slice of a large table has an empty line for each row that it omits.
+            for number, line in compress(enumerate(lines, 1), lines):
+                if _COMMENT.match(line):
+                    lines[number - 1] = ""
+                    continue
                 for word in (*WORD.finditer(line), *_COMPOUND.finditer(line)):
                     if len(word[0]) <= _LONGEST:
                         self._places[word[0]].append((file, number, word.start()))

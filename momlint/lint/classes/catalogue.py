@@ -6,9 +6,10 @@ from collections.abc import Callable, Collection, Sequence
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, TypeVar
 
+from momlint.base.read_cache import Parsed
 from momlint.base.spreading import spread
 from momlint.base.table_limit import Dependent
-from momlint.lint.classes.index import ClassIndex, Cut, UnitsByLine, Unreadable, cuts_of, read_documents
+from momlint.lint.classes.index import ClassIndex, Cut, UnitsByLine, cuts_of, read_documents
 from momlint.lint.classes.partition import Partition
 from momlint.lint.classes.rows import TableRows
 from momlint.lint.classes.slices import Check, Slice, SliceResult
@@ -18,6 +19,7 @@ from momlint.model.topology.files import is_address
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
     from momlint.lint.options import Options
+    from momlint.source.large_tables import TablePart
 
 T = TypeVar("T")
 
@@ -39,24 +41,27 @@ class Catalogue(ClassIndex):
         names: dict[str, int] = {}
         with reading_tables():
             self.tables = [source.open(source.access(file, options)) for source in sources]
-            self.rows = self._read_rows(sources, names)
+            self.rows, unreadable = self._read_rows(sources, names)
         self.most_rows = max((len(rows.positions) for rows in self.rows), default=0)
         self.unselected = {rows.table.file: rows.count_unselected() for rows in self.rows}
-        network, all_names = self._open_network(self.rows), list(names)
+        network, all_names = self._open_network(self.rows, unreadable), list(names)
         del names
         self._partition = Partition(self.rows, all_names, network, is_whole=True)
         self.units = self._partition.units
         self._classify([self._partition.survey(self._first_rows)])
 
-    def _read_rows(self, sources: Sequence[TableFile], names: dict[str, int]) -> list[TableRows]:
-        """Read every table, so that the mistakes of all are reported together."""
-        all_rows = []
+    def _read_rows(
+        self, sources: Sequence[TableFile], names: dict[str, int]
+    ) -> tuple[list[TableRows], dict[str, TablePart]]:
+        """Return the rows of the sound tables, and the opening of each other one."""
+        all_rows, unreadable = [], {}
         for source, table in zip(sources, self.tables, strict=True):
-            all_rows.append(source.rows(table, names if source.layout.core else {}))
-        if None in all_rows:
-            parts = {table.file: opening_of(table) for table in self.tables}
-            raise Unreadable(self._empty_slice()._replace(tables=parts), self.tables)
-        return [*filter(None, all_rows)]
+            rows = source.rows(table, names if source.layout.core else {})
+            if rows is None:
+                unreadable[table.file] = opening_of(table)
+            else:
+                all_rows.append(rows)
+        return all_rows, unreadable
 
     @cached_property
     def classes(self) -> list[list[int]]:
@@ -89,3 +94,7 @@ class Catalogue(ClassIndex):
         if results is None:
             results = list(spread([partial(cut.slice.check, check) for cut in cuts]))
         return [(result, cut.lines) for result, cut in zip(results, cuts, strict=True)]
+
+
+#: The catalogue of each file that ``--base`` compares after its check, so that the run reads the tables once.
+EDITED_CATALOGUES: Final[Parsed[Catalogue]] = Parsed()

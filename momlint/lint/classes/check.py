@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.table_limit import Dependent
 from momlint.findings import Finding, Proof, Severity
-from momlint.lint.classes.catalogue import Catalogue
+from momlint.lint.classes.catalogue import EDITED_CATALOGUES, Catalogue
 from momlint.lint.classes.combining import CheckedSlice, combined, input_error_of
 from momlint.lint.classes.conditions import require_plain_run
 from momlint.lint.classes.index import ClassIndex, NotSpread, Unreadable
@@ -42,6 +42,8 @@ def _check_tables(
         catalogue = read(file, options)
     except Unreadable as error:
         return _mistakes(error, options, check)
+    if file in options.edited_topologies and isinstance(catalogue, Catalogue):
+        EDITED_CATALOGUES.put(file, None, catalogue)
     return check_classes(catalogue, options, services, check)
 
 
@@ -81,6 +83,8 @@ def _mistakes(error: Unreadable, options: Options, check: Check) -> FileResult:
     """Return the input errors of a file whose units are unknown. The few rows of its slice prove nothing."""
     result = error.slice.check(check).result
     result.findings = [finding for finding in result.findings if options.rule(finding.code).family == "input"]
+    if not error.has_network:
+        result.findings = [finding for finding in result.findings if finding.reason != "where-without-rows"]
     if not any(finding.severity is Severity.ERROR for finding in reported_alone(result, options)):
         raise Dependent("a variable of an entry is not a column, or an error in a table is hidden")
     summary = replace(result.summary, topics=0)

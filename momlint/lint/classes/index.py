@@ -40,10 +40,14 @@ UnitsByLine: TypeAlias = Mapping[tuple[str, int], int]
 
 
 class Unreadable(Exception):
-    """A mistake leaves the units unknown. The check of `slice` reports it, and `sources` has its tables."""
+    """A mistake leaves the units unknown. The check of `slice` reports it, and `sources` has its tables.
 
-    def __init__(self, slice_: Slice, tables: Sequence[LargeTable]) -> None:
+    Unless the slice `has_network`, it lacks the rows that some entries select.
+    """
+
+    def __init__(self, slice_: Slice, tables: Sequence[LargeTable], *, has_network: bool) -> None:
         super().__init__()
+        self.has_network = has_network
         self.slice = slice_
         self.sources = sources_of(tables, slice_)
 
@@ -136,11 +140,14 @@ class ClassIndex(ABC):
         """Return what all slices have in common."""
         return Slice(self.file, self.texts, self._shared, options or self._options)
 
-    def _open_network(self, tables: Sequence[TableRows]) -> Network:
-        """Resolve the file with only the rows that make its brokers, links and service levels."""
-        if not any(rows.layout.core for rows in tables):
+    def _open_network(self, tables: Sequence[TableRows], unreadable: Mapping[str, TablePart]) -> Network:
+        """Resolve the file with only the rows that make its brokers, links and service levels.
+
+        `unreadable` has the opening of each table that lacks a column or has a malformed row.
+        """
+        if not (unreadable or any(rows.layout.core for rows in tables)):
             raise Dependent("no column of its tables has the names of topics")
-        parts = {}
+        parts = dict(unreadable)
         for rows in tables:
             file = rows.table.file
             self._first_rows[file] = rows.positions[rows.network_rows()].tolist()
@@ -148,9 +155,11 @@ class ClassIndex(ABC):
             if not rows.layout.core:
                 self._shared[file] = parts[file]
         slice_ = Slice(self.file, self.texts, parts, self._options)
+        if unreadable:
+            raise Unreadable(slice_, self.tables, has_network=False)
         loaded = slice_.open()[0].topologies[0]
         if loaded.topology is None:
-            raise Unreadable(slice_, self.tables)
+            raise Unreadable(slice_, self.tables, has_network=True)
         require_whole_levels(loaded.topology)
         self.stems = Stems(loaded.topology)
         self._network = network_of(loaded, [rows for rows in tables if rows.layout.core])

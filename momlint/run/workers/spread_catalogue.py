@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, NoReturn, Protocol, TypeVar
 from momlint.base.table_limit import Dependent
 from momlint.lint.classes.anchors import Network
 from momlint.lint.classes.blocks import ReceivedRows, ReceivedTable
-from momlint.lint.classes.index import ClassIndex, NotSpread, UnitsByLine, Unreadable, read_documents
+from momlint.lint.classes.index import ClassIndex, NotSpread, UnitsByLine, read_documents
 from momlint.lint.classes.partition import Partition
 from momlint.lint.classes.slices import Check, Slice, SliceResult
 from momlint.lint.classes.table_files import reading_tables, table_files
@@ -125,15 +125,15 @@ class SpreadCatalogue(ClassIndex):
     def _network_of(self, summaries: Sequence[TableSummary]) -> Network:
         """Resolve the network from the few rows that make it."""
         self.tables = [ReceivedTable(summary.outline, {}) for summary in summaries]
-        all_rows = []
+        all_rows, unreadable = [], {}
         for summary in summaries:
             if summary.network is None:
-                parts = {summary.outline.source.file: summary.opening for summary in summaries}
-                raise Unreadable(self._empty_slice()._replace(tables=parts), self.tables)
-            all_rows.append(ReceivedRows(summary.outline, [summary.network], {}))
+                unreadable[summary.outline.source.file] = summary.opening
+            else:
+                all_rows.append(ReceivedRows(summary.outline, [summary.network], {}))
         self.most_rows = max((summary.rows for summary in summaries), default=0)
         self.unselected = {summary.outline.source.file: summary.unselected for summary in summaries}
-        return self._open_network(all_rows)
+        return self._open_network(all_rows, unreadable)
 
     def _count_partitions(self, summaries: Sequence[TableSummary]) -> int:
         """Return one partition for each worker, but not more than there are blocks, and none that is too large."""

@@ -187,6 +187,23 @@ def test_a_malformed_row_is_an_error_at_its_line(row):
     assert (located(report), report.verdict.status.value) == ([("MOM102", "topics.csv", 6)], "failed")
 
 
+@pytest.mark.parametrize(
+    ("file", "old", "new"), [("allow.csv", "a,b,core", "a,core"), ("topology.yaml", '"{never}"', '"{nowhere}"')]
+)
+def test_an_unreadable_table_gets_no_error_about_its_unread_rows(file, old, new):
+    write_estate(["core,a,b,,gold"], ["a,b,core"], more=f"  gold: {{{ENTRY}, where: {{level: gold}}}}\n")
+    Path(file).write_text(Path(file).read_text().replace(old, new, 1))
+    (expected,) = (error for error in located(check_file()) if error[0] == "MOM102")
+    assert located(check_file(units_per_slice=1)) == [expected]
+
+
+def test_a_malformed_row_leaves_the_brokers_of_another_table_declared():
+    write_estate(allow=["a,b"])
+    topology = Path("topology.yaml").read_text().replace("[a, b, c]", '{"{id}": {for_each: brokers.csv}}')
+    write({"topology.yaml": topology, "brokers.csv": "id\nc\nb\na\n"})
+    assert located(check_file(units_per_slice=1)) == [("MOM102", "allow.csv", 6)]
+
+
 def test_a_table_from_a_spreadsheet_keeps_its_lines():
     write_estate()
     rows = [f'plain{number} ;a;b;;std;"two\r\nlines"\r\n;;;;;\r\n' for number in range(6)]
