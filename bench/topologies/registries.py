@@ -110,7 +110,8 @@ def _topic(shape, words, sites, other, is_gold, mistake):
     if shape == "kafka-clusters":
         row["replicas"] = "1" if mistake == "one-copy" else "3"
     rows, allowed = [row], []
-    for hub in HUBS if (is_gold and mistake != "one-hub") or mistake == "duplicate" else HUBS[:1]:
+    hubs = HUBS if (is_gold and mistake != "one-hub") or mistake == "duplicate" else HUBS[:1]
+    for hub in hubs:
         allowed += [(hub, target, at_hub) for target in targets]
         allowed.append((source, hub, name))
     if mistake == "unlisted":

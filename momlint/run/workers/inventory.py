@@ -105,7 +105,7 @@ def tables_of(unit: Unit, options: Options, fetched: Tables | None = None, most_
         read = partial(open_input, unit, options, FleetServices(tables=fetched))
         opened = unless_large(read, most_rows if isinstance(unit, str) else None)
         if opened is None:
-            from momlint.lint.classes.samples import check_tables
+            from momlint.lint.checked_tables import check_tables
 
             result, opened, catalogue = check_tables(file, options)
         elif opened.wanted:

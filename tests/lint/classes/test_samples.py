@@ -186,6 +186,13 @@ def test_a_diagram_has_a_topic_between_the_brokers_of_its_path():
     assert "relayed" in {topic.filter for topic in content.topologies[0].topology.topics}
 
 
+def test_a_diagram_of_a_file_without_classes_has_all_topics():
+    write_rows(20, topology=TOPOLOGY + "publications: [{at: east, filter: x}]\n")
+    content = gather(["topology.yaml"], Options(rows_for_classes=0))
+    assert len(content.topologies[0].topology.topics) == 20
+    assert "the key `publications`" in content.report.proof.without_classes[0]
+
+
 @pytest.mark.parametrize("is_parquet", [False, True])
 def test_an_inventory_has_the_state_of_each_topic(is_parquet):
     write_registry(".", "kafka-prefixes", 30, sites=5, teams=3, mistakes=["unlisted", "second-row"])

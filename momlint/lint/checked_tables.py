@@ -1,0 +1,46 @@
+"""Checks a topology file with large tables for `view` and the inventory, which need its classes afterwards."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from momlint.base.table_limit import Dependent
+from momlint.lint.classes.catalogue import Catalogue
+from momlint.lint.classes.check import check_classes
+from momlint.lint.classes.conditions import require_plain_run, with_reason
+from momlint.lint.classes.index import Unreadable
+from momlint.lint.classes.samples import sample_of
+from momlint.lint.opening import open_input
+from momlint.lint.pipeline import ALONE, check_opened, check_unit
+
+if TYPE_CHECKING:
+    from momlint.lint.options import Options
+    from momlint.lint.results import FileResult
+    from momlint.model.opened import Opened
+
+
+class CheckedTables(NamedTuple):
+    """The `result` of a topology file with large tables, and a part of it that is `opened`.
+
+    With a `catalogue`, that part has only the anchors. Without one, it is whatever the ordinary reader takes.
+    """
+
+    result: FileResult
+    opened: Opened
+    catalogue: Catalogue | None
+
+
+def check_tables(file: str, options: Options) -> CheckedTables:
+    """Check a topology file by class, or else as a whole. Raise as `open_input` does."""
+    try:
+        require_plain_run(options)
+        catalogue = Catalogue(file, options)
+        result = check_classes(catalogue, options, ALONE, check_opened)
+        return CheckedTables(result, sample_of(catalogue, ()).opened(), catalogue)
+    except Unreadable as error:
+        return CheckedTables(check_unit(file, options), error.slice.opened(), None)
+    except Dependent as error:
+        reason = str(error)
+    opened = open_input(file, options, ALONE)
+    result = with_reason(check_opened(opened, options), reason, is_on_spark=False)
+    return CheckedTables(result, opened, None)
