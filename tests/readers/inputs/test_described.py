@@ -291,7 +291,8 @@ def test_the_verdict_says_which_routes_it_does_not_cover():
     write({"edge2.conf": mosquitto("hub:1883")})
     write({"topology.yaml": HEADER + required + "failures: {colours: {normal: [], cut: [edge.c0]}}\n"})
     text = verdict(check(ignore=["MOM506"]))
-    assert text.startswith("Proved: 1 topic is delivered in normal operation, and in the scenario `cut`.\n")
+    scope = "in normal operation, and in the scenario `cut`, except for the exempt routes"
+    assert text.startswith(f"Proved: 1 topic is delivered {scope}.\n")
     assert items_under("Exempt", text) == ["In scenario `cut`: `t/#` from `edge` to `hub`, because no path is left."]
 
 
