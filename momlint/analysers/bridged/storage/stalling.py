@@ -100,12 +100,14 @@ class StoppersAnywhere(Stoppers):
         A stopped origin refuses the messages of its publishers. Any other stream keeps them from its subscribers.
         """
         entries, routes = required.entries_of(requirement), required.stream_routes
+        if not entries:
+            return
         ends: dict[HeldStream, dict[int, None]] = defaultdict(dict)
-        for publisher in requirement.publishers if entries else ():
+        for publisher in requirement.publishers:
             for held in routes.of(entries, publisher, publisher).written:
                 ends[held][publisher] = None
         # All publishers of a requirement write to the same origins, so one stands for the others.
-        for subscriber in requirement.subscribers if entries else ():
+        for subscriber in requirement.subscribers:
             route = routes.of(entries, requirement.publishers[0], subscriber.broker)
             for held in route.streams:
                 if held not in route.written:
