@@ -332,9 +332,11 @@ def diff_schema() -> dict[str, Any]:
         },
     )
     verdict = object_of({"breaking": BOOLEAN, "complete": BOOLEAN})
+    alike = {**POSITIVE, "description": "The number of topics that the compared topic of a large table stands for."}
+    compared_class = object_of({"file": TEXT, "topic": TEXT, "alike": alike})
     general = object_of(
         {"summary": verdict, "incomplete": TEXTS, "undecided": TEXTS, "deployments": list_of(deployment)},
-        {"effects": list_of(_applied_effect())},
+        {"effects": list_of(_applied_effect()), "classes": list_of(compared_class)},
     )
     version = {"version": {"const": VERSION}}
     for variant in (routed, general):

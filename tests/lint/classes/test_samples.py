@@ -5,6 +5,7 @@ import shutil
 from collections import Counter
 from pathlib import Path
 
+import jsonschema
 import pytest
 
 from bench.topologies.registries import write_registry
@@ -12,6 +13,7 @@ from momlint.cli import main
 from momlint.cli.queries import large_tables
 from momlint.lint import Options
 from momlint.lint.classes import versions
+from momlint.report.schema import diff_schema
 from momlint.revisions.revision import copy_of
 from momlint.run.workers.inventory import tables_of
 from momlint.tools.view.gathering import gather
@@ -136,6 +138,7 @@ def test_a_diff_of_many_topics_names_one_of_each_class(both_ways, monkeypatch):
     monkeypatch.setattr(versions, "_MAX_LISTED", 0)
     write_versions([EXCLUSION])
     (_, whole), (code, sample) = both_ways("diff", "old", "new")
+    jsonschema.validate(sample, diff_schema())
     sizes = {item["topic"]: item["alike"] for item in sample["classes"]}
     lost = sum(sizes.get(name, 1) for name, kind, *_ in changes_in(sample)[0] if kind == "lost")
     assert (code, lost) == (1, len(changes_in(whole)[0]))
