@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from momlint.base.phrasing import counted, listed, phrase
 from momlint.findings import Affected, Draft, Witness
+from momlint.findings.routes import RouteSet
 from momlint.model.topology.resolved import Colour
 
 #: The message describes this many groups of routes, and counts the rest.
@@ -47,7 +48,7 @@ def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
         help="add a link around this failure, or accept the cut with `# momlint: ignore[MOM506]` on this line",
         label=f"leaves no path for {counted(pairs, 'pair')} of working brokers",
         witness=Witness(colour=colour.name),
-        affected=Affected(tuple(key for key in dict.fromkeys(entries) if key is not None), pairs),
+        affected=Affected(tuple(key for key in dict.fromkeys(entries) if key is not None), pairs, _route_sets(cuts)),
         data={
             "colour": colour.name,
             "publishers": tuple(dict.fromkeys(name for publishers, _ in groups for name in publishers)),
@@ -56,6 +57,15 @@ def cut_colour(colour: Colour, cuts: Sequence[CutRoutes]) -> Draft:
             "pairs": pairs,
         },
     )
+
+
+def _route_sets(cuts: Sequence[CutRoutes]) -> list[RouteSet]:
+    """Describe some routes for a baseline."""
+    lists = dict.fromkeys(cut.publishers for cut in cuts)
+    brokers = tuple(dict.fromkeys(name for publishers in lists for name in publishers))
+    numbers = {name: number for number, name in enumerate(brokers)}
+    bit_sets = {publishers: sum(1 << numbers[name] for name in set(publishers)) for publishers in lists}
+    return [RouteSet(cut.topic or "", cut.subscriber, bit_sets[cut.publishers], brokers) for cut in cuts]
 
 
 def cut_message(colour: str, clauses: Sequence[str]) -> str:

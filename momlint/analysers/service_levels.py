@@ -74,12 +74,14 @@ def _joined(first: Draft, second: Draft) -> Draft:
     if first.affected and second.affected:
         topics = tuple(dict.fromkeys((*first.affected.topics, *second.affected.topics)))
         # The levels may need the same pairs of brokers, so only the larger number is certain.
-        affected = Affected(topics, max(first.affected.pairs, second.affected.pairs))
+        pairs = max(first.affected.pairs, second.affected.pairs)
+        affected = Affected(topics, pairs, (*first.affected.routes, *second.affected.routes))
     return replace(
         first,
         affected=affected,
         about=[*dict.fromkeys((*first.about, *second.about))],
         undelivered=(*first.undelivered, *second.undelivered),
+        faults=(*first.faults, *second.faults),
     )
 
 

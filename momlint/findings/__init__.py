@@ -23,7 +23,7 @@ from momlint.findings.locations import Span as Span
 from momlint.findings.locations import span_object as span_object
 from momlint.findings.meaning import Meaning
 from momlint.findings.root_causes import LostProof, RootCause
-from momlint.findings.routes import PackedRoutes, RouteSet
+from momlint.findings.routes import RoutePart, RouteSet
 from momlint.findings.settings import Acknowledgement, Setting
 from momlint.findings.summary import Summary as Summary
 from momlint.findings.verdict import (
@@ -87,7 +87,7 @@ class Affected:
     topics: Sequence[str] = field(default=(), hash=False)
     pairs: int = 0
     #: Those pairs, for a baseline, if the check lists them. This field is internal.
-    routes: Sequence[RouteSet | PackedRoutes] = field(default=(), hash=False, compare=False, repr=False)
+    routes: Sequence[RoutePart] = field(default=(), hash=False, compare=False, repr=False)
 
 
 #: A value in a finding's ``data``. Every report format can serialise these types.

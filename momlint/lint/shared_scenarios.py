@@ -104,6 +104,6 @@ def _joined_cuts(first: Finding, second: Finding) -> Finding:
         message=cut_message(fields["colour"], [fields["cuts"], fields_of(second.phrase)["cuts"]]),
         label="",
         data={"colour": fields["colour"], "topics": tuple(sorted(topics)), "pairs": pairs},
-        affected=Affected(topics, pairs),
+        affected=Affected(topics, pairs, (*first.affected.routes, *second.affected.routes)),
         concerns=first.concerns | second.concerns if first.concerns and second.concerns else None,
     )

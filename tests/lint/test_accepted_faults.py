@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -92,6 +93,114 @@ def test_one_fault_cannot_replace_another() -> None:
     assert finding.help.startswith("the baseline has this finding, but not for `payments` from `west` to `lake`; ")
 
 
+FIVE_SHOPS = """\
+momlint: 1
+routing: {{{routing}}}
+brokers: [a, b, c, d, e, hub, lake, pond]
+links:
+  - {{{ends[0]}, latency_ms: 1}}
+  - {{{ends[1]}, latency_ms: 9}}
+  - {{{ends[2]}, latency_ms: 1}}
+{failures}
+topics:
+  audit: {{publishers: [{publishers}], {keys}}}
+"""
+ONE_WAY = "from: [a, b, c, d, e], to: hub", "from: hub, to: lake", "from: lake, to: pond"
+TWO_WAY = "between: [[a, b, c, d, e], hub]", "between: [hub, lake]", "between: [lake, pond]"
+TOO_SLOW = "subscribers: [lake], max_latency_ms: 5"
+TOO_FAR = "subscribers: [lake], max_hops: 1"
+#: For each case, its rule, the routing, the keys of ``audit``, and the failures. All shops share one finding.
+SHARED_BY_SHOPS = {
+    "bridged latency": ("MOM601", "product: mosquitto", TOO_SLOW, ""),
+    "bridged hops": ("MOM602", "product: mosquitto", TOO_FAR, ""),
+    "never": ("MOM819", "product: mosquitto", "subscribers: [hub], never: [pond]", ""),
+    "arrives_as": ("MOM803", "product: mosquitto", 'subscribers: [lake], arrives_as: "eu/#"', ""),
+    "routed latency": ("MOM601", "", TOO_SLOW, ""),
+    "routed hops": ("MOM602", "", TOO_FAR, ""),
+    "routed latency in failures": ("MOM601", "", TOO_SLOW, "failures: {tolerate: {brokers: 1, among: [pond]}}"),
+    "routed hops in failures": ("MOM602", "", TOO_FAR, "failures: {tolerate: {brokers: 1, among: [pond]}}"),
+}
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("case", SHARED_BY_SHOPS)
+def test_another_route_is_new_although_the_count_stays_equal(case: str) -> None:
+    code, routing, keys, failures = SHARED_BY_SHOPS[case]
+    text = partial(
+        FIVE_SHOPS.format, routing=routing, ends=ONE_WAY if routing else TWO_WAY, keys=keys, failures=failures
+    )
+    record(text(publishers="a, b, c"))
+    (finding,) = new_faults(text(publishers="a, b, d"))
+    assert finding.code == code
+    assert "from `d`" in finding.help
+    assert new_faults(text(publishers="a, c")) == []
+
+
+def with_filters(filters: str, prefix: str = "") -> str:
+    """Return a file in which the link to `lake` has some filters. ``-a`` denies ``plant/a``."""
+    items = []
+    for item in filters.split():
+        items.append({"filter": f"{prefix}plant/{item.removeprefix('-')}", "deny": item.startswith("-")})
+    text = BRIDGED.format(keys=f"topics: {json.dumps(items)}").replace("product: mosquitto", "protocol: relay")
+    if prefix:
+        text = text.replace("from: east, to: hub,", f'from: east, to: hub, topics: [{{filter: "#", add: {prefix}}}],')
+    return text + f'  "plant/#": {{publishers: [east], subscribers: [lake], arrives_as: "{prefix}plant/#"}}\n'
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize("prefix", ["", "east/"])
+@pytest.mark.parametrize(
+    ("before", "after", "lost"),
+    [
+        ("-debug #", "-debug -alarms #", "alarms"),
+        ("-debug/trace #", "-debug/# #", "debug"),
+        ("alarms orders", "orders", "alarms"),
+        ("alarms orders", "orders debug", "alarms"),
+        ("-debug/# #", "-debug/trace #", None),
+        ("-debug -alarms #", "-alarms #", None),
+        ("alarms", "alarms/# orders", None),
+    ],
+)
+def test_a_further_topic_of_a_wildcard_entry_is_new(before: str, after: str, lost: str | None, prefix: str) -> None:
+    record(with_filters(before, prefix))
+    findings = new_faults(with_filters(after, prefix))
+    assert [finding.code for finding in findings] == (["MOM803"] if lost else [])
+    assert all(f"plant/{lost}`" in f"{finding.message} {finding.help}" for finding in findings)
+
+
+TWO_PREFIXES = """\
+momlint: 1
+routing: {{protocol: relay}}
+brokers: [east, west, hub, lake]
+links:
+  - {{from: east, to: hub, topics: [{{filter: "#", add: east/}}]}}
+  - {{from: west, to: hub, topics: [{{filter: "#", add: west/}}]}}
+  - {{from: hub, to: lake, topics: [{filters}]}}
+topics:
+  "plant/#": {{publishers: [east, west], subscribers: [lake], arrives_as: "+/plant/#"}}
+"""
+
+
+def test_a_topic_that_is_lost_under_one_prefix_is_new_under_another() -> None:
+    record(TWO_PREFIXES.format(filters="east/plant/alarms, east/plant/orders, west/plant/orders"))
+    (finding,) = new_faults(TWO_PREFIXES.format(filters="east/plant/orders, west/plant/orders"))
+    assert "but not for `east/plant/alarms`" in finding.help
+
+
+def test_an_entry_that_counts_its_routes_is_compared_with_the_count_of_the_finding() -> None:
+    """The finding counts the publishers at the first forbidden broker, and lists the routes to both."""
+    keys = "subscribers: [hub], never: [lake, pond]"
+    text = partial(FIVE_SHOPS.format, routing="product: mosquitto", ends=ONE_WAY, keys=keys, failures="")
+    record(text(publishers="a, b"))
+    document = json.loads(BASELINE.read_text())
+    for entry in document["findings"]:
+        if entry["code"] == "MOM819":
+            entry["faults"] = [{"topic": "audit"}, {"routes": 2}]
+    BASELINE.write_text(json.dumps(document))
+    assert new_faults(text(publishers="a, b")) == []
+    assert {finding.code for finding in new_faults(text(publishers="a, b, c"))} == {"MOM819"}
+
+
 def test_an_entry_without_faults_hides_whatever_has_its_key() -> None:
     record(with_entries("bridged MOM803", [AUDIT]))
     document = json.loads(BASELINE.read_text())
@@ -109,7 +218,10 @@ def test_a_topic_that_only_a_scenario_loses_at_the_same_link_is_new() -> None:
     assert [finding.code for finding in new_faults(text + "colours: {cut: [direct]}\n")] == ["MOM803"]
 
 
-@pytest.mark.parametrize("faults", [3, [3], [{}], [{"topic": 1}], [{"from": ["a"]}], [{"from": [1], "to": ["b"]}]])
+@pytest.mark.parametrize(
+    "faults",
+    [3, [3], [{}], [{"topic": 1}], [{"from": ["a"]}], [{"from": [1], "to": ["b"]}], [{"topic": "a", "filters": ["b"]}]],
+)
 def test_invalid_faults_are_refused(faults: object) -> None:
     entry = {"file": "topology.yaml", "code": "MOM803", "about": {}, "faults": faults}
     BASELINE.write_text(json.dumps({"version": 1, "findings": [entry]}))

@@ -73,4 +73,5 @@ def _slowest_for_all(drafts: Sequence[Draft]) -> Draft:
     slowest = max(drafts, key=lambda draft: float(str(draft.data["takes_ms"])))
     impacts = [draft.affected for draft in drafts if draft.affected]
     topics = dict.fromkeys(topic for impact in impacts for topic in impact.topics)
-    return replace(slowest, affected=Affected(tuple(topics), sum(impact.pairs for impact in impacts)))
+    routes = [part for impact in impacts for part in impact.routes]
+    return replace(slowest, affected=Affected(tuple(topics), sum(impact.pairs for impact in impacts), routes))

@@ -39,7 +39,7 @@ import pyarrow as pa
 
 from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
 from momlint.base.phrasing import Phrase
-from momlint.findings.routes import PackedRoutes, RouteSet
+from momlint.findings.routes import BlockingLink, FilterRule, PackedRoutes, RoutePart, RouteSet
 
 #: The column with the number of the unit.
 UNIT = "unit"
@@ -203,12 +203,16 @@ def _lines_from_data(data: tuple[list[str], list[tuple[int, int]], list[str]]) -
     return SourceLines(lines, FileCredentials(ranges, values)) if lines or ranges or values else ()
 
 
-def _routes_to_json(parts: Sequence[RouteSet | PackedRoutes]) -> str:
+def _routes_to_json(parts: Sequence[RoutePart]) -> str:
     """Encode the routes of a finding. A bit set can exceed 64 bits, and the parts share their lists of brokers."""
     numbers: dict[int, int] = {}
     lists: list[list[str]] = []
     items: list[tuple[object, ...]] = []
+    blocked: list[object] = []
     for part in parts:
+        if not isinstance(part, RouteSet | PackedRoutes):
+            blocked.append(part)
+            continue
         if id(part.brokers) not in numbers:
             numbers[id(part.brokers)] = len(lists)
             lists.append([*part.brokers])
@@ -217,18 +221,24 @@ def _routes_to_json(parts: Sequence[RouteSet | PackedRoutes]) -> str:
             items.append((number, f"{part.publishers:x}", part.topic, part.subscriber))
         else:
             items.append((number, part.pairs.hex()))
-    return json.dumps([lists, items])
+    return json.dumps([lists, items, blocked])
 
 
-def _routes_from_json(text: str) -> tuple[RouteSet | PackedRoutes, ...]:
-    lists, items = json.loads(text)
+def _routes_from_json(text: str) -> tuple[RoutePart, ...]:
+    lists, items, blocked = json.loads(text)
     brokers = [tuple(names) for names in lists]
-    parts: list[RouteSet | PackedRoutes] = []
+    parts: list[RoutePart] = []
     for number, digits, *ends in items:
         if ends:
             parts.append(RouteSet(ends[0], ends[1], int(digits, 16), brokers[number]))
         else:
             parts.append(PackedRoutes(bytes.fromhex(digits), brokers[number]))
+    if blocked:
+        from momlint.analysers.bridged.deliveries.blocked_topics import BlockedTopics
+
+        for (topic, arriving, sender, receiver, rules), syntax, cause in blocked:
+            link = BlockingLink(topic, arriving, sender, receiver, tuple(FilterRule(*rule) for rule in rules))
+            parts.append(BlockedTopics(link, syntax, cause))
     return tuple(parts)
 
 

@@ -11,6 +11,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from momlint.analysers.bridged.deliveries.blocked_topics import BlockedTopics
 from momlint.base.phrasing import phrase
 from momlint.findings import (
     Affected,
@@ -26,7 +27,7 @@ from momlint.findings import (
     Summary,
     Witness,
 )
-from momlint.findings.routes import PackedRoutes, RouteSet
+from momlint.findings.routes import BlockingLink, FilterRule, PackedRoutes, RouteSet
 from momlint.findings.verdict import Property
 from momlint.lint import FileResult
 from momlint.run.workers import columns
@@ -117,6 +118,8 @@ def test_the_schema_of_findings() -> None:
 def test_the_routes_of_a_large_fleet_survive() -> None:
     brokers = tuple(f"shop-{number}" for number in range(200))
     routes = (RouteSet("sales/#", "hq", 1 << 199 | 1, brokers), PackedRoutes(bytes(range(8)), brokers), RouteSet("a"))
+    link = BlockingLink("sales/#", "eu/sales/#", "eu", "hq", (FilterRule("eu/sales/x", deny=True),))
+    routes += (BlockedTopics(link, "mqtt", 0),)
     column = columns.column_of(Affected)
     (restored,) = column.read(column.write([Affected(("sales/#",), 3, routes)]))
     assert restored.routes == routes

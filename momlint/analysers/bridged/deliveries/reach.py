@@ -10,6 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from momlint.analysers.bridged.deliveries.blocked_topics import blocked_topics
 from momlint.analysers.bridged.deliveries.new_names import name_on_arrival, renaming_help
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange
 from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage
@@ -84,7 +85,8 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
     changes = _all_changes(cause)
     related = _related(outcomes, cause, changes)
     topics = tuple(dict.fromkeys(message.need.entry for message in cause.missing if message.need.entry is not None))
-    affected = Affected(topics, _count_routes(cause.missing), _routes_of(relay, cause.missing))
+    faults = [*_routes_of(relay, cause.missing), *blocked_topics(relay, cause.missing)]
+    affected = Affected(topics, _count_routes(cause.missing), faults)
     routes = tuple(
         (relay.names[lost.source] if lost.is_known else "", relay.names[lost.need.broker], lost.need.place)
         for lost in cause.missing

@@ -7,8 +7,8 @@ set of publishers is an integer with one bit per broker.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import islice
@@ -29,6 +29,7 @@ from momlint.analysers.bridged.deliveries.repairs import DeliveryChange, RepairS
 from momlint.analysers.bridged.deliveries.stopped_clients import refused_reader
 from momlint.analysers.bridged.deliveries.undelivered import MAX_CLASSES, UndeliveredMessage
 from momlint.analysers.bridged.deliveries.unread_names import unread_name
+from momlint.analysers.bridged.deliveries.violations import routes_by_label
 from momlint.analysers.bridged.matching.patterns import Tokens, TopicSets, exactly, whole
 from momlint.analysers.bridged.model.delays import exact_time, path_time, time_limit, written_time
 from momlint.analysers.bridged.model.finding_limits import within_limit
@@ -41,6 +42,7 @@ from momlint.base.errors import ReplayError
 from momlint.base.phrasing import counted, joined, phrase
 from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+from momlint.findings.routes import RouteSet
 from momlint.model.facts.inlets import Inlet
 from momlint.model.facts.stores import Location
 from momlint.model.topology.resolved_clients import ClientEnd
@@ -59,32 +61,56 @@ def requirement_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
         yield from reach.report(outcomes, missing)
         yield from within_limit(verdict.relay, [*at_subscriber, *contradictions], lambda draft: draft)
     yield from stopped_client_drafts(verdict.stopped.values())
-    by_link: dict[tuple[str, Place], Trip] = {}
-    by_reader: dict[tuple[str, str, bool], tuple[Trip, ClientEnd]] = {}
+    yield from _leak_drafts(verdict)
+    yield from _budget_drafts(verdict)
+
+
+def _leak_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
+    """Yield a finding for each link that brings a copy to a forbidden broker, and for each forbidden client."""
+    by_link: dict[tuple[str, Place], list[Trip]] = defaultdict(list)
+    by_reader: dict[tuple[str, str, bool], list[Trip]] = defaultdict(list)
     for trip in verdict.forbidden:
-        if (reader := trip.reader) is not None:
-            key = trip.requirement.label, reader.name, reader.hop.readable is None
-            by_reader.setdefault(key, (trip, reader))
-            continue
-        if not trip.path:  # The publisher's own cluster has forbidden members.
-            by_link.setdefault((trip.requirement.label, trip.requirement.topic.never_place(trip.broker)), trip)
-            continue
-        last = trip.path[-1]
-        arc = (trip.relay or verdict.relay).arcs[last.arc]
-        by_link.setdefault((trip.requirement.label, arc.entries[last.entry].place), trip)
-    yield from within_limit(verdict.relay, by_link.values(), LeakFindings(verdict).draft)
-    yield from within_limit(verdict.relay, by_reader.values(), lambda reading: _readable(verdict, *reading))
+        label, reader = trip.requirement.label, trip.reader
+        if reader is not None:
+            by_reader[label, reader.name, reader.hop.readable is None].append(trip)
+        elif trip.path:
+            last = trip.path[-1]
+            by_link[label, (trip.relay or verdict.relay).arcs[last.arc].entries[last.entry].place].append(trip)
+        else:  # The publisher's own cluster has forbidden members.
+            by_link[label, trip.requirement.topic.never_place(trip.broker)].append(trip)
+    findings = LeakFindings(verdict)
+    # The examples are limited, so each finding of a requirement also stands for its routes without one.
+    with_example = {trip.route for trip in verdict.forbidden}
+    without_example = defaultdict(list)
+    for route in verdict.leaked:
+        if route not in with_example:
+            without_example[route[0]].append(route)
+
+    def draft_of(trips: list[Trip]) -> Draft:
+        first = trips[0]
+        draft = findings.draft(first) if first.reader is None else _readable(verdict, first, first.reader)
+        routes = [*dict.fromkeys(trip.route for trip in trips), *without_example[first.requirement.topic.name]]
+        return replace(draft, faults=[verdict.leaked_routes(route, first.requirement.label) for route in routes])
+
+    yield from within_limit(verdict.relay, by_link.values(), draft_of)
+    yield from within_limit(verdict.relay, by_reader.values(), draft_of)
+
+
+def _budget_drafts(verdict: DeliveryVerdict) -> Iterator[Draft]:
+    """Yield a finding for each requirement with too many hops, and then for each that is too slow."""
     late: dict[str, Trip] = {}
     for trip in verdict.late:
         late.setdefault(trip.requirement.label, trip)
-    yield from within_limit(verdict.relay, late.values(), partial(_late, verdict))
-    slow_routes: Counter[str] = Counter()
-    for (name, _), publishers in verdict.too_slow.items():
-        slow_routes[name] += publishers.bit_count()
+    too_far = routes_by_label(verdict.relay, verdict.too_far, verdict.late)
+    yield from within_limit(verdict.relay, late.values(), partial(_late, verdict, too_far))
     slowest: dict[str, Trip] = {}
     for trip in verdict.slowest.values():
         slowest.setdefault(trip.requirement.label, trip)
-    yield from within_limit(verdict.relay, slowest.values(), partial(_slow, verdict, slow_routes))
+    slow_routes: Counter[str] = Counter()
+    for (name, _), publishers in verdict.too_slow.items():
+        slow_routes[name] += publishers.bit_count()
+    too_slow = routes_by_label(verdict.relay, verdict.too_slow, verdict.slowest.values())
+    yield from within_limit(verdict.relay, slowest.values(), partial(_slow, verdict, slow_routes, too_slow))
 
 
 def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMessage], list[Draft]]:
@@ -125,9 +151,9 @@ def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMe
                 broker_name = relay.names[need.broker]
                 raise ReplayError(f"{subject} was reported as undelivered, but reaches `{broker_name}` on replay")
             if need is None or changes.get(need) == ():
-                drafts.setdefault((loss.subscriber.place, loss.subscriber.broker), _not_taken(relay, loss, source))
+                _add_loss(drafts, relay, loss, _not_taken(relay, loss, source))
             elif (draft := _misnamed(relay, loss, source, search, changes.get(need))) is not None:
-                drafts.setdefault((loss.subscriber.place, loss.subscriber.broker), draft)
+                _add_loss(drafts, relay, loss, draft)
             else:
                 is_unexplained = is_cut_short and need not in changes and search.are_linked(source, need.broker)
                 message = UndeliveredMessage(
@@ -135,6 +161,14 @@ def causes(lost: Sequence[Lost], outcomes: Outcomes) -> tuple[list[UndeliveredMe
                 )
                 missing.append(message)
     return missing, [*drafts.values()]
+
+
+def _add_loss(drafts: dict[tuple[object, ...], Draft], relay: Relay, loss: Lost, draft: Draft) -> None:
+    """Keep the first finding about a subscriber, and add the routes of a loss to its faults."""
+    key = loss.subscriber.place, loss.subscriber.broker
+    first = drafts.get(key, draft)
+    routes = RouteSet(loss.requirement.label, relay.names[loss.subscriber.broker], loss.publishers, relay.names)
+    drafts[key] = replace(first, faults=(*first.faults, routes))
 
 
 def _sample_messages(lost: Sequence[Lost]) -> dict[tuple[int, Tokens], list[tuple[Lost, int]]]:
@@ -346,7 +380,9 @@ def forbidden_takeover(relay: Relay, requirement: Requirement, failed: int, targ
     )
 
 
-def _slow(verdict: DeliveryVerdict, slow_routes: Counter[str], trip: Trip) -> Draft:
+def _slow(
+    verdict: DeliveryVerdict, slow_routes: Counter[str], routes: Mapping[str, list[RouteSet]], trip: Trip
+) -> Draft:
     relay, topic = trip.relay or verdict.relay, trip.requirement.topic
     arcs = [relay.arcs[step.arc] for step in trip.path]
     time, on_links = path_time(relay, trip.source, arcs), sum(exact_time(arc.latency_ms) for arc in arcs)
@@ -366,7 +402,7 @@ def _slow(verdict: DeliveryVerdict, slow_routes: Counter[str], trip: Trip) -> Dr
         message,
         help=f"allow more time or shorten the path: {shares}",
         witness=witness_of(relay, trip),
-        affected=Affected((key,), slow_routes[topic.name]),
+        affected=Affected((key,), slow_routes[topic.name], routes[key]),
         related=_lengthening(relay, trip),
         steps=steps_of(relay, trip),
         label="exceeded",
@@ -385,7 +421,7 @@ def _lengthening(relay: Relay, trip: Trip) -> tuple[RelatedDraft, ...]:
     return tuple(related)
 
 
-def _late(verdict: DeliveryVerdict, trip: Trip) -> Draft:
+def _late(verdict: DeliveryVerdict, routes: Mapping[str, list[RouteSet]], trip: Trip) -> Draft:
     relay, topic = trip.relay or verdict.relay, trip.requirement.topic
     source, broker, text = relay.names[trip.source], relay.names[trip.broker], relay.language.text(trip.topic)
     hops = sum(relay.hops_of(relay.arcs[step.arc]) for step in trip.path)
@@ -397,7 +433,7 @@ def _late(verdict: DeliveryVerdict, trip: Trip) -> Draft:
         phrase("too-many-links", topic=text, source=source, broker=broker, hops=counted(hops, "hop"), limit=limit),
         help=f"add a shorter path, or raise `max_hops` to {hops}",
         witness=witness_of(relay, trip),
-        affected=Affected((trip.requirement.label,), pairs),
+        affected=Affected((trip.requirement.label,), pairs, routes[trip.requirement.label]),
         related=_lengthening(relay, trip),
         steps=steps_of(relay, trip),
         label=f"at most {counted(limit, 'hop')}",

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -83,6 +84,18 @@ def route_sets(relay: Relay, routes: Mapping[tuple[str, Subscriber], int]) -> li
     return described
 
 
+def routes_by_label(
+    relay: Relay, routes: Mapping[tuple[str, Subscriber], int], examples: Iterable[Trip]
+) -> dict[str, list[RouteSet]]:
+    """Like `route_sets`, for each label of a requirement. `examples` has a trip for each requirement of the routes."""
+    labels = {trip.requirement.topic.name: trip.requirement.label for trip in examples}
+    described: dict[str, list[RouteSet]] = defaultdict(list)
+    for route in route_sets(relay, routes):
+        label = labels.get(route.topic, route.topic)
+        described[label].append(route._replace(topic=label))
+    return described
+
+
 @dataclass
 class DeliveryVerdict:
     """The result of `check_requirements`. `relay` is the topology with the subscribers as demand.
@@ -112,6 +125,12 @@ class DeliveryVerdict:
     def stops(self, key: str, client: ClientEnd | None) -> bool:
         """Return whether the link of a client loses messages of a requirement. None stands for a broker."""
         return client is not None and (key, client.role, client.name) in self.stopped
+
+    def leaked_routes(self, route: tuple[str, int | ClientEnd], label: str) -> RouteSet:
+        """Describe an item of `leaked` for a baseline."""
+        _, target = route
+        name = self.relay.names[target] if isinstance(target, int) else target.name
+        return RouteSet(label, name, self.leaked.get(route, 0), self.relay.names)
 
     @property
     def violated(self) -> set[str]:

@@ -9,6 +9,7 @@ from itertools import chain
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict, Trip
 from momlint.analysers.bridged.deliveries.leaks import steps_of, witness_of
+from momlint.analysers.bridged.deliveries.violations import routes_by_label
 from momlint.analysers.bridged.fault_tolerance.levels import only_delivering
 from momlint.analysers.bridged.lowering.ends import Ends
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -48,7 +49,9 @@ def hops_within(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
         trips: dict[str, Trip] = {}
         for trip in verdict.late:
             trips.setdefault(trip.requirement.label, trip)
-        yield from in_scenario((_too_long(policy, verdict, trip, entries) for trip in trips.values()), scenario)
+        too_far = routes_by_label(verdict.relay, verdict.too_far, verdict.late)
+        drafts = [replace(_too_long(policy, verdict, trips[label], entries), faults=too_far[label]) for label in trips]
+        yield from in_scenario(drafts, scenario)
         routes = [route for route in routes if route.label not in trips]
     _check_stream_detours(policy, outcomes, routes)
     if outcomes.listed.is_partial:

@@ -8,7 +8,7 @@ topic is published there or arrives there. It does not matter whether it forward
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -32,6 +32,7 @@ from momlint.analysers.custom_rules.form import CustomRule
 from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Severity, Witness
+from momlint.findings.routes import RouteSet
 from momlint.model.topology.forbidden import ForbiddenBrokers
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topic
@@ -125,7 +126,7 @@ class _Confinement:
                 label="outside",
                 help=policy.rule.remedy or "move the client, or allow this broker in the rule",
                 data={"topic": topic_name, "broker": name},
-                affected=Affected(tuple(key for key in self._entries if key in topics), copies.pairs),
+                affected=Affected(tuple(key for key in self._entries if key in topics), copies.pairs, copies.routes),
                 related=[self._declared(broker)],
             )
 
@@ -167,11 +168,13 @@ class _Confinement:
         """Return the entries and the number of publishers whose messages reach each of some brokers."""
         labels: dict[int, dict[str, None]] = defaultdict(dict)
         origins: dict[int, int] = defaultdict(int)
+        routes: dict[int, list[RouteSet]] = defaultdict(list)
         for (key, broker), publishers in verdict.leaked.items():
             if isinstance(broker, int) and broker in brokers:
                 labels[broker][search.by_key[key].label] = None
                 origins[broker] |= publishers
-        return {broker: _of_entries(labels[broker], origins[broker].bit_count()) for broker in labels}
+                routes[broker].append(verdict.leaked_routes((key, broker), search.by_key[key].label))
+        return {broker: _of_entries(labels[broker], origins[broker].bit_count(), routes[broker]) for broker in labels}
 
     def _escape(self, label: str, broker: int, witness: Witness, link: Place, affected: Affected) -> Draft:
         """Return the finding for a copy that `link` brings outside."""
@@ -222,8 +225,8 @@ def _publisher_place(relay: Relay, source: Requirement, topics: Mapping[str, Top
     return next(need.place for need in needs if need.pattern == source.publication.pattern)
 
 
-def _of_entries(labels: Iterable[str], publishers: int) -> Affected:
-    return Affected(tuple(label for label in labels if label != UNNAMED), publishers)
+def _of_entries(labels: Iterable[str], publishers: int, routes: Sequence[RouteSet] = ()) -> Affected:
+    return Affected(tuple(label for label in labels if label != UNNAMED), publishers, routes)
 
 
 def _data(label: str, broker: str) -> dict[str, str]:

@@ -110,7 +110,11 @@ class RouteSearch:
 
     def count_over(self, limit: int, topic: int, *aspects: Aspect) -> int:
         """Return the number of routes of a topic that exceed a limit in one of some aspects."""
-        return sum(group.size for group, lengths in self.lengths_of(topic) if lengths.highest(aspects) > limit)
+        return sum(group.size for group in self.groups_over(limit, topic, *aspects))
+
+    def groups_over(self, limit: int, topic: int, *aspects: Aspect) -> list[TwinRoutes]:
+        """Return the routes that `count_over` counts."""
+        return [group for group, lengths in self.lengths_of(topic) if lengths.highest(aspects) > limit]
 
     def worst(self, topic: int, *aspects: Aspect) -> list[WorstRoute]:
         """Return the routes that have the `highest` length, by scenario and then by brokers. Omit later twins."""

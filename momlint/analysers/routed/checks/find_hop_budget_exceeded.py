@@ -40,9 +40,9 @@ def find(context: CheckContext) -> Iterator[Draft]:
         return
     lost = context.broken  # A proof of the budgets needs this query, even if no rule about delivery is selected.
     if (scope := context.budget_scope) is not None:
-        for index, route, count in scope.over_limit("hops", allowed, with_failures=True):
+        for index, route, affected in scope.over_limit("hops", allowed, with_failures=True):
             path = _LongPath(route.length, scope.colour_of[route.scenario], route.ends, route.home)
-            yield _draft(context.budgeted, index, path, count)
+            yield _draft(context.budgeted, index, path, affected)
         return
     bounds = np.array([-1 if bound is None else bound for bound in allowed], dtype=np.int64)
     if context.budgeted is not context:
@@ -50,8 +50,8 @@ def find(context: CheckContext) -> Iterator[Draft]:
         context = context.budgeted
     needs = context.failover_needs
     bound_of = bounds[needs.topic]
-    # For each topic index: its longest path, and its number of pairs over the limit.
-    exceeded: dict[int, tuple[_LongPath, int]] = {}
+    # For each topic index: its longest path, and its pairs over the limit.
+    exceeded: dict[int, tuple[_LongPath, Affected]] = {}
     for bound in distinct(bound_of[bound_of >= 0]).tolist():
         with_bound = np.flatnonzero(bound_of == bound)
         pairs = distinct(needs.pair[with_bound])
@@ -104,8 +104,8 @@ _NONE = _LongPaths(*[np.zeros(0, np.int64)] * 4)
 
 def _by_topic(
     context: CheckContext, late: _LongPaths, topic: NDArray[np.int64], pair: NDArray[np.int64]
-) -> Iterator[tuple[int, tuple[_LongPath, int]]]:
-    """Yield each affected topic with its longest path and its number of pairs over the limit.
+) -> Iterator[tuple[int, tuple[_LongPath, Affected]]]:
+    """Yield each affected topic with its longest path and its pairs over the limit.
 
     `topic` and `pair` are parallel arrays: ``topic[i]`` requires ``pair[i]``.
     """
@@ -124,10 +124,10 @@ def _by_topic(
     for first, last in zip(starts.tolist(), ends.tolist(), strict=False):
         worst = row[first]
         now, home = (keys.split_pair(int(ends_of[worst])) for ends_of in (late.now, late.home))
-        count = len(distinct(row[first:last]))
+        affected = context.of_topic(int(topic[first]), late.home[distinct(row[first:last])])
         yield (
             int(topic[first]),
-            (_LongPath(int(late.hops[worst]), int(late.colour[worst]), now, home), count),
+            (_LongPath(int(late.hops[worst]), int(late.colour[worst]), now, home), affected),
         )
 
 
@@ -181,7 +181,7 @@ def _longer(
     return _LongPaths(hops[too_long].astype(np.int64), colour[too_long].astype(np.int64), now_pair, home_pair)
 
 
-def _draft(context: CheckContext, index: int, worst: _LongPath, count: int) -> Draft:
+def _draft(context: CheckContext, index: int, worst: _LongPath, affected: Affected) -> Draft:
     topic = context.topology.topics[index]
     path = walk(context.overlay, worst.colour, *worst.now)
     if path.end != "arrived" or len(path.brokers) - 1 != worst.hops:
@@ -211,7 +211,7 @@ def _draft(context: CheckContext, index: int, worst: _LongPath, count: int) -> D
         data={"topic": topic.name, "allowed_hops": topic.max_hops or 0, "takes_hops": worst.hops},
         witness=witness,
         steps=context.steps(path),
-        affected=Affected((topic.name,), count),
+        affected=affected,
         related=[*related, *context.colour_defined(witness)],
         about=[frozenset([subjects.budget(index, "hops")])],
     )

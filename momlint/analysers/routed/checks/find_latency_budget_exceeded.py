@@ -12,7 +12,7 @@ from momlint.analysers.routed.diagnosis.timing import Split, failover_entries, f
 from momlint.analysers.routed.walk_ends import served_ends
 from momlint.base.decimals import written
 from momlint.base.phrasing import arrow, phrase
-from momlint.findings import Affected, Draft, Witness
+from momlint.findings import Draft, Witness
 
 
 def find(context: CheckContext) -> Iterator[Draft]:
@@ -90,7 +90,7 @@ def _draft(context: CheckContext, late: LateTopic, *, is_normal_budget: bool) ->
         data=data,
         witness=witness,
         steps=context.steps(walk),
-        affected=Affected((topic.name,), late.pairs),
+        affected=late.affected,
         related=[*failover_entries(context, colour, late.home), *context.colour_defined(witness)],
         about=[frozenset([subjects.budget(late.topic, "latency")])],
     )

@@ -24,9 +24,12 @@ from momlint.analysers.routed.overlay.build import failure_masks
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay
 from momlint.base.decimals import decimal_of
 from momlint.base.errors import ReplayError
+from momlint.findings import Affected
+from momlint.findings.routes import RouteSet
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.model import Budget, Measure
+    from momlint.analysers.routed.budgets.twins import TwinRoutes
     from momlint.model.topology.resolved import Topic
 
 
@@ -40,19 +43,36 @@ class BudgetScope:
 
     def over_limit(
         self, measure: Measure, limits: Sequence[int | None], *, with_failures: bool
-    ) -> Iterator[tuple[int, WorstRoute, int]]:
-        """Yield each topic whose own paths exceed its limit, with its worst route and the number of such routes."""
+    ) -> Iterator[tuple[int, WorstRoute, Affected]]:
+        """Yield each topic whose own paths exceed its limit, with its worst route and all such routes."""
         aspects = _own_paths(measure, with_failures=with_failures)
         for topic, limit in enumerate(limits):
             if limit is not None and (count := self.search.count_over(limit, topic, *aspects)):
-                yield topic, self.search.worst(topic, *aspects)[0], count
+                routes = self._route_sets(self.search.groups_over(limit, topic, *aspects))
+                affected = Affected((self.model.topology.topics[topic].name,), count, routes)
+                yield topic, self.search.worst(topic, *aspects)[0], affected
+
+    def _route_sets(self, groups: Sequence[TwinRoutes]) -> list[RouteSet]:
+        """Describe some routes for a baseline. Like those from the overlay, they name no topic."""
+        routes = []
+        for group in groups:
+            sources = sum(1 << source for source in group.sources)
+            is_local = group.measured[0] == group.measured[1]
+            for dest in group.dests:
+                others = sources ^ 1 << dest if sources >> dest & 1 and not is_local else sources
+                routes.append(RouteSet("", self._names[dest], others, self._names))
+        return routes
+
+    @cached_property
+    def _names(self) -> tuple[str, ...]:
+        return tuple(broker.id for broker in self.model.topology.brokers)
 
     def late_topics(self, budgets: Sequence[float | None], *, with_failures: bool) -> Iterator[LateTopic]:
         """Yield the topics whose highest latency exceeds their entry of `budgets`."""
         limits = [self.model.in_units(budget) for budget in budgets]
-        for topic, route, count in self.over_limit("latency", limits, with_failures=with_failures):
+        for topic, route, affected in self.over_limit("latency", limits, with_failures=with_failures):
             budget, latency = decimal_of(budgets[topic] or 0.0), route.length * self.model.unit
-            yield LateTopic(topic, budget, self.colour_of[route.scenario], route.home, latency, count)
+            yield LateTopic(topic, budget, self.colour_of[route.scenario], route.home, latency, affected)
 
     def slowest_ms(self) -> float:
         """Return the highest latency of any message that arrives."""

@@ -136,8 +136,14 @@ class EngineResults(SourceMap):
 
     def of_pairs(self, pairs: NDArray[np.int64]) -> Affected:
         """Like `affected`, for distinct broker pairs (``source * n + dest``)."""
-        routes = PackedRoutes(np.asarray(pairs, np.int64).tobytes(), self._broker_names)
-        return Affected(self.topics_of(pairs), len(pairs), [routes])
+        return Affected(self.topics_of(pairs), len(pairs), [self._packed(pairs)])
+
+    def of_topic(self, topic: int, pairs: NDArray[np.int64]) -> Affected:
+        """Like `of_pairs`, for a fault that concerns only one topic."""
+        return Affected((self.topology.topics[topic].name,), len(pairs), [self._packed(pairs)])
+
+    def _packed(self, pairs: NDArray[np.int64]) -> PackedRoutes:
+        return PackedRoutes(np.asarray(pairs, np.int64).tobytes(), self._broker_names)
 
     @cached_property
     def _broker_names(self) -> tuple[str, ...]:

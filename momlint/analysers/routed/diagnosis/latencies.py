@@ -16,18 +16,19 @@ from momlint.analysers.routed.diagnosis.timing import subscriptions, timed
 from momlint.analysers.routed.overlay.latency import Timings
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.base.decimals import decimal_of
+from momlint.findings import Affected
 from momlint.model.topology.resolved import Topic
 
 
 class LateTopic(NamedTuple):
-    """A topic over its budget: its slowest pair before failover, and the number of `pairs` that are over the budget."""
+    """A topic over its budget: its slowest pair before failover, and all the pairs that are over the budget."""
 
     topic: int
     budget: Fraction
     colour: int
     home: tuple[int, int]
     latency: Fraction
-    pairs: int
+    affected: Affected
 
 
 class BudgetedLatencies:
@@ -76,15 +77,16 @@ class BudgetedLatencies:
         order = np.lexsort((pair, worst.colour[pair], -worst.rank[pair], topic))
         topic, pair = topic[order], pair[order]
         starts = np.flatnonzero(np.concatenate(([True], topic[1:] != topic[:-1])))
-        counts = np.diff(starts, append=pair.size).tolist()
-        for index, slowest, pairs in zip(topic[starts].tolist(), pair[starts].tolist(), counts, strict=True):
+        ends = np.append(starts[1:], pair.size)
+        for start, end in zip(starts.tolist(), ends.tolist(), strict=True):
+            index, slowest = int(topic[start]), int(pair[start])
             yield LateTopic(
                 topic=index,
                 budget=decimal_of(budgets[index] or 0.0),
                 colour=int(worst.colour[slowest]),
                 home=(int(timings.source[slowest]), int(timings.dest[slowest])),
                 latency=int(worst.values[worst.rank[slowest]]) * timings.delays.unit,
-                pairs=pairs,
+                affected=self._context.of_topic(index, self.pairs[pair[start:end]]),
             )
 
     def slowest_ms(self) -> float:

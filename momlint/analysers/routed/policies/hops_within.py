@@ -69,11 +69,12 @@ def _reworded(policy: CustomRule, context: CheckContext, topic: str, drafts: Seq
     worst = min(drafts, key=lambda draft: (draft.code != "MOM602", _needs_tie(draft), -_hops(draft)))
     assert worst.witness is not None
     data: dict[str, str | int] = {"topic": topic} if topic else {}
-    limit, pairs = counted(policy.at_most, "hop"), 0
+    limit = counted(policy.at_most, "hop")
+    impacts: list[Affected] = []
     if worst.code == "MOM602":
         data["allowed_hops"] = policy.at_most
         label = f"at most {limit}{fields_of(worst.label)['when']}"
-        pairs = sum(draft.affected.pairs for draft in drafts if draft.code == "MOM602" and draft.affected)
+        impacts = [draft.affected for draft in drafts if draft.code == "MOM602" and draft.affected]
     else:
         tie = " on an equally short path" if _needs_tie(worst) else ""
         uplinks = fields_of(worst.message).get("uses")
@@ -87,6 +88,7 @@ def _reworded(policy: CustomRule, context: CheckContext, topic: str, drafts: Seq
         rule=policy.rule.id,
         at_most=policy.at_most,
     )
+    routes = [part for impact in impacts for part in impact.routes]
     draft = Draft(
         policy.code,
         place_of(context, topic or None),
@@ -96,7 +98,7 @@ def _reworded(policy: CustomRule, context: CheckContext, topic: str, drafts: Seq
         data={**data, "takes_hops": _hops(worst)},
         witness=worst.witness,
         steps=worst.steps,
-        affected=Affected((topic,) if topic else (), pairs),
+        affected=Affected((topic,) if topic else (), sum(impact.pairs for impact in impacts), routes),
         related=worst.related,
     )
     return with_tie(policy, draft, needs_tie=_needs_tie(worst))
