@@ -80,8 +80,10 @@ def _decided(solver: str, verdict: Verdict) -> str:
 def _confirmed(solver: str, proof: Proof, verdict: Verdict) -> str:
     """Say how much of the result the second engine confirmed, and that the rest is proved too."""
     by_check: dict[SolverCheck, list[PropertyState]] = {check: [] for check in SolverCheck}
+    # NuSMV repeats no search in a tolerated failure or a stopped cluster.
+    by_nusmv = SolverCheck.PARTIAL if proof.unconfirmed else SolverCheck.SEARCH
     for entry in verdict.properties:
-        by_check[SolverCheck.SEARCH if "nusmv" in entry.engines else entry.solver].append(entry)
+        by_check[by_nusmv if "nusmv" in entry.engines else entry.solver].append(entry)
     if not by_check[SolverCheck.PARTIAL] and (by_check[SolverCheck.WITNESS] or by_check[SolverCheck.SEARCH]):
         if by_check[SolverCheck.NONE]:
             return f"momlint alone proved {_names(by_check[SolverCheck.NONE])}; {solver} confirmed the rest"

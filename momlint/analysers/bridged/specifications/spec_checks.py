@@ -125,7 +125,7 @@ class SpecificationChecks:
             outcomes.queries.asked += 1
             add_credit(outcomes.queries.credits, [Property.SPECIFICATIONS], Credit(("ctl",)))
             if self._request.engine != "graph":
-                outcomes.queries.left_out.append(phrase("whether-holds-when-tolerated", title=title(spec)))
+                outcomes.queries.left_out.append(phrase("whether-holds-when-stopped", title=title(spec)))
         return drafts[0]
 
     def _first_violation(self, violations: Iterator[ToleratedViolation]) -> list[ToleratedViolation] | None:
