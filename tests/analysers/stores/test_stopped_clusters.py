@@ -8,6 +8,7 @@ from momlint.analysers.custom_rules.form import CustomRule
 from momlint.findings import Report
 from momlint.lint import Options, lint_bytes, merge
 from tests.analysers.custom_rules.making import policy
+from tests.analysers.routed.engines.nusmv import nusmv
 from tests.analysers.stores import stream_designs
 from tests.analysers.stores.designs import SAFE, check, cluster, design, faults
 from tests.deployments.designs.kafka_regions import FILES
@@ -83,6 +84,13 @@ def test_rabbitmq_needs_its_majority_too() -> None:
     assert finding.label == "false while the metadata store of `vault` accepts no write"
 
 
+def test_a_publication_does_not_use_the_queue_of_an_entry_with_its_filter() -> None:
+    text = design(MAIN, LARGE, product="rabbitmq", links="{from: main, to: vault, kind: shovel}")
+    text += f"specs: [{{ctl: '{ARCHIVED}'}}]\n"
+    assert "MOM701" not in {finding.code for finding in check(text).findings}
+    assert "MOM701" in {finding.code for finding in check(text + "publications: [{at: main, filter: orders}]").findings}
+
+
 @pytest.mark.slow
 @pytest.mark.usefixtures("repository")
 @pytest.mark.parametrize(("factor", "codes"), [(3, []), (2, ["MOM701 warning"])])
@@ -127,6 +135,15 @@ def test_survives_counts_the_brokers_of_a_cluster_on_the_way(zones: str, count: 
     assert len(checked(text, policy("survives", brokers_fail=1)).findings) == count
 
 
+def test_unprotected_exempts_no_cluster_from_survives() -> None:
+    failures = "tolerate: {links: 1}, unprotected: [main]"
+    links = "{from: main, to: dst, kind: identity}"
+    text = design(MAIN, "dst:", links=links, ends="main dst", failures=failures, more="groups: {hall: [main]}")
+    (finding,) = checked(text, policy("survives", groups_fail=1)).findings
+    assert finding.message.startswith("`main` is lost when group `hall` fails")
+    assert "unprotected" not in finding.help
+
+
 def placed(cluster_name: str, failures: str = "", formula: str = "") -> str:
     """Return a NATS design whose stream from ``us`` to ``eu`` lies in a cluster."""
     entry = stream_designs.US_TO_EU % f", placement: {cluster_name}"
@@ -165,3 +182,12 @@ def test_a_nusmv_model_says_that_it_omits_stopped_clusters(run) -> None:
     result = run("render", "topology.yaml", "--to", "smv")
     for text in (result.out, result.err):
         assert "specs while a cluster or topic accepts no write" in text
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("repository")
+def test_nusmv_gets_no_credit_for_the_search_in_stopped_clusters(run) -> None:
+    Path("topology.yaml").write_text(SPECIFICATIONS["a second path"][0])
+    verdict = " ".join(run("check", "topology.yaml", "-v", "--engine", "nusmv", "--nusmv", nusmv()).out.split())
+    assert "NuSMV confirmed part of it" in verdict
+    assert "whether the specification holds while a cluster or topic accepts no write" in verdict

@@ -26,13 +26,20 @@ from momlint.model.topology.tolerated import describe_cases
 
 #: The built-in findings that show a lost message.
 _LOSSES = frozenset({"MOM409", "MOM502", "MOM504", "MOM803"})
+#: The helps that replace built-in ones. A rule is not in the file, so `tolerate` and `unprotected` cannot satisfy it.
+_ADVICE = {
+    "MOM409": "name a standby that does not fail with it under `failures.takeover`, or relax the rule",
+    "MOM502": "add a redundant path, or relax the rule",
+}
 
 
 def survives(policy: CustomRule, outcomes: Outcomes) -> Iterator[Draft]:
     """Yield a finding for each loss of the selected topics. Raises `TooLarge` or `ReplayError`."""
     tolerate = counted_tolerate(outcomes.relay.topology, policy.links_fail, policy.brokers_fail, policy.groups_fail)
-    topology = replace(with_further_failures(outcomes.relay.topology, tolerate), tolerate=tolerate, colours=())
-    whole = outcomes.of(relay_of(topology))
+    topology = with_further_failures(outcomes.relay.topology, tolerate)
+    # `unprotected` exempts nothing from a rule. The rule's `tolerate` has no such brokers, and nor may the clusters.
+    clusters = tuple(cluster._replace(is_unprotected=False) for cluster in topology.clusters)
+    whole = outcomes.of(relay_of(replace(topology, tolerate=tolerate, colours=(), clusters=clusters)))
     entries = {topic.name: topic for topic in selected_entries(policy, whole.relay)}
     search = RuleSearch(whole, map(_without_budgets, required_routes(policy, whole, entries)))
     search.outcomes.entries = frozenset(entries)
@@ -80,14 +87,12 @@ def _of_rule(policy: CustomRule, draft: Draft, entries: Mapping[str, Topic], fai
     """Convert a built-in finding to one of the rule, at the first selected entry that it affects."""
     names = draft.affected.topics if draft.affected else ()
     affected = [entries[name] for name in names if name in entries]
-    # The rule is not in the file, so advice about `tolerate` or `unprotected` cannot satisfy it.
-    advice = "add a redundant path, or relax the rule" if draft.code == "MOM502" else draft.help
     return Draft(
         policy.code,
         affected[0].place.key if affected else draft.place,
         draft.message,
         label=f"must survive the failure of {failures}",
-        help=policy.rule.remedy or advice,
+        help=policy.rule.remedy or _ADVICE.get(draft.code, draft.help),
         data={**draft.data, "promised": failures},
         witness=draft.witness,
         affected=draft.affected,

@@ -106,7 +106,9 @@ class StoppedStoreSearch:
                 self._messages[key] = _Messages(condition, topic.publishers)
                 part = replace(topic, name=key, stated_filter=text, is_filter=is_filter(text, syntax))
                 own = publication and publication._replace(name=text, pattern=relay.language.filter(text))
-                yield Requirement(part, topic.publishers, subscribers, (), publication=own, declared_as=topic.name)
+                # A publication belongs to no entry, even if one has its filter as the key.
+                entry = topic.name if publication is None else None
+                yield Requirement(part, topic.publishers, subscribers, (), publication=own, declared_as=entry)
 
     def _by_origin(self, sources: Sequence[tuple[Topic, Need | None]]) -> Iterator[tuple[Topic, Need | None]]:
         """Divide the publishers of each entry by the JetStream origins that they write to."""
