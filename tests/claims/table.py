@@ -102,12 +102,14 @@ LOST_ACKNOWLEDGEMENTS = "lost-acknowledgements"
 _TIME = only("budgets", reason="a proof covers every order of arrival, so only a budget reads a time")
 _ROOM = only("durable", reason="it describes a backlog, and only `durable` lets a message wait")
 _COPIES = only("duplicates", "durable", reason="it only changes the copies on a link, and the room for them")
-#: The claims that a further copy breaks. A store that stops in a design moves neither a link nor a client.
+#: The claims that a further copy breaks. They cover each fallback and standby, whatever makes a broker use it.
 _OF_COPIES = "loops", "duplicates", "never"
-_STORE = dict.fromkeys(_OF_COPIES, Reason("a stopped store only takes copies away"))
+_STORE = dict.fromkeys(_OF_COPIES, Reason("a stopped store takes copies away, and moves no client"))
 _STREAM = dict.fromkeys(_OF_COPIES, Reason("a stream holds only copies that the links would bring to its broker too"))
 _STREAM |= {"budgets": Gap("MOM816", _STREAM_OFF_THE_PATH)}
 _REPLICAS = {"durable": Limit(LOST_ACKNOWLEDGEMENTS, _FEW_ACKNOWLEDGEMENTS)}
+_UNPROTECTED = only("delivery", "specifications", reason="it only exempts routes that have no path or no broker left")
+_UNPROTECTED |= {"custom rules": Reason("it exempts nothing from a rule")}
 
 #: The rows of bridged files, with the cells that need no witness.
 BRIDGED = {
@@ -149,7 +151,7 @@ BRIDGED = {
     "tolerate.restarts": {"durable": Gap("MOM816", _RESTARTED)},
     "failures.colours": {},
     "failures.takeover": {},
-    "failures.unprotected": only("delivery", "specifications", reason="it only exempts routes that have no path left"),
+    "failures.unprotected": _UNPROTECTED,
 }
 
 #: The keys of bridged files are errors in a routed one.
@@ -168,9 +170,8 @@ ROUTED = {
     **{f"tolerate.{name}": _ROUTED_ROW for name in ("links", "brokers", "among", "groups", "sites")},
     **{f"failures.{name}": _ROUTED_ROW for name in ("colours", "recovery", "takeover")},
     "failures.planned": _ROUTED_ROW
-    | only("delivery", "budgets", *_ROUTED_ROW, reason="it only frees an entry from a colour of another entry"),
-    "failures.unprotected": _ROUTED_ROW
-    | only("delivery", "specifications", *_ROUTED_ROW, reason="it only exempts routes that have no path left"),
+    | only("delivery", "budgets", *_ROUTED_ROW, reason="it frees only the entries of `topics` from some colours"),
+    "failures.unprotected": _UNPROTECTED | _ROUTED_ROW,
 }
 ROWS = {"bridged": BRIDGED, "routed": ROUTED}
 #: The keys that both kinds of file accept, with the reason why one kind has no row.
