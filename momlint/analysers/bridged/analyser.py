@@ -224,6 +224,8 @@ def _unfinished(context: BridgedContext, checked: Collection[Property]) -> froze
     unfinished = set()
     if context.has_loop:
         unfinished.add(Property.DUPLICATE_FREEDOM)
+    if context.has_uncounted_backlog:
+        unfinished.add(Property.DURABILITY)
     # The later checks skip a route that does not deliver.
     undelivered = {key for key, codes in context.ledger.violated.items() if not codes.isdisjoint(("MOM803", "MOM502"))}
     if context.has_loss:

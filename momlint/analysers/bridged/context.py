@@ -50,6 +50,8 @@ class BridgedContext:
         self.duplicating: set[str] = set()
         #: Whether a declared message loops. The search then leaves out the duplicates over the links of that loop.
         self.has_loop = False
+        #: Whether the check of ``max_outage`` has left out a queue. A loop gives a queue no finite backlog.
+        self.has_uncounted_backlog = False
         #: Whether a message is lost, in normal operation or in a colour.
         self.has_loss = False
         #: The result for the requirements in normal operation, unless a limit has ended their check.

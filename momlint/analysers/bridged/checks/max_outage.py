@@ -52,6 +52,7 @@ def conclude_overflows(context: BridgedContext, overflows: Overflows) -> list[Dr
     states = ("lost",) if "topics" in context.topology.incomplete else ("lost", "unknown")
     drafts = [findings.draft(overflow) for overflow in overflows.worst.values() if overflow.room.state in states]
     if overflows.undecided:
+        context.has_uncounted_backlog = True
         reason = phrase("search-too-large")
         context.ledger.leave_undecided(reason, sorted(overflows.undecided))
         if not context.looping:  # The finding about the loop explains it.

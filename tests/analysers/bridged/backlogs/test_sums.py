@@ -6,6 +6,7 @@ import random
 
 import pytest
 
+import momlint
 from momlint.analysers.bridged.storage.queue_counts import QueueCounts
 from tests.analysers.bridged.backlogs.designs import FLEET, checked, design, limits_to_set, only, timed
 from tests.support.budget import seeds
@@ -235,3 +236,16 @@ def test_queue_counts_agree_with_plain_numbers(seed: int) -> None:
         second = second.plus(QueueCounts.ones(1 << queue).times(other))
     for counts, combine in ((first.plus(second), sum), (first.at_least(second), max)):
         assert [*map(counts.at, range(40))] == [*map(combine, zip(*lists, strict=True))]
+
+
+def test_durability_is_unchecked_if_a_loop_feeds_a_queue() -> None:
+    text = """\
+momlint: 1
+routing: {protocol: relay}
+brokers: [a, b]
+links: [{between: [a, b], durable: true, backlog: {max_messages: 100}}]
+topics:
+  x: {publishers: [a], subscribers: [b], durable: true, max_outage: 1min, rate: 1/s}
+"""
+    states = {entry.name.value: entry.state.value for entry in momlint.check_text(text).verdict.properties}
+    assert (states["loop-freedom"], states["durability"]) == ("fails", "unchecked")
