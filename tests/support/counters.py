@@ -4,19 +4,21 @@ from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib import import_module
+from pkgutil import resolve_name
 
 import pytest
 
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
-from tests.support.reductions import THRESHOLDS
+from tests.support.reductions import THRESHOLDS, short_name
 
+#: The functions that apply a reduction, unless they return None. Passing its threshold is not enough.
+FUNCTIONS = [
+    "momlint.analysers.routed.second_opinion:_derives_together",
+    "momlint.analysers.routed.specs.tolerated:ToleratedSearch._cut_routes",
+    "momlint.lint.trials.narrowing:Narrowing.outcome",
+]
 #: The counts of the current block.
 _COUNTS: Counter[str] = Counter()
-
-
-def short_name(threshold: str) -> str:
-    """Return the name of a threshold with that of its module, as the table of reductions writes it."""
-    return ".".join(threshold.split(".")[-2:])
 
 
 class _Reporting(Counter):
@@ -52,9 +54,18 @@ class _Lowered(int):
         return self._compared(int.__ge__, other)
 
 
+def _counting(function):
+    def counted(*arguments, **keywords):
+        result = function(*arguments, **keywords)
+        _COUNTS[function.__qualname__] += result is not None
+        return result
+
+    return counted
+
+
 @contextmanager
 def counted_reductions() -> Iterator[Counter[str]]:
-    """Yield the counts of `Outcomes.applied`, and for each threshold the decisions that `forced_reductions` changes."""
+    """Yield the counts of `Outcomes.applied` and `FUNCTIONS`, and the decisions that each lowered threshold changes."""
     _COUNTS.clear()
     initialise = Outcomes.__post_init__
 
@@ -64,6 +75,8 @@ def counted_reductions() -> Iterator[Counter[str]]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Outcomes, "__post_init__", with_reporting)
+        for function in FUNCTIONS:
+            patch.setattr(function.replace(":", "."), _counting(resolve_name(function)))
         for threshold, value in [*THRESHOLDS.items()]:
             module, _, constant = threshold.rpartition(".")
             usual = getattr(import_module(module), constant)

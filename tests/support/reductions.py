@@ -1,6 +1,6 @@
 """Forces the reductions that momlint otherwise applies only to large topologies."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 
 import pytest
@@ -81,10 +81,17 @@ THRESHOLDS = {
 }
 
 
+def short_name(threshold: str) -> str:
+    """Return the name of a threshold with that of its module, as the table of reductions writes it."""
+    return ".".join(threshold.split(".")[-2:])
+
+
 @contextmanager
-def forced_reductions() -> Iterator[None]:
-    """Lower every threshold. A threshold that has moved or gone raises `AttributeError`."""
+def forced_reductions(usual: Collection[str] = ()) -> Iterator[None]:
+    """Lower every threshold, except the `usual` short names. One that has moved or gone raises `AttributeError`."""
+    assert set(usual) <= set(map(short_name, THRESHOLDS))
     with pytest.MonkeyPatch.context() as patch:
         for name, value in THRESHOLDS.items():
-            patch.setattr(name, value)
+            if short_name(name) not in usual:
+                patch.setattr(name, value)
         yield
