@@ -1,0 +1,1 @@
+"""Plants random faults in the reductions, and counts those that the tests catch. See ``README.md`` in this folder."""

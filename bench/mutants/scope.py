@@ -1,0 +1,72 @@
+"""Lists the modules that get mutants, and the tests that run on them."""
+
+_BRIDGED = [
+    "affected_topics",
+    "deliveries/confirming",
+    "failure_search/ahead",
+    "failure_search/listing",
+    "failure_search/queries",
+    "failure_search/screening",
+    "failure_search/suspects",
+    "failure_search/twin_failures",
+    "fault_tolerance/bases",
+    "fault_tolerance/branches",
+    "fault_tolerance/outages",
+    "fault_tolerance/receivers",
+    "fault_tolerance/sampling",
+    "fault_tolerance/screened_colours",
+    "fault_tolerance/screened_levels",
+    "fault_tolerance/single_failures",
+    "fault_tolerance/violation_search",
+    "model/leaves",
+    "model/meshes",
+    "model/ports",
+    "model/traits",
+    "model/twin_edges",
+    "propagation/last_hop",
+    "propagation/outlines",
+    "propagation/probing",
+    "propagation/pruning",
+    "propagation/reduction",
+    "propagation/region_search",
+    "requirement_keys",
+    "specifications/spare_twins",
+    "specifications/stand_ins",
+]
+_ROUTED = [
+    "checks/find_cut_beyond_uplink",
+    "levels",
+    "listed_failures",
+    "overlay/dead_ends",
+    "overlay/entries_used",
+    "specs/twin_destinations",
+]
+
+MODULES = [
+    *(f"momlint/analysers/bridged/{name}.py" for name in _BRIDGED),
+    *(f"momlint/analysers/routed/{name}.py" for name in _ROUTED),
+    "momlint/lint/trials/narrowing.py",
+]
+
+#: CI runs all of these. It also runs others that reach the modules, so it catches at least as many mutants.
+TESTS = [
+    "tests/analysers/bridged/requirements/test_screening.py",
+    "tests/analysers/bridged/requirements/test_skipped_work.py",
+    "tests/analysers/bridged/requirements/test_tolerance_query.py",
+    "tests/analysers/bridged/test_bases.py",
+    "tests/analysers/bridged/test_outages.py",
+    "tests/analysers/bridged/test_outlines.py",
+    "tests/analysers/bridged/test_pruning.py",
+    "tests/analysers/bridged/test_reduction_conditions.py",
+    "tests/analysers/bridged/test_reductions.py",
+    "tests/analysers/routed/test_solved_static_routes.py",
+    "tests/analysers/test_credit.py",
+    "tests/analysers/test_odd_leaves.py",
+    "tests/analysers/test_service_levels.py",
+    "tests/analysers/unprotected/test_core_cuts.py",
+    "tests/comparison/test_affected_topics.py",
+    "tests/reference/test_bridged_twins.py",
+    "tests/reference/test_counters.py",
+    "tests/reference/test_reduction_series.py",
+    "tests/reference/test_routed_twins.py",
+]
