@@ -120,7 +120,7 @@ def generate(seed):
         return document
     for entry in entries.values():
         others = [name for name in document["brokers"] if name not in entry["publishers"] + entry["subscribers"]]
-        entry |= rng.choice([*[{}] * 7, {"never": others[-1:]}, {"max_hops": 2}, {"max_latency_ms": 4}])
+        entry.update(rng.choice([*[{}] * 7, {"never": others[-1:]}, {"max_hops": 2}, {"max_latency_ms": 4}]))
     return document | {"topics": entries}
 
 
