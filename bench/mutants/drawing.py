@@ -16,10 +16,6 @@ from itertools import islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from cosmic_ray import plugins
-from cosmic_ray.ast import ast_nodes, get_ast
-from cosmic_ray.mutating import mutate_code
-
 from bench.mutants.scope import MODULES
 
 
@@ -44,6 +40,10 @@ def _annotations(source: str) -> list[tuple[Any, Any]]:
 
 
 def _sites(path: str) -> list[Site]:
+    # CI imports this program, and has no Cosmic Ray.
+    from cosmic_ray import plugins
+    from cosmic_ray.ast import ast_nodes, get_ast
+
     source = Path(path).read_text(encoding="utf-8")
     nodes = [*ast_nodes(get_ast(source))]
     annotations = _annotations(source)
@@ -75,6 +75,9 @@ def _revealing_lines(source: str, line: int) -> list[int]:
 
 def _compiling(sites: Iterable[Site]) -> Iterator[tuple[Site, str]]:
     """Yield each site with its mutated module. Skip the syntax errors, such as ``def check(relay, ^, only_loops)``."""
+    from cosmic_ray import plugins
+    from cosmic_ray.mutating import mutate_code
+
     for site in sites:
         source = Path(site.path).read_text(encoding="utf-8")
         mutated = mutate_code(source, plugins.get_operator(site.operator)(), site.occurrence)
