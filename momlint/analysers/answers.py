@@ -129,8 +129,9 @@ class Scenario(NamedTuple):
     intolerant: frozenset[str | None] = frozenset()
     #: Whether the user has written a colour for it. That binds every entry.
     is_written: bool = False
-    #: Those of `names` that are zones.
+    #: Those of `names` that are zones, and those that are sites.
     zones: tuple[str, ...] = ()
+    sites: tuple[str, ...] = ()
 
     @property
     def unbound(self) -> frozenset[str | None]:
@@ -330,8 +331,16 @@ class WorstFailure(NamedTuple):
     walk: Walk
 
 
+class StoppedStore(NamedTuple):
+    """A store at a broker that refuses writes, unless it `is_out_of_reach` because it is down or cut off."""
+
+    broker: int
+    name: str
+    is_out_of_reach: bool = False
+
+
 class Damage(NamedTuple):
-    """The working brokers that the violated routes of a scenario affect (see `momlint.analysers.damage`)."""
+    """The brokers that the violated routes of a scenario affect (see `momlint.analysers.damage`)."""
 
     #: The number of lost routes that have no path, and their ends on the smaller side of the cut.
     cut_routes: int = 0
@@ -341,6 +350,14 @@ class Damage(NamedTuple):
     late: tuple[int, ...] = ()
     #: The brokers that a forbidden message reaches.
     leaked_to: tuple[int, ...] = ()
+    #: The failed brokers whose clients have no working failover target, and need one.
+    stranded: tuple[int, ...] = ()
+    #: The stores that stop a route. One that fails only for that reason loses no message, so its ends are not `losing`.
+    stopped_stores: tuple[StoppedStore, ...] = ()
+    #: The brokers that serve the subscribers of such routes.
+    waiting: tuple[int, ...] = ()
+    #: The failover targets that lack the earlier messages of their new subscribers. Only a finding shows that.
+    empty_standbys: tuple[int, ...] = ()
 
 
 class Answers(Protocol):

@@ -31,7 +31,8 @@ class BrokerLosses:
 
     def __init__(self, topology: Topology) -> None:
         self._topology = topology
-        self._members = ClusterMembership(topology.brokers, topology.clusters).runners
+        self._membership = ClusterMembership(topology.brokers, topology.clusters)
+        self._members = self._membership.runners
         #: The groups of each broker by its index, and of each member by its name.
         self._groups: dict[int | str, list[int]] = defaultdict(list)
         for number, group in enumerate(topology.groups):
@@ -82,6 +83,13 @@ class BrokerLosses:
         return phrase(
             "when-failed", failed=failed, verb="fails" if len(loss.groups) + len(loss.servers) == 1 else "fail"
         )
+
+    def names(self, loss: Loss) -> tuple[str, ...]:
+        """Return the names under which ``--fail`` simulates a failure."""
+        names = [self._topology.groups[number].name for number in loss.groups]
+        for broker, member in loss.servers:
+            names.append(self._topology.brokers[broker].id if member is None else self._membership.spelling(member))
+        return tuple(names)
 
     def _named(self, loss: Loss, member_noun: str) -> str:
         names = []

@@ -110,16 +110,18 @@ class ClientLosses:
         broker = topology.brokers[down[0]]
         colour = None
         zones: list[str] = []
+        whole_cut: tuple[str, ...] = ()
         if isinstance(loss, Colour):
             colour = loss.name
             when = phrase("in-colour", colour=colour)
         else:
-            when = self._losses.when(loss)
+            when, whole_cut = self._losses.when(loss), self._losses.names(loss)
             zones = [topology.groups[group].name for group in loss.groups if topology.groups[group].noun == "zone"]
         data = {"zones": tuple(zones)} if zones else {}
         if len(down) > 1:
             draft = failed_with_targets(topology, down, topology.takeover[down[0]].noun(role), when=when, colour=colour)
-            return replace(draft, data={**draft.data, **data})
+            witness = draft.witness and replace(draft.witness, whole_cut=whole_cut)
+            return replace(draft, witness=witness, data={**draft.data, **data})
         if isinstance(loss, Loss) and loss.groups and topology.groups[loss.groups[0]].noun == "cluster":
             message = phrase("clients-of-lost-cluster", cluster=topology.groups[loss.groups[0]].name)
         elif down[0] in self._members:
@@ -131,7 +133,7 @@ class ClientLosses:
             broker.place.key,
             message,
             f"{self._advice(down[0], loss)}; to accept the loss, list `{broker.id}` under `failures.unprotected`",
-            witness=Witness(colour, cut=(broker.id,)),
+            witness=Witness(colour, cut=(broker.id,), whole_cut=whole_cut),
             data={"broker": broker.id, **data},
         )
 

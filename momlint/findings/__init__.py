@@ -77,6 +77,13 @@ class Witness:
     clients: tuple[str, ...] = ()
     topic: str | None = None
     paths: tuple[str, ...] = ()
+    #: The names of all that fails, as ``--fail`` takes them, if `cut` has only the part that breaks the requirement.
+    whole_cut: tuple[str, ...] = field(default=(), compare=False)
+
+    @property
+    def failure(self) -> tuple[str, ...]:
+        """Return the names of all that fails."""
+        return self.whole_cut or self.cut
 
 
 @dataclass(frozen=True, slots=True)

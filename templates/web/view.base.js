@@ -124,10 +124,11 @@ function failedNames(state) {
   return [...state.links.map((one) => `link ${estate.links[one].id}`), ...state.brokers.map((one) => `${estate.brokers[one].noun} ${brokerName(one)}`),
     ...failedMembers(state).map((name) => `member ${name}`)];
 }
+// Return the name of something that fails in a scenario. A zone or a site may have the name of a broker.
+const failedName = (state, name) => (state.zones?.includes(name) && `zone ${name}`) || (state.sites?.includes(name) && `site ${name}`) || name;
 function stateName(state) {
   const elements = [...state.links.map((one) => estate.links[one].id), ...state.brokers.map(brokerName), ...failedMembers(state)];
-  const withNoun = (name) => (state.zones?.includes(name) ? `zone ${name}` : name);
-  const failed = state.kind === "promised" && state.failed ? state.failed.map(withNoun) : elements;
+  const failed = state.kind === "promised" && state.failed ? state.failed.map((name) => failedName(state, name)) : elements;
   const what = failed.length ? `${listed(failed)} failed` : "no failures";
   return state.kind === "colour" ? `${state.name}: ${what}` : what;
 }

@@ -26,7 +26,7 @@ function draw() {
   }
   canvas = s("svg", { "aria-hidden": "true" });
   const defs = s("defs");
-  for (const id of ["head", "head-fault", "head-risk", "head-walk", "head-used"]) {
+  for (const id of ["head", "head-fault", "head-risk", "head-walk", "head-used", "head-failover"]) {
     const marker = s("marker", { id, viewBox: "0 0 8 8", refX: 7, refY: 4, markerWidth: 12, markerHeight: 12, markerUnits: "userSpaceOnUse", orient: "auto-start-reverse" });
     marker.append(s("path", { d: "M0 0L8 4L0 8z" }));
     defs.append(marker);
@@ -73,12 +73,8 @@ const riskOf = (elements, members) => (members.some((member) => elements[member]
 
 function markFaults() {
   const normal = (elements) => [...elements.keys()].filter((index) => elements[index].fault === "fault");
-  let [faultyLinks, faultyBrokers] = estate.states[view.state]?.faults || [normal(estate.links), normal(estate.brokers)];
   // An error with a path shows only its own case, and all brokers that its scenario affects.
-  if (selectedCase()?.ways.length && data.findings[view.finding].severity === "error") {
-    faultyLinks = view.ways.flatMap((way) => way.cables).filter((link) => !failing().links.includes(link));
-    faultyBrokers = view.ways.flatMap((way) => (way.refused ? way.stops.slice(0, -1) : way.stops));
-  }
+  const [faultyLinks, faultyBrokers] = selectedCase()?.red || estate.states[view.state]?.faults || [normal(estate.links), normal(estate.brokers)];
   mark(links, "fault", new Set(faultyLinks));
   mark(brokers, "fault", new Set([...faultyBrokers, ...harmsShown().flatMap(([, affected]) => affected)]));
 }
@@ -86,25 +82,27 @@ function markFaults() {
 function cableNode({ path, label, frame }, classes) {
   const group = s("g", { class: `cable ${classes}` });
   group.append(s("path", { class: "link", d: path }), s("path", { class: "hit", d: path }));
-  if (frame) group.append(s("rect", { x: frame[0], y: frame[1], width: frame[2], height: frame[3] }));
+  if (frame) group.append(s("rect", { x: frame[0], y: frame[1], width: frame[2], height: frame[3], rx: sheet.isDesign && 9 }));
   group.append(...label.map(textLine));
   return group;
 }
 
 // Draw a box for some of the `elements`, and record its position in them. A group looks like a stack.
-function boxNode({ members, x, y, width, height, label, outline }, elements, classes, radius) {
+function boxNode({ members, x, y, width, height, label, outline, icons = [] }, elements, classes, radius) {
   for (const member of members) Object.assign(elements[member], { x, y, width, height, members });
   const layer = (offset) => (outline
     ? s("path", { class: "outline", d: outline, transform: `translate(${offset} ${offset})` })
     : s("rect", { class: "outline", x: x - width / 2 + offset, y: y - height / 2 + offset, width, height, rx: radius }));
   const group = s("g", { class: classes });
-  group.append(...(members.length > 1 ? [4, 0] : [0]).map(layer), ...label.map(textLine), tooltip(elements, members));
+  group.append(...(members.length > 1 ? [4, 0] : [0]).map(layer), ...icons.map(iconNode), ...label.map(textLine), tooltip(elements, members));
   return group;
 }
 
+const iconNode = ([kind, x, y]) => s("use", { class: "icon", href: `#icon-${kind}`, x, y });
+
 // Fit the text to the width that the layout reserved, whichever font the browser uses.
-function textLine([text, x, y, width, isFaulty, isRole]) {
-  const node = s("text", { class: (isFaulty && "fault") || (isRole && "role") || "", x, y, textLength: width, lengthAdjust: "spacingAndGlyphs" });
+function textLine([text, x, y, width, isFaulty, isRole, style]) {
+  const node = s("text", { class: [style, isFaulty && "fault", isRole && "role"].filter(Boolean).join(" "), x, y, textLength: width, lengthAdjust: "spacingAndGlyphs" });
   node.textContent = text;
   return node;
 }

@@ -16,7 +16,7 @@ function listRows() {
   grid.columns = [...estate.states.keys()].filter((one) => !estate.states[one].is_open);
   grid.row = Math.min(grid.row, Math.max(0, grid.rows.length - 1));
   grid.column = Math.min(grid.column, grid.columns.length - 1);
-  grid.heads = columnHeads(grid.columns.map((index) => estate.states[index].name || "normal"));
+  grid.heads = columnHeads(grid.columns.map((index) => failedName(estate.states[index], estate.states[index].name) || "normal"));
   grid.top = 14 + grid.heads.reduce((longest, head) => Math.max(longest, head.length), 0) * LETTER_WIDTH;
   const wide = Math.max(0, ...grid.rows.slice(0, 4000).map((one) => pairName(estate.pairs[one]).length));
   grid.left = Math.min(520, 24 + wide * LETTER_WIDTH);

@@ -93,7 +93,7 @@ function updateHeadline() {
 
 function updateFailed() {
   const state = failing();
-  const names = failedNames(state);
+  const names = state.zones || state.sites ? state.failed.map((name) => failedName(state, name)) : failedNames(state);
   const known = view.cut ? estate.states[estate.failures.get(failureKey(state.links, state.brokers))] : state;
   const colour = known && known.kind === "colour" && names.length ? ` (scenario ${known.name})` : "";
   const text = names.length ? `Simulated failure of ${listed(names, selectedCase() ? 4 : 12)}${colour}. ` : "";

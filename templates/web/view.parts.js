@@ -2,10 +2,11 @@
 
 let parts = []; // the SVG element of each part of an expanded broker
 let zones = []; // the SVG element of each zone
+let sites = []; // the SVG element of each site or team, and of each zone of a reference architecture
 
-function zoneNode({ frame: [x, y, width, height], label, is_fixed: isFixed }) {
-  const group = s("g", { class: isFixed ? "zone" : "zone scheduled" });
-  group.append(s("rect", { x, y, width, height, rx: 8 }), ...label.map(textLine));
+function zoneNode({ frame: [x, y, width, height], label, is_fixed: isFixed, kind, icons = [] }) {
+  const group = s("g", { class: ["zone", kind, !isFixed && "scheduled"].filter(Boolean).join(" ") });
+  group.append(s("rect", { x, y, width, height, rx: 8 }), ...icons.map(iconNode), ...label.map(textLine));
   return group;
 }
 
@@ -13,22 +14,25 @@ function drawParts() {
   parts = [];
   zones = sheet.zones.map(zoneNode);
   missing.before(...zones, ...sheet.headings.map(textLine));
-  canvas.firstChild.after(...sheet.sites.map(zoneNode));
+  sites = sheet.sites.map(zoneNode);
+  canvas.firstChild.after(...sites);
   for (const [x, y, width, height] of sheet.frames) canvas.firstChild.after(s("rect", { class: "frame", x, y, width, height, rx: 10 }));
   for (const connector of sheet.partConnectors) missing.before(cableNode(connector, `binding one-way ${estate.partLinks[connector.members[0]].kind} ${estate.partLinks[connector.members[0]].fault}`));
   for (const shape of sheet.partBoxes) {
     const first = estate.parts[shape.members[0]];
-    const group = boxNode(shape, estate.parts, `part ${first.shape} ${first.fault}`, 0);
+    const group = boxNode(shape, estate.parts, `part ${first.shape} ${first.fault}`, sheet.isDesign ? 4 : 0);
     set(group, { "data-part": shape.members[0] });
     for (const member of shape.members) parts[member] = group;
-    missing.after(group);
+    canvas.append(group);
   }
 }
 
 function drawLegend() {
-  $("key").replaceChildren(...sheet.legend.map(([kind, text, outline, isLink]) => {
+  $("key").replaceChildren(...sheet.legend.map(([kind, text, outline, isLink, isIcon, number]) => {
     const sample = s("svg", { viewBox: "-2 -2 38 20", class: `${isLink ? "cable" : "sample"} ${kind}`, "aria-hidden": "true" });
-    sample.append(outline ? s("path", { class: isLink ? "link" : "outline", d: outline }) : s("rect", { class: "outline", width: 34, height: 16, rx: kind === "client" ? 8 : 3 }));
+    if (isIcon) sample.append(iconNode([kind, 24, 8]));
+    else if (number) sample.append(s("rect", { x: 15, y: -1, width: 18, height: 18, rx: 9 }), textLine([number, 24, 8, null, false, false, "number"]));
+    else sample.append(outline ? s("path", { class: isLink ? "link" : "outline", d: outline }) : s("rect", { class: "outline", width: 34, height: 16, rx: kind === "client" ? 8 : 3 }));
     return h("li", {}, sample, text);
   }));
 }

@@ -126,7 +126,9 @@ function markStranded() {
     .filter((route) => route.ends && PROBLEMS.includes(outcome(route, view.state).status));
   // A finding with a path marks only the ends of its own route.
   const shown = selectedCase();
-  const isMarked = (broker) => !shown?.ways.length || broker === shown.start || broker === shown.goal;
+  const isOwn = (broker) => !shown?.ways.length || broker === shown.start || broker === shown.goal;
+  // In a reference architecture, the scenario's damage marks the brokers.
+  const isMarked = (broker) => !sheet.isDesign && isOwn(broker);
   const receivers = new Set(routes.map(({ ends }) => ends[1].client));
   mark(clients, "stranded", new Set([...(estate.clients || []).keys()].filter((index) => receivers.has(estate.clients[index].id))));
   mark(brokers, "stranded", new Set(routes.flatMap(({ tail, head, ends }) => [tail, head].filter((_, side) => !ends[side].client)).filter(isMarked)));

@@ -25,11 +25,14 @@ function tagNode({ members, x, y, height }, harms) {
   const counts = harms.map(([tagWords, affected]) => [tagWords, members.filter((member) => affected.has(member)).length]);
   const text = counts.filter(([, count]) => count).map(([tagWords, count]) => (members.length > 1 ? `${count.toLocaleString("en")} ${tagWords}` : tagWords)).join(", ");
   if (!text) return "";
-  const [width, middle] = [text.length * LETTER.width * 0.9 + 10, y + height / 2 + 4];
-  const group = s("g", { class: "tag", "data-at": members[0] });
-  const label = s("text", { x, y: middle });
+  return set(tagAt([text, x, y + height / 2 + 4, text.length * LETTER.width * 0.9 + 10]), { "data-at": members[0] });
+}
+
+function tagAt([text, x, y, width, kind]) {
+  const group = s("g", { class: kind ? `tag ${kind}` : "tag" });
+  const label = s("text", { x, y });
   label.textContent = text;
-  group.append(s("rect", { x: x - width / 2, y: middle - 8, width, height: 16, rx: 8 }), label);
+  group.append(s("rect", { x: x - width / 2, y: y - 8, width, height: 16, rx: 8 }), label);
   return group;
 }
 
@@ -69,14 +72,14 @@ function markCase() {
   $("case-key").replaceChildren(...(shown ? shown.legend : []).map(([kind, text]) => signNode(strokeOf(kind), text)));
   mark(links, "used", new Set(shown ? shown.used : []));
   mark(links, "usual", new Set(shown && shown.usual ? shown.usual.cables : []));
-  mark(brokers, "goal", new Set(shown && shown.goal !== null ? [shown.goal] : []));
+  mark(brokers, "goal", new Set(shown && shown.goal !== null && !sheet.isDesign ? [shown.goal] : []));
   if (!canvas) return;
   markDirections();
   const failed = failing();
   const [failedLinks, failedBrokers] = [new Set(failed.links), new Set(failed.brokers)];
   const harms = harmsShown().map(([tagWords, affected]) => [tagWords, new Set(affected)]);
   badges.replaceChildren(
-    ...sheet.boxes.map((shape) => tagNode(shape, harms)).filter(Boolean),
+    ...sheet.boxes.map((shape) => !sheet.isDesign && tagNode(shape, harms)).filter(Boolean),
     ...sheet.connectors.filter(({ members }) => members.some((link) => failedLinks.has(link))).map((connector) => badge("failed", connector.badge)),
     ...sheet.boxes.filter(({ members }) => members.some((broker) => failedBrokers.has(broker))).map(({ members }) => brokerBadge("failed", members[0])),
     ...["start", "stop"].filter((kind) => shown && shown[kind] !== null && !failedBrokers.has(shown[kind])).map((kind) => brokerBadge(kind, shown[kind])));

@@ -22,7 +22,7 @@ from momlint.analysers.bridged.lowering.listing import RequirementList
 from momlint.analysers.bridged.matching.patterns import TooLarge, TopicSets
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.moves import Moves
-from momlint.analysers.bridged.model.required_stores import RequiredStores
+from momlint.analysers.bridged.model.required_stores import ClusterStore, RequiredStores
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.model.scenarios import Scenario, is_tolerated, split_nodes
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
@@ -87,6 +87,8 @@ class ScenarioResults:
     publishers: list[dict[Result, int]] = field(default_factory=list)
     #: A stopped store of each requirement that has one.
     stores: dict[str, Store] = field(default_factory=dict)
+    #: The stopped stores on the way of each requirement that has no path without them.
+    on_the_way: dict[str, list[ClusterStore]] = field(default_factory=dict)
     #: The failed brokers whose clients need a failover target (MOM409).
     without_exemption: set[int] = field(default_factory=set)
 
@@ -189,7 +191,7 @@ class RouteResults(StalledRouteSearch):
             results.verdict = replace(results.verdict, leaked=repaired.leaked, forbidden=leaks)
         may_cut_off = self._relay.topology.unprotected and scenario.failed and is_tolerated(scenario)
         exemptions = ScenarioExemptions(scenario) if scenario.colour is not None or may_cut_off else None
-        stalled = self._stalled_on_the_way(scenario, results.stores)
+        stalled = self._stalled_on_the_way(scenario, results)
         if self._relay.topology.clusters:
             for requirement in self.requirements:
                 if (store := self.stopped_store(requirement, scenario)) is not None:
@@ -307,11 +309,15 @@ class RouteResults(StalledRouteSearch):
         fault = self.stream_fault(requirement, scenario)
         if fault is not None and not fault.is_accepted:
             return fault.store
+        held = next(self.unwritable(requirement, scenario), None)
+        return self._lost_cluster(requirement, scenario) if held is None else held.store
+
+    def unwritable(self, requirement: Requirement, scenario: Scenario) -> Iterator[ClusterStore]:
+        """Yield the stores at the ends of a requirement that accept no writes in a scenario."""
         outage = exactly(frozenset(scenario.members))
         for held in self._required.of(requirement.moved(scenario.moved.without_exempt())):
             if not self._judge.unknown(held) and self._judge.failure(held, outage) is not None:
-                return held.store
-        return self._lost_cluster(requirement, scenario)
+                yield held
 
     def stream_fault(self, requirement: Requirement, scenario: Scenario) -> StreamFault | None:
         """Return why a route of a requirement cannot use its JetStream streams. An accepted fault comes last."""
@@ -359,8 +365,8 @@ class RouteResults(StalledRouteSearch):
         stoppers.collect(self.requirements, self._required)
         return stoppers
 
-    def _stalled_on_the_way(self, scenario: Scenario, stores: dict[str, Store]) -> dict[tuple[str, Subscriber], int]:
-        """Return the routes that fail without the links of the stopped stores, and add such a store to `stores`."""
+    def _stalled_on_the_way(self, scenario: Scenario, results: ScenarioResults) -> dict[tuple[str, Subscriber], int]:
+        """Return the routes that fail without the links of the stopped stores, and add those stores to `results`."""
         if not self._relay.topology.clusters or self._required.are_streams or not self._stoppers.may_stop:
             return {}
         kinds = self._stoppers.stopped(scenario.members, scenario.members)
@@ -368,8 +374,9 @@ class RouteResults(StalledRouteSearch):
         undelivered: dict[tuple[str, Subscriber], int] = {}
         for stalled, requirements in self.stalled_batches(scenario, stopped):
             undelivered |= self._violations(stalled, requirements, self.connected_in(scenario)).undelivered
-        for key, _ in undelivered:
-            stores[key] = next(stopper.held.store for stopper in stopped if stopper.key in (None, key))
+        for key in {key for key, _ in undelivered}:
+            results.on_the_way[key] = [stopper.held for stopper in stopped if stopper.key in (None, key)]
+            results.stores[key] = results.on_the_way[key][0].store
         return undelivered
 
 

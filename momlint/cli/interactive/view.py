@@ -93,7 +93,10 @@ def view(arguments: Arguments, drawing: Drawing | None, fail: Sequence[str] = ()
     if drawing is not None and drawing.source is not None and drawing.dest is not None:
         wanted = ((drawing.source, drawing.dest),)
     with Progress(not arguments.quiet) as progress, run.reading():
-        looking = PageOptions(part=drawing.topology, is_overview=not (wanted or fail)) if drawing else PageOptions()
+        looking = PageOptions()
+        if drawing is not None:
+            is_one_case = drawing.colour is None and not wanted
+            looking = PageOptions(part=drawing.topology, is_overview=not (wanted or fail), is_one_case=is_one_case)
         failure = _NamedFailure(fail)
         looking = looking._replace(failed=failure.within if fail else None)
         gathered = gather(files, options, piped, wanted, looking=looking, progress=progress)

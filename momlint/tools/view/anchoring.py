@@ -17,8 +17,8 @@ from typing import NamedTuple
 
 from momlint.tools.view.connecting import Board, Wire, straight_between
 from momlint.tools.view.curves import Area, Point, area_around, around_all, contains, grown, overlap, points_of
-from momlint.tools.view.form import Sheet
 from momlint.tools.view.layout import CASE_HEIGHT, MARGIN, MAX_ROUTED, WIDTH, DiagramLayout, Edge
+from momlint.tools.view.sheets import Sheet
 
 #: The least space between two boxes, and between two that a link joins.
 _GAP, _LINKED_GAP = 16, 46

@@ -17,23 +17,15 @@ from momlint.tools.view.clients import client_groups
 from momlint.tools.view.compact import lay_out_compactly
 from momlint.tools.view.connecting import Wire
 from momlint.tools.view.curves import Area, Point, area_around, enters, grown, overlap, point_at
-from momlint.tools.view.form import (
-    ClientConnector,
-    ClientLink,
-    DrawnBox,
-    DrawnConnector,
-    DrawnZone,
-    Picture,
-    Shape,
-    Sheet,
-)
+from momlint.tools.view.form import ClientLink, Picture, Shape
 from momlint.tools.view.grouping import common_text, framed_sites
 from momlint.tools.view.labels import MAX_LINES, Label, fitting_characters, label_of, shortened
 from momlint.tools.view.layout import DiagramLayout, Edge, Frame, lay_out, on_circle
 from momlint.tools.view.member_rows import MemberBox, add_member_rows
-from momlint.tools.view.overview import MAX_NAMED, Overview
+from momlint.tools.view.overview import MAX_NAMED, Overview, loop_at
 from momlint.tools.view.roles import role_lines
 from momlint.tools.view.shapes import extra_width, legend_of, outline
+from momlint.tools.view.sheets import ClientConnector, DrawnBox, DrawnConnector, DrawnZone, Sheet
 
 _BOX_PADDING, _LINK_PADDING = (22, 12), (8, 4)
 #: The space between the frame of a site and its boxes. The caption stands in it.
@@ -333,9 +325,7 @@ class OverviewArrangement(Arrangement):
         layout = super().fill(sheet, height, may_compact=may_compact)
         for line in self._overview.loops:
             box = sheet.boxes[self._box_of[self._picture.links[line[0]].tail]]
-            right, top = round(box.x + box.width / 2, 1), round(box.y - box.height / 2, 1)
-            loop = f"M{right - 9:.1f} {top}a9 9 0 1 1 9 9"
-            sheet.connectors.append(DrawnConnector(line, loop, badge=(right + 6, top - 6), is_loop=True))
+            sheet.connectors.append(loop_at(box, line))
         return layout._replace(lacks_labels=layout.lacks_labels or self._is_brief)
 
     def _site_boxes(self) -> dict[str, list[int]]:

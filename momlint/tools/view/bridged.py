@@ -40,7 +40,8 @@ from momlint.tools.view.form import (
     Status,
 )
 from momlint.tools.view.requirements import add_requirements
-from momlint.tools.view.scenarios import state_of, tolerated_failures
+from momlint.tools.view.scenarios import failure_in, has_same_effect, state_of, tolerated_failures, witnessed_states
+from momlint.tools.view.showing import first_error
 from momlint.tools.view.standbys import Standbys
 
 if TYPE_CHECKING:
@@ -84,6 +85,10 @@ def draw(
     # List the scenarios: normal operation, the declared ones and the tolerated failures.
     scenarios = [declared.scenario(), *map(_accepting_cuts, declared.declared())]
     tolerated, has_more = tolerated_failures(declared, findings)
+    if sight.is_one_case:
+        shown = _shown_failures(declared, findings, sight)
+        tolerated = [scenario for scenario in tolerated if any(has_same_effect(scenario, own) for own in shown)]
+        has_more = True
     if topology.tolerate is not None:
         # The page offers only the reported failures of machines, zones and drains.
         picture.tolerated = "some" if has_more or topology.clusters else "all"
@@ -100,6 +105,7 @@ def draw(
     for scenario, kind in zip(scenarios, kinds, strict=True):
         at = -1 if scenario.colour is None else places.of(loaded, topology.colours[scenario.colour].place)
         picture.states.append(state_of(working, scenario, kind, standbys, at))
+    picture.witnessed = witnessed_states(declared, scenarios, findings)
     if not sight.has_paths:
         add_topics(picture, loaded, topology.topics, places)
         return picture
@@ -131,6 +137,8 @@ def draw(
     add_topics(picture, loaded, topology.topics, places)
     arcs = len(declared.links_in_use(scenarios[0]))
     pathless = _without_path(findings, most=max(1, _WITNESS_WORK // max(1, arcs)))
+    if sight.is_one_case:
+        pathless = pathless[:1]
     if records or pathless:
         routes = BridgedRoutes(loaded, picture, places, standbys, working)
         for finding in pathless:
@@ -144,6 +152,13 @@ def draw(
     return picture
 
 
+def _shown_failures(answers: BridgedAnswers, findings: Sequence[Finding], sight: DrawOptions) -> list[Scenario | None]:
+    """Return the failure of the first error, and the one that the command line names."""
+    error = first_error(findings)
+    of_error = failure_in(answers, error.witness) if error and error.witness else None
+    return [of_error, answers.scenario(sight.failed)]
+
+
 def _accepting_cuts(scenario: Scenario) -> Scenario:
     """Draw the routes that a declared scenario cuts as exempt. A finding shows if the check does not accept that."""
     return scenario._replace(accepts_cuts=True)
@@ -154,7 +169,12 @@ def _without_path(findings: Sequence[Finding], most: int) -> list[Finding]:
     pathless = []
     for finding in by_cause(findings):
         witness = finding.witness
-        if witness and witness.source and witness.destination and not (witness.walk or witness.paths):
+        if (
+            witness
+            and witness.source
+            and witness.destination
+            and not (witness.walk or witness.paths or witness.whole_cut)
+        ):
             pathless.append(finding)
     return sorted(pathless, key=lambda finding: finding.severity.rank)[:most]
 

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.answers import Damage
 from momlint.base.errors import InputTooLarge, ReplayError, TooLarge
-from momlint.base.phrasing import counted
+from momlint.base.phrasing import counted, listed
+from momlint.findings.masking import mask
 from momlint.tools.view.labels import CHARACTER
+from momlint.tools.view.scenarios import failure_in
 
 if TYPE_CHECKING:
     from momlint.analysers.answers import Answers, Scenario
     from momlint.findings import Finding
-    from momlint.tools.view.form import DrawnBox, Picture
+    from momlint.tools.view.form import Picture
+    from momlint.tools.view.sheets import DrawnBox
 
 #: A page has the damage of this many scenarios.
 MAX_SCENARIOS = 200
@@ -35,6 +38,8 @@ class Tag(NamedTuple):
     x: float
     y: float
     width: float
+    #: Empty for a harm. A reference architecture also tags a box that is ``down``, and a failover ``target``.
+    kind: str = ""
 
 
 def add_damage(
@@ -52,6 +57,19 @@ def add_damage(
             picture.notes.append("The diagram marks only some affected brokers: the search space is too large.")
             return
         picture.states[state] = picture.states[state]._replace(damage=damage)
+    _add_empty_standbys(picture, findings)
+
+
+def _add_empty_standbys(picture: Picture, findings: Sequence[Finding]) -> None:
+    """Add the failover targets that lack earlier messages. The routes of a scenario have only the later ones."""
+    numbers = {mask(broker.id): number for number, broker in enumerate(picture.brokers)}
+    for finding in findings:
+        witness, standby = finding.witness, numbers.get(str(finding.data.get("standby")))
+        state = picture.witnessed.get(frozenset(witness.whole_cut)) if witness else None
+        if state is not None and standby is not None:
+            damage = picture.states[state].damage
+            damage = damage._replace(empty_standbys=tuple(sorted({*damage.empty_standbys, standby})))
+            picture.states[state] = picture.states[state]._replace(damage=damage)
 
 
 def _damaged(
@@ -59,15 +77,15 @@ def _damaged(
 ) -> Iterator[tuple[int, Scenario, set[str]]]:
     """Yield the states with violations, the most useful first, each with the entries that are not drawn as failing."""
     errors = [finding for finding in findings if finding.severity == "error" and finding.witness]
-    witnesses = {(error.witness.colour, error.witness.cut): error.witness for error in errors if error.witness}
-    named = filter(None, map(answers.witnessed, islice(witnesses.values(), MAX_SCENARIOS)))
-    reported = {(scenario.failure, scenario.colour) for scenario in named}
+    witnesses = {(error.witness.colour, error.witness.failure): error.witness for error in errors if error.witness}
+    named = filter(None, (failure_in(answers, witness) for witness in islice(witnesses.values(), MAX_SCENARIOS)))
+    reported = {*map(_identity, named)}
     if picture.asked is not None and picture.asked in scenarios:
-        reported.add((scenarios[picture.asked].failure, scenarios[picture.asked].colour))
+        reported.add(_identity(scenarios[picture.asked]))
     cutting = {error.data.get("colour") for error in errors if error.code == "MOM506"}
 
     def is_reported(state: int) -> bool:
-        return (scenarios[state].failure, scenarios[state].colour) in reported
+        return _identity(scenarios[state]) in reported
 
     for state in sorted(scenarios, key=lambda state: (state != picture.asked, not is_reported(state))):
         if picture.states[state].kind == "colour" and picture.states[state].name in cutting:
@@ -81,6 +99,10 @@ def _damaged(
             yield state, scenarios[state], skipped
 
 
+def _identity(scenario: Scenario) -> Hashable:
+    return scenario.failure, scenario.members, scenario.colour
+
+
 def joined_damage(damages: Sequence[tuple[int, Damage]]) -> Damage:
     """Join the damage of the parts of a network. Each comes with the index of its first broker in the whole."""
     return Damage(
@@ -89,6 +111,12 @@ def joined_damage(damages: Sequence[tuple[int, Damage]]) -> Damage:
         losing=tuple(first + broker for first, damage in damages for broker in damage.losing),
         late=tuple(first + broker for first, damage in damages for broker in damage.late),
         leaked_to=tuple(first + broker for first, damage in damages for broker in damage.leaked_to),
+        stranded=tuple(first + broker for first, damage in damages for broker in damage.stranded),
+        stopped_stores=tuple(
+            store._replace(broker=first + store.broker) for first, damage in damages for store in damage.stopped_stores
+        ),
+        waiting=tuple(first + broker for first, damage in damages for broker in damage.waiting),
+        empty_standbys=tuple(first + broker for first, damage in damages for broker in damage.empty_standbys),
     )
 
 
@@ -96,7 +124,16 @@ def harms_of(picture: Picture, damage: Damage) -> list[Harm]:
     """Return the affected brokers, each under its worst harm."""
     groups = {"cut off": damage.cut_off}
     if not picture.clients:  # Otherwise the clients and the stores have the marks.
-        groups |= {"wrongly reached": damage.leaked_to, "losing messages": damage.losing, "over budget": damage.late}
+        stores = damage.stopped_stores
+        groups |= {
+            "wrongly reached": damage.leaked_to,
+            "no failover": damage.stranded,
+            "stream unreachable": tuple({store.broker: None for store in stores if store.is_out_of_reach}),
+            "refuses writes": tuple({store.broker: None for store in stores}),
+            "empty standby": damage.empty_standbys,
+            "losing messages": damage.losing,
+            "over budget": damage.late,
+        }
     harms = []
     seen: set[int] = set()
     for words, brokers in groups.items():
@@ -107,7 +144,10 @@ def harms_of(picture: Picture, damage: Damage) -> list[Harm]:
 
 
 def described(picture: Picture, damage: Damage) -> str:
-    """Count the brokers that are cut off, and those that get forbidden messages."""
+    """Name or count the brokers that a scenario affects."""
+
+    def names(affected: Iterable[int]) -> str:
+        return listed([mask(picture.brokers[broker].id) for broker in dict.fromkeys(affected)], 4, plain=True)
 
     def brokers(affected: Sequence[int]) -> str:
         return counted(len(affected), picture.noun.singular, picture.noun.plural)
@@ -117,19 +157,38 @@ def described(picture: Picture, damage: Damage) -> str:
         sentences.append(f"Cut off: {brokers(damage.cut_off)} and {counted(damage.cut_routes, 'route')}.")
     if damage.leaked_to and not picture.clients:
         sentences.append(f"Forbidden messages reach {brokers(damage.leaked_to)}.")
+    if picture.is_design:
+        if refusing := [store.broker for store in damage.stopped_stores if not store.is_out_of_reach]:
+            sentences.append(f"Writes are refused at {names(refusing)}.")
+        if damage.waiting:
+            sentences.append(f"Subscribers at {names(damage.waiting)} wait for messages that cannot be stored or read.")
+        if damage.stranded:
+            sentences.append(f"The clients of {names(damage.stranded)} have nowhere to go.")
     return " ".join(sentences)
 
 
 def tags_of(boxes: Sequence[DrawnBox], harms: Sequence[Harm]) -> list[Tag]:
     """Return the tag of each affected box. That of a stack has counts. ``view.signs.js`` applies the same rule."""
-    affected = [(harm.words, set(harm.brokers)) for harm in harms]
     tags = []
+    for box, text in zip(boxes, tag_texts(boxes, harms), strict=True):
+        if text:
+            tags.append(Tag(text, box.x, round(box.y + box.height / 2 + 4, 1), tag_width(text)))
+    return tags
+
+
+def tag_texts(boxes: Sequence[DrawnBox], harms: Sequence[Harm]) -> list[str]:
+    """Return the text for each box, which is empty if no harm concerns it."""
+    affected = [(harm.words, set(harm.brokers)) for harm in harms]
+    texts = []
     for box in boxes:
-        texts = []
+        parts = []
         for words, brokers in affected:
             if count := len(brokers.intersection(box.members)):
-                texts.append(f"{count:,} {words}" if box.members[1:] else words)
-        if text := ", ".join(texts):
-            y = round(box.y + box.height / 2 + 4, 1)
-            tags.append(Tag(text, box.x, y, round(len(text) * CHARACTER * 0.9 + _TAG_PADDING, 1)))
-    return tags
+                parts.append(f"{count:,} {words}" if box.members[1:] else words)
+        texts.append(", ".join(parts))
+    return texts
+
+
+def tag_width(text: str) -> float:
+    """Return the width of a tag in pixels."""
+    return round(len(text) * CHARACTER * 0.9 + _TAG_PADDING, 1)

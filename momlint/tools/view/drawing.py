@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Literal
 from momlint.base.components import DisjointSets
 from momlint.base.phrasing import arrow, counted, joined
 from momlint.findings.masking import mask
+from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.tools.view.form import DrawnBroker, DrawnLink, DrawnTopic, Picture, Shape, SourceLocations
 from momlint.tools.view.roles import add_roles
 
@@ -54,6 +55,7 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
         for place in (broker.place, broker.place.key):
             picture.broker_sources.setdefault(places.position(loaded, place), set()).add(number)
     entries: dict[object, int] = {}
+    has_streams = any(cluster.is_designed and CLUSTERING[cluster.product].has_origins for cluster in topology.clusters)
     built_in, connections = _built_in_filters(loaded), _connections(loaded)
     for number, link in enumerate(topology.links):
         at = places.of(loaded, link.place)
@@ -66,6 +68,8 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
             id_, link.tail, link.head, link.one_way, _about_link(link, own), at, filters=filters, entry=entry_number
         )
         drawn_link = drawn_link._replace(connection=connections[number])
+        if link.durable and has_streams:
+            drawn_link = drawn_link._replace(kind="source")
         if link.has_latency:
             forth, back = link.latency_ms, link.latency_ms_back
             latencies = (forth,) if back is None else (forth, back)
@@ -109,14 +113,18 @@ def _teams(topology: Topology) -> list[list[int]]:
 
 
 def _spares(topology: Topology) -> frozenset[int]:
-    """Return the standby addresses that no link with a standby dials first."""
+    """Return the standby addresses that no link with a standby dials first, and the targets of client failover."""
     standbys: set[int] = set()
     first: set[int] = set()
     for link in topology.links:
         for end, others in link.alternatives:
             first.add(end)
             # If the system picks an address, any of them can be the first.
-            (first if link.address_choices else standbys).update(others)
+            is_picked = any(not choice.follows_failure for choice in link.address_choices)
+            (first if is_picked else standbys).update(others)
+    for broker, targets in topology.takeover.items():
+        first.add(broker)
+        standbys.update(targets.brokers)
     return frozenset(standbys - first)
 
 

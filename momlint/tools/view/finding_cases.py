@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 from momlint.base.phrasing import arrow, listed
 from momlint.findings.masking import mask
 from momlint.tools.view.form import DrawnPath, DrawnScenario, Focus, Picture
-from momlint.tools.view.showing import Highlight, Index, elements_of, shown
+from momlint.tools.view.showing import Highlight, Index, elements_of, faults_in, shown
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
@@ -44,6 +44,7 @@ class FindingCase(NamedTuple):
     - `usual`: the path of normal operation, if the failure breaks it and leaves the message no other.
     - `used`, `idle`: the uplinks and standby links that the ends use, and the links that they do not.
     - `start`, `stop`, `goal`: the brokers at which the message is published, stops, and should have arrived.
+    - `red`: the links and brokers that are red besides the scenario's damage, or None for the scenario's own faults.
     """
 
     state: int | None = None
@@ -59,6 +60,7 @@ class FindingCase(NamedTuple):
     goal: int | None = None
     says: str = ""
     focus: Focus = Focus()
+    red: tuple[tuple[int, ...], tuple[int, ...]] | None = None
 
     @property
     def legend(self) -> list[tuple[Sign, str]]:
@@ -86,6 +88,9 @@ def case_of(finding: Finding, index: Index) -> FindingCase:
     failure = failure_of(picture, case)
     source = index.brokers.get(witness.source or "") if witness else None
     destination = index.brokers.get(witness.destination or "") if witness else None
+    if witness and witness.whole_cut:
+        source = destination = None  # The messages that a standby lacks were sent before the failure.
+        highlight, case = highlight._replace(pair=None), case._replace(pair=None)
     ways, usual = _ways(finding, highlight, picture, failure)
     if witness and witness.colour and source is None and not ways and (lost := _plainest_loss(finding, picture, case)):
         case, ways = case._replace(pair=lost[0]), [lost[1]]
@@ -112,6 +117,8 @@ def case_of(finding: Finding, index: Index) -> FindingCase:
     if not ways or not ways[0].arrives:
         case = case._replace(goal=destination)
     case = _with_links_in_use(case, finding, index, failure)
+    if ways and finding.severity == "error":
+        case = case._replace(red=_red(case, picture, failure))
 
     alone = {broker for way in (*ways, case.usual) if way for broker in way.stops}
     alone.update(end for end in (source, destination) if end is not None)
@@ -124,6 +131,15 @@ def case_of(finding: Finding, index: Index) -> FindingCase:
     if sentences and ways and _affects_others(failure, alone):
         sentences[-1] = f"For example, {sentences[-1][0].lower()}{sentences[-1][1:]}"
     return case._replace(says=mask(" ".join(sentences)), focus=focus)
+
+
+def _red(case: FindingCase, picture: Picture, failure: DrawnScenario) -> tuple[tuple[int, ...], tuple[int, ...]]:
+    """Return the links and brokers of an error's own path. In a reference architecture, damage replaces the brokers."""
+    links = {link for way in case.ways for link in way.cables}.difference(failure.links, [-1])
+    if picture.is_design and any(failure.damage):
+        return tuple(sorted(links | faults_in(picture, case.state or 0)[0])), ()
+    brokers = {stop for way in case.ways for stop in way.stops[: -1 if way.refused else None]}
+    return tuple(sorted(links)), tuple(sorted(brokers if case.goal is None else {*brokers, case.goal}))
 
 
 def _full_queue(finding: Finding, broker: str) -> str:

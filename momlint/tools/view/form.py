@@ -22,6 +22,7 @@ from momlint.base.nouns import BROKER, Noun
 from momlint.model.opened import real_location
 from momlint.source.node_names import NO_NAMES, NodeNames
 from momlint.tools.view.results import RequirementSummary  # noqa: F401  the target of the old name `Summary`
+from momlint.tools.view.sheets import Sheet
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Place, Position, Witness
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 Status: TypeAlias = Literal[
     "ok", "moved", "lost", "cut", "many", "endless", "exempt", "late", "blocked", "leaks", "open"
 ]
-LinkKind: TypeAlias = Literal["", "standby", "dead-letter"]
+LinkKind: TypeAlias = Literal["", "standby", "dead-letter", "source"]
 Shape: TypeAlias = Literal["broker", "member", "client", "topic", "queue", "exchange", "function", "resource"]
 #: The origin of a failure scenario: declared by name (``colour``), required by ``tolerate`` (``promised``), or
 #: simulated (``supposed``). Normal operation is ``supposed`` too, unless a declared scenario describes it.
@@ -114,6 +115,13 @@ class Zone(NamedTuple):
     is_fixed: bool = True
 
 
+class Location(NamedTuple):
+    """The site of a server, and the caption of its zone. Either may be empty."""
+
+    site: str = ""
+    zone: str = ""
+
+
 class DrawnPart(NamedTuple):
     """An exchange, queue, topic or cluster member inside the broker with the index `broker`."""
 
@@ -127,6 +135,7 @@ class DrawnPart(NamedTuple):
     #: The second line of its label, such as its number of copies.
     note: str = ""
     zone: Zone | None = None
+    runs_in: Location = Location()
 
 
 class PartLink(NamedTuple):
@@ -185,108 +194,6 @@ class ClientLink(NamedTuple):
     uses: tuple[NameUse, ...] = ()
     #: Whether the client connects here only after a failover.
     is_standby: bool = False
-
-
-class TextLine(NamedTuple):
-    """One line of a label, with its centre and width in pixels."""
-
-    text: str
-    x: float
-    y: float
-    width: float
-    is_faulty: bool = False
-    is_role: bool = False
-
-
-class DrawnBox(NamedTuple):
-    """The shape of a broker or a group of similar brokers. `x` and `y` are its centre.
-
-    `outline` is SVG path data, or empty for a rectangle.
-    """
-
-    members: list[int]
-    x: float
-    y: float
-    width: float
-    height: float
-    label: list[TextLine]
-    outline: str = ""
-
-
-class DrawnZone(NamedTuple):
-    """The frame of a `Zone` around the parts with the indices `members`, as left, top, width and height."""
-
-    members: list[int]
-    frame: tuple[float, float, float, float]
-    label: list[TextLine]
-    is_fixed: bool
-
-
-class DrawnConnector(NamedTuple):
-    """The shape of a link or a group's similar links. `path` is SVG path data from the first member's tail.
-
-    `frame` is the left, top, width and height of the label's background. `badge` is a point that no other line shares.
-    """
-
-    members: list[int]
-    path: str
-    label: Sequence[TextLine] = ()
-    frame: tuple[float, float, float, float] | None = None
-    badge: tuple[float, float] = (0, 0)
-    #: Whether it stands for one-way links in both directions.
-    is_paired: bool = False
-    #: Whether its links join the brokers of one stack.
-    is_loop: bool = False
-
-
-class ClientConnector(NamedTuple):
-    """The shape of the connections from a box of clients to a box of brokers. The fields are those of `ClientLink`."""
-
-    connector: DrawnConnector
-    sends: bool
-    gets: bool
-    state: str
-    brokers: tuple[int, ...] = ()
-    is_standby: bool = False
-
-
-class LegendEntry(NamedTuple):
-    """A shape or a kind of link, with its name. `outline` is the path of a small sample, or empty for a rectangle."""
-
-    kind: str
-    text: str
-    outline: str
-    is_link: bool = False
-
-
-@dataclass(slots=True, kw_only=True)
-class Sheet:
-    """One layout of a diagram. `width` and `height` are in pixels.
-
-    The brokers in `expanded` show their parts. `frames` holds the left, top, width and height of the area of each.
-    """
-
-    width: float = 0.0
-    height: float = 0.0
-    #: The top left corner. A case has the coordinates of the opening picture, and may extend beyond it.
-    corner: tuple[float, float] = (0, 0)
-    is_top_down: bool = False
-    boxes: list[DrawnBox] = field(default_factory=list)
-    connectors: list[DrawnConnector] = field(default_factory=list)
-    client_boxes: list[DrawnBox] = field(default_factory=list)
-    client_connectors: list[ClientConnector] = field(default_factory=list)
-    expanded: tuple[int, ...] = ()
-    frames: Sequence[tuple[float, float, float, float]] = ()
-    part_boxes: list[DrawnBox] = field(default_factory=list)
-    part_connectors: list[DrawnConnector] = field(default_factory=list)
-    zones: list[DrawnZone] = field(default_factory=list)
-    #: The frame of each site and team. Its `members` are brokers.
-    sites: list[DrawnZone] = field(default_factory=list)
-    #: The text before each row of cluster members.
-    headings: list[TextLine] = field(default_factory=list)
-    legend: list[LegendEntry] = field(default_factory=list)
-    #: The broker sets that an overview shows in parts.
-    opened_sets: Sequence[int] = ()
 
 
 class DrawnFlow(NamedTuple):
@@ -374,8 +281,9 @@ class DrawnScenario(NamedTuple):
     is_tolerated: bool = False
     #: The keys of the entries that need not survive it.
     unbound: frozenset[str | None] = frozenset()
-    #: Those of `failed` that are zones.
+    #: Those of `failed` that are zones, and those that are sites.
     zones: tuple[str, ...] = ()
+    sites: tuple[str, ...] = ()
     damage: Damage = Damage()
 
 
@@ -473,6 +381,10 @@ class Picture(Sheet):
     part_links: list[PartLink] = field(default_factory=list)
     #: A diagram with broker sets is an overview. Each set follows its parent.
     broker_sets: list[BrokerSet] = field(default_factory=list)
+    #: The brokers that share a box in a reference architecture.
+    stacks: list[BrokerSet] = field(default_factory=list)
+    #: The state in which each finding's failure happens, by its names.
+    witnessed: dict[frozenset[str], int] = field(default_factory=dict)
     #: The brokers of each cluster, and those that stand in for each other.
     teams: list[list[int]] = field(default_factory=list)
     #: The brokers that links dial only after another address has failed.
@@ -551,6 +463,8 @@ class DrawOptions(NamedTuple):
     has_paths: bool = True
     #: The names of some elements whose failure the diagram opens with, as the analyser knows them.
     failed: Sequence[str] = ()
+    #: Whether the diagram needs only the tolerated failures that `failed` and the first error name.
+    is_one_case: bool = False
 
 
 class SourceLocations:

@@ -38,6 +38,8 @@ from momlint.source.collector import collector_paused
 from momlint.tools.view.broker_sets import add_broker_sets
 from momlint.tools.view.cases import add_service_levels, add_worst_cases
 from momlint.tools.view.clients import add_clients
+from momlint.tools.view.designs.contents import add_design_parts
+from momlint.tools.view.designs.selection import choose_design, has_clusters
 from momlint.tools.view.finding_cases import case_of
 from momlint.tools.view.form import DrawOptions, Picture, SourceLocations
 from momlint.tools.view.large_tables import open_sample, sample_notes
@@ -45,7 +47,7 @@ from momlint.tools.view.levels import arrange
 from momlint.tools.view.merging import merged
 from momlint.tools.view.parts import add_parts
 from momlint.tools.view.requirements import records_of
-from momlint.tools.view.showing import Index, mark_faults
+from momlint.tools.view.showing import Index, first_error, mark_faults, mark_routes
 from momlint.units import opening
 from momlint.units.listing import units_of
 
@@ -83,12 +85,14 @@ class PageOptions(NamedTuple):
     part: str | None = None
     is_overview: bool = False
     failed: Callable[[Opened, LoadedTopology], Sequence[str]] | None = None
+    #: Whether each diagram shows only that failure, or else its first error.
+    is_one_case: bool = False
 
     def sight(self, number: int, loaded: LoadedTopology, opened: Opened | None) -> DrawOptions:
         """Return the drawing options for a topology in the diagram with index `number`."""
         supposed = self.supposed if self.supposed is not None and self.supposed.topology == number else None
         failed = self.failed(opened, loaded) if self.failed and opened else ()
-        return DrawOptions(_failure(loaded, supposed), self.most, failed=failed)
+        return DrawOptions(_failure(loaded, supposed), self.most, failed=failed, is_one_case=self.is_one_case)
 
 
 class PageContent(NamedTuple):
@@ -322,25 +326,44 @@ def _diagram(
         picture = merged(opened.network_name(topologies[0]), pictures, groups)
     if picture.asked is not None:
         picture.asked = _tolerated_twin(picture, picture.asked)
-    mark_faults(picture, findings)
     add_worst_cases(picture, findings, report, content.unfiltered[number])
     add_service_levels(picture, topologies)
-    if picture.brokers and opened is not None:
-        indices = count()
-        brokers = [{broker.id: next(indices) for broker in topology.brokers} for topology in topologies]
-        numbered = [*zip(parts, brokers, strict=True)]
-        add_clients(picture, opened, numbered, findings)
-        for loaded, own_brokers in numbered:
-            add_parts(picture, opened, loaded, own_brokers, findings)
-    is_written = len(parts) == 1 and (opened is None or opened.deployment is None or parts[0].design is not None)
-    add_broker_sets(picture, parts[0] if is_written else None)
+    _add_contents(picture, opened, parts, findings)
     causes = sorted(by_cause(findings), key=lambda finding: finding.severity.rank)
-    picture.first_error = next((finding for finding in causes if finding.severity == "error"), None)
+    picture.first_error = first_error(findings)
     # The studio draws again after each edit, so it lays out only the first case.
     drawn = [finding for finding in causes if finding.severity != "note"][: 1 if looking.most else _MAX_CASES]
     index = Index(picture) if drawn else None
     arrange(picture, [case_of(finding, index).focus for finding in drawn] if index else [])
     return picture
+
+
+def _add_contents(
+    picture: Picture, opened: Opened | None, parts: Sequence[LoadedTopology], findings: Sequence[Finding]
+) -> None:
+    """Add the clients, the stacks, the faults and what is inside the brokers, and choose the kind of layout."""
+    mark_faults(picture, findings)
+    is_written = len(parts) == 1 and (opened is None or opened.deployment is None or parts[0].design is not None)
+    indices = count()
+    numbered = []
+    for loaded in parts:
+        assert loaded.topology is not None
+        numbered.append((loaded, {broker.id: next(indices) for broker in loaded.topology.brokers}))
+    if picture.brokers and opened is not None:
+        add_clients(picture, opened, numbered, findings)
+    may_be_design = is_written and picture.kind == "relayed" and not picture.clients and parts[0].content is None
+    if may_be_design and (has_clusters(parts[0]) or parts[0].designed):
+        add_broker_sets(picture, parts[0])
+        choose_design(picture, parts[0])
+        # An overview has no room for the servers of its clusters.
+        if picture.is_design:
+            add_design_parts(picture, parts[0])
+            mark_routes(picture)
+        return
+    if picture.brokers and opened is not None:
+        for loaded, own_brokers in numbered:
+            add_parts(picture, opened, loaded, own_brokers, findings)
+    add_broker_sets(picture, parts[0] if is_written else None)
 
 
 def _tolerated_twin(picture: Picture, state: int) -> int:

@@ -12,17 +12,21 @@ from momlint.base.escaping import printable
 from momlint.base.phrasing import listed
 from momlint.base.rendering import template
 from momlint.findings.masking import mask
+from momlint.tools.view.canvas import canvas_of
 from momlint.tools.view.damage import described, harms_of, tags_of
+from momlint.tools.view.designs.marks import marks_of
 from momlint.tools.view.finding_cases import RISK, FindingCase, case_of, failure_of
-from momlint.tools.view.form import Focus, Picture, Sheet
+from momlint.tools.view.form import Focus, Picture
 from momlint.tools.view.labels import CHARACTER
 from momlint.tools.view.levels import case_sheet
 from momlint.tools.view.masking import masked
+from momlint.tools.view.sheets import Sheet
 from momlint.tools.view.showing import Index, faults_in
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
-    from momlint.tools.view.form import DrawnConnector, DrawnPath, DrawnScenario
+    from momlint.tools.view.form import DrawnPath, DrawnScenario
+    from momlint.tools.view.sheets import DrawnConnector
 
 #: How a link is drawn. ``walk`` is a path, and ``path`` is one that is at fault.
 Stroke: TypeAlias = Literal["used", "usual", "failed", "refused", "path", "walk", "fault", "risk", ""]
@@ -47,12 +51,16 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
         stops.update(path.stops[:end])
         cables.update(path.cables[:end])
     faulty_links, faulty_brokers = faults_in(picture, case.state or 0)
-    if finding is not None and case.ways:
-        faulty_links = {link for path in case.ways for link in path.cables}.difference(failure.links)
-        faulty_brokers = stops if case.goal is None else {*stops, case.goal}
+    if case.red is not None:
+        faulty_links, faulty_brokers = map(set, case.red)
     harms = harms_of(picture, failure.damage)
     faulty_brokers = faulty_brokers.union(*(harm.brokers for harm in harms))
     risky_brokers = {number for number, broker in enumerate(picture.brokers) if broker.fault == "risk"}
+    risky_links = {number for number, link in enumerate(picture.links) if link.fault == "risk"}
+    if picture.is_design and (harms or failure.failed):
+        # The risks of other failures would distract from this one.
+        risky_brokers, risky_links = set(), set()
+    marks = marks_of(picture, failure)
     links_with: dict[Stroke, Collection[int]] = {
         "used": case.used,
         "usual": set(case.usual.cables if case.usual else ()) - cables,
@@ -61,24 +69,28 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
         "path": cables.intersection(faulty_links),
         "walk": cables,
         "fault": faulty_links,
-        "risk": {number for number, link in enumerate(picture.links) if link.fault == "risk"},
+        "risk": risky_links,
     }
     strokes = [_stroke(connector, links_with) for connector in sheet.connectors]
     amber_brokers = risky_brokers.difference(faulty_brokers, failure.brokers)
     has_amber = "risk" in strokes or _has_amber_box(picture, sheet, amber_brokers, faulty_brokers)
     has_caption = finding is not None or bool(harms) or (state is not None and state == picture.asked)
-    width = max(sheet.width, _CAPTION_WIDTH if has_caption else 0)
+    has_caption |= picture.is_design and bool(failure.failed)
+    width = max(sheet.width, _CAPTION_WIDTH if has_caption or picture.is_design else 0)
+    caption = _caption(finding, case, failure, picture, width) if has_caption else []
+    signs = _signs(case, strokes, has_amber=has_amber, has_failure=bool(marks.frames or failure.members))
     # The template needs only the names and the attributes of the elements.
     elements = Picture(picture.name, picture.file, picture.kind, picture.brokers, picture.links, noun=picture.noun)
     elements = replace(elements, parts=picture.parts, part_links=picture.part_links, clients=picture.clients)
     return template("web/view.svg.j2").render(
         picture=_printable(masked(elements)),
         sheet=sheet,
-        width=width,
-        caption=_caption(finding, case, failure, picture, width) if has_caption else [],
-        tags=tags_of(sheet.boxes, harms),
+        canvas=canvas_of(sheet, width, len(caption), signs),
+        caption=caption,
+        tags=marks.tags if picture.is_design else tags_of(sheet.boxes, harms),
+        marks=marks,
         case=case,
-        signs=_signs(case, strokes, has_amber=has_amber),
+        signs=signs,
         strokes=strokes,
         arrows=_arrows(picture, sheet, case),
         failed_links=set(failure.links),
@@ -117,7 +129,9 @@ def _has_amber_box(picture: Picture, sheet: Sheet, amber: set[int], red: set[int
     )
 
 
-def _signs(case: FindingCase, strokes: Sequence[Stroke], *, has_amber: bool) -> list[tuple[str, str]]:
+def _signs(
+    case: FindingCase, strokes: Sequence[Stroke], *, has_amber: bool, has_failure: bool
+) -> list[tuple[str, str]]:
     """Return the badges and strokes of the image, each with its meaning."""
     signs: list[tuple[str, str]] = []
     for sign, meaning in case.legend:
@@ -125,6 +139,10 @@ def _signs(case: FindingCase, strokes: Sequence[Stroke], *, has_amber: bool) -> 
             signs.append(("walk", meaning))
         if sign in _BADGES or sign in strokes:
             signs.append((sign, meaning))
+    if has_failure and all(sign != "failed" for sign, _ in signs):
+        signs.append(("failed", "failed"))
+    if "fault" in strokes and (has_failure or case.red):
+        signs.append(("fault", "broken route"))
     return [*signs, ("risk", RISK)] if has_amber else signs
 
 
@@ -178,7 +196,8 @@ def _caption(
     if finding is not None:
         message = textwrap.shorten(finding.message.replace("`", ""), _MAX_MESSAGE, placeholder=" …")
         headline = f"{finding.code} at {finding.file}:{finding.span.start.line}: {message}"
-    failed = [f"zone {name}" if name in failure.zones else name for name in failure.failed]
+    nouns = dict.fromkeys(failure.sites, "site ") | dict.fromkeys(failure.zones, "zone ")
+    failed = [nouns.get(name, "") + name for name in failure.failed]
     failed = failed or [picture.links[link].id for link in failure.links]
     if not failure.failed:
         failed += (picture.brokers[broker].id for broker in failure.brokers)

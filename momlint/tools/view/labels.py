@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from momlint.base.escaping import printable
 from momlint.tools.view.curves import Point
-from momlint.tools.view.form import TextLine
+from momlint.tools.view.sheets import TextLine
 
 #: The size in pixels of a character in the 12-pixel monospace font. The page fits each line to the computed width.
 CHARACTER, _LINE = 7.2, 16.0

@@ -13,10 +13,12 @@ from typing import NamedTuple
 from momlint.tools.view.arranging import MAX_PARTS, Arrangement, CaseArrangement, OverviewArrangement
 from momlint.tools.view.broker_sets import MAX_BOXES, MAX_VALUES
 from momlint.tools.view.curves import crossings
-from momlint.tools.view.form import Focus, Picture, Sheet
+from momlint.tools.view.designs.drawing import draw_design
+from momlint.tools.view.form import Focus, Picture
 from momlint.tools.view.grouping import groups
 from momlint.tools.view.layout import CASE_HEIGHT, HEIGHT, MAX_ROUTED, DiagramLayout
 from momlint.tools.view.overview import Overview
+from momlint.tools.view.sheets import Sheet
 
 #: A diagram opens with all brokers expanded if it then has at most this many boxes, apart from cluster members.
 _FEW_BOXES = 40
@@ -45,6 +47,9 @@ _OF_OVERVIEW = _Limits(lines=24, labels=10, crossings=4)
 def arrange(picture: Picture, foci: Sequence[Focus]) -> None:
     """Lay out `picture`. Add a layout for each way to expand its brokers, or in an overview for each of the `foci`."""
     if not picture.brokers:
+        return
+    if picture.is_design:
+        draw_design(picture)
         return
     brokers, links = groups(picture)
     height = CASE_HEIGHT if foci else HEIGHT

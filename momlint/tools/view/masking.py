@@ -28,5 +28,5 @@ def masked(picture: Picture) -> Picture:
 def _masked_state(state: DrawnScenario) -> DrawnScenario:
     lost = state.lost and tuple((tail, head, mask(name)) for tail, head, name in state.lost)
     members, failed = (tuple(map(mask, names)) for names in (state.members, state.failed))
-    zones = tuple(map(mask, state.zones))
-    return state._replace(name=mask(state.name), lost=lost, members=members, failed=failed, zones=zones)
+    zones, sites = (tuple(map(mask, names)) for names in (state.zones, state.sites))
+    return state._replace(name=mask(state.name), lost=lost, members=members, failed=failed, zones=zones, sites=sites)

@@ -11,9 +11,10 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from momlint.findings.masking import mask
-from momlint.tools.view.form import DrawnBox, DrawnZone, Picture, Sheet, Zone
+from momlint.tools.view.form import Picture, Zone
 from momlint.tools.view.labels import Label, shortened
 from momlint.tools.view.shapes import outline
+from momlint.tools.view.sheets import DrawnBox, DrawnZone, Sheet
 
 _MARGIN, _GAP, _CAPTION, _BOX_HEIGHT = 24.0, 8.0, 24.0, 26.0
 _PADDING = (28, 0)

@@ -33,6 +33,7 @@ from momlint.findings.masking import mask
 from momlint.tools.view.form import BrokerSet, DrawnLink, Focus, Picture
 from momlint.tools.view.grouping import common_text, filter_shape
 from momlint.tools.view.labels import Label, label_of, shortened
+from momlint.tools.view.sheets import DrawnBox, DrawnConnector
 
 #: Up to this many failed brokers, and the ends of up to this many failed links, get a box each.
 _MAX_FAILED_BROKERS, _MAX_FAILED_LINKS = 8, 2
@@ -54,11 +55,14 @@ class Overview:
     The lines `between` two boxes are apart from the `loops`, whose links join the brokers of one stack.
     """
 
-    def __init__(self, picture: Picture, opened: Collection[int], focus: Focus) -> None:
+    def __init__(
+        self, picture: Picture, opened: Collection[int], focus: Focus, sets: Sequence[BrokerSet] | None = None
+    ) -> None:
         self._picture, self.focus = picture, focus
+        sets = picture.broker_sets if sets is None else sets
         outermost: dict[int, int] = {}
         self.closed_sets: list[BrokerSet] = []
-        for number, brokers in enumerate(picture.broker_sets):
+        for number, brokers in enumerate(sets):
             if number not in opened and (brokers.parent < 0 or brokers.parent in opened):
                 outermost |= dict.fromkeys(brokers.members, number)
                 self.closed_sets.append(brokers)
@@ -75,10 +79,7 @@ class Overview:
                 boxes[broker].append(broker)
             else:
                 boxes[outermost[broker], broker in focus.failed_brokers].append(broker)
-        self.boxes = [
-            Box(members, picture.broker_sets[outermost[members[0]]] if members[1:] else None)
-            for members in boxes.values()
-        ]
+        self.boxes = [Box(members, sets[outermost[members[0]]] if members[1:] else None) for members in boxes.values()]
         self._box_of = {member: number for number, box in enumerate(self.boxes) for member in box.members}
 
         lines: dict[object, list[int]] = defaultdict(list)
@@ -160,11 +161,16 @@ class Overview:
             return label_of(counts[:1])
         if not counts and links[0].connection:
             counts = [links[0].connection]
+        traffic = self.traffic_label(links)
+        return Label([*map(shortened, counts), *traffic.lines], traffic.faulty)
+
+    def traffic_label(self, links: Sequence[DrawnLink]) -> Label:
+        """Describe the filters and the latencies of some links."""
         filters = self._filter_label(links)
         # A case needs only the latencies along its path.
         is_timed = not self.focus.brokers or {links[0].tail, links[0].head} <= self.focus.brokers
         times = _times(links) if is_timed else []
-        return Label([*map(shortened, counts), *filters.lines, *times], filters.faulty)
+        return Label([*filters.lines, *times], filters.faulty)
 
     def _counts(self, links: Sequence[DrawnLink]) -> list[str]:
         """Describe the number of links for each broker at both ends, and say so if only some brokers have any.
@@ -211,6 +217,12 @@ class Overview:
             merged[shape] = common_text(texts) if is_aligned else shape
         default = ["all topics"] if merged and not all(link.filters for link in links) else []
         return label_of([*merged.values(), *default], {merged[shape] for shape in faulty})
+
+
+def loop_at(box: DrawnBox, links: list[int]) -> DrawnConnector:
+    """Return the loop at the corner of a stack that stands for the links inside it."""
+    right, top = round(box.x + box.width / 2, 1), round(box.y - box.height / 2, 1)
+    return DrawnConnector(links, f"M{right - 9:.1f} {top}a9 9 0 1 1 9 9", badge=(right + 6, top - 6), is_loop=True)
 
 
 def _noun(links: Sequence[DrawnLink]) -> str:

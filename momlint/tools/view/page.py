@@ -25,6 +25,7 @@ from momlint.report.deployments import DEPLOYMENTS_SHOWN
 from momlint.report.requirements import worst_first
 from momlint.report.wording import shown_verdict
 from momlint.tools.view.damage import described, harms_of
+from momlint.tools.view.designs.marks import marks_of
 from momlint.tools.view.finding_cases import RISK, FindingCase, case_of
 from momlint.tools.view.grouping import common_text
 from momlint.tools.view.image import svg  # noqa: F401  earlier releases have it here
@@ -34,9 +35,10 @@ from momlint.version import __version__
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related, Report
-    from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture, Sheet
+    from momlint.tools.view.form import DrawnPath, DrawnScenario, Pair, PairDelivery, Picture
     from momlint.tools.view.gathering import PageContent
     from momlint.tools.view.results import WorstCase
+    from momlint.tools.view.sheets import Sheet
 
 #: The maximum number of characters shown of a source line.
 _LONGEST = 400
@@ -54,18 +56,19 @@ _SCRIPTS = (
     "cases",
     "matrix",
     "parts",
+    "design",
     "overview",
     "anchoring",
     "clients",
     "controls",
 )
-_SHEETS = ("web/view.css", "web/view.clients.css")
+_SHEETS = ("web/view.css", "web/view.design.css", "web/view.clients.css")
 
 
 def page(gathered: PageContent, title: str) -> str:
     """Render a self-contained HTML page."""
     has_clients = any(picture.clients for picture in gathered.pictures)
-    sheets = _SHEETS if has_clients else _SHEETS[:1]
+    sheets = _SHEETS if has_clients else _SHEETS[:-1]
     styles = "".join(resources.read_text("templates", name) for name in sheets)
     script = _script([name for name in _SCRIPTS if has_clients or name != "clients"])
     return template("web/view.html.j2").render(
@@ -242,7 +245,9 @@ def _states(picture: Picture) -> dict[str, Any]:
     """Serialise the scenarios. Many share their `unbound` topics, so each has only an index into a list of those."""
     numbers: dict[frozenset[str | None], int] = {}
     entries = [_set_fields(state) for state in picture.states]
-    for entry in entries:
+    for state, entry in zip(picture.states, entries, strict=True):
+        if any(marks := marks_of(picture, state)):
+            entry["marks"] = marks._asdict()
         if damage := entry.pop("damage", None):
             entry |= {"harms": harms_of(picture, damage), "damage": described(picture, damage)}
         if "unbound" in entry:
@@ -262,6 +267,8 @@ def _sheet(sheet: Sheet) -> dict[str, Any]:
         "height": sheet.height,
         "corner": sheet.corner,
         "isTopDown": sheet.is_top_down,
+        "isDesign": sheet.is_design,
+        "failovers": [arrow._asdict() for arrow in sheet.failovers],
         "boxes": [box._asdict() for box in sheet.boxes],
         "connectors": [connector._asdict() for connector in sheet.connectors],
         "expanded": sheet.expanded,

@@ -23,7 +23,7 @@ _VERBS: Final[dict[Role, tuple[str, str]]] = {
     "subscribers": ("subscribes to", "subscribe to"),
 }
 #: A box counts its topics if their names need more characters than this.
-_MAX_CHARACTERS = 24
+_MAX_CHARACTERS, _MAX_NAME = 24, 44
 #: It lists its failover targets in at most this many.
 _MAX_LISTED = 16
 
@@ -34,17 +34,29 @@ def add_roles(picture: Picture, loaded: LoadedTopology, places: SourceLocations)
     assert topology is not None
     for topic in topology.topics:
         entry = places.position(loaded, (topic.written_entry or topic.place).key)
-        picture.roles.append(TopicRole("publishers", topic.name, topic.filter, entry, topic.publishers))
+        # An entry that only forbids says who might publish, and not who does.
+        publishers = () if topic.never and not topic.subscribers else topic.publishers
+        picture.roles.append(TopicRole("publishers", topic.name, topic.filter, entry, publishers))
         picture.roles.append(TopicRole("subscribers", topic.name, topic.filter, entry, topic.subscribers))
     picture.failover = {broker: targets.brokers for broker, targets in topology.takeover.items()}
 
 
 def role_lines(picture: Picture, members: Sequence[int]) -> list[str]:
     """Describe the roles of the brokers in one box."""
-    return [*map(shortened, (*_topic_lines(picture, set(members)), *_failover_lines(picture, members)))]
+    return [shortened(" ".join(phrases)) for _, phrases in roles_of(picture, members)]
 
 
-def _topic_lines(picture: Picture, members: set[int]) -> Iterator[str]:
+def roles_of(picture: Picture, members: Sequence[int], most: int = _MAX_CHARACTERS) -> Iterator[tuple[str, list[str]]]:
+    """Yield each role of the brokers in one box, with the phrases that describe it.
+
+    Topics are counted if their names need more than `most` characters.
+    """
+    yield from _topic_roles(picture, set(members), most)
+    for phrases in _failover_phrases(picture, members):
+        yield "failover", phrases
+
+
+def _topic_roles(picture: Picture, members: set[int], most: int) -> Iterator[tuple[str, list[str]]]:
     for role, (singular, plural) in _VERBS.items():
         names_by_entry: dict[object, dict[str, None]] = defaultdict(dict)
         active: set[int] = set()
@@ -54,20 +66,20 @@ def _topic_lines(picture: Picture, members: set[int]) -> Iterator[str]:
                 active |= own
         if active:
             verb = plural if len(active) > 1 else singular
-            yield f"{_subject(len(active), len(members))}{verb} {_topics([*names_by_entry.values()])}"
+            yield role, [f"{_subject(len(active), len(members))}{verb}", *_topics([*names_by_entry.values()], most)]
 
 
-def _topics(entries: Sequence[Collection[str]]) -> str:
-    """Name the topics of some written entries, or count them."""
+def _topics(entries: Sequence[Collection[str]], most: int) -> list[str]:
+    """Name the topics of some written entries, with commas between them, or count them."""
     total = len(set().union(*entries))
-    if len(entries) <= _MAX_CHARACTERS:
-        text = ", ".join(dict.fromkeys(common_text([*map(mask, names)]) for names in entries))
-        if len(text) <= _MAX_CHARACTERS or total == 1:
-            return shortened(text, _MAX_CHARACTERS)
-    return counted(total, "topic")
+    if len(entries) <= most:
+        *others, last = dict.fromkeys(common_text([*map(mask, names)]) for names in entries)
+        if len(", ".join([*others, last])) <= most or total == 1:
+            return [*(f"{shortened(name)}," for name in others), shortened(last, min(most, _MAX_NAME))]
+    return [counted(total, "topic")]
 
 
-def _failover_lines(picture: Picture, members: Sequence[int]) -> Iterator[str]:
+def _failover_phrases(picture: Picture, members: Sequence[int]) -> Iterator[list[str]]:
     moving = [member for member in members if picture.failover.get(member)]
     targets = dict.fromkeys(target for member in moving for target in picture.failover[member])
     if not targets:
@@ -77,7 +89,11 @@ def _failover_lines(picture: Picture, members: Sequence[int]) -> Iterator[str]:
         destination = "each other" if len(targets) > 1 else names[0]
     else:
         destination = _targets(names)
-    yield f"{_subject(len(moving), len(members))}{'fail' if moving[1:] else 'fails'} over to {destination}"
+    subject = _subject(len(moving), len(members))
+    if picture.is_design and not subject:
+        yield ["clients fail over to", shortened(destination)]
+    else:
+        yield [f"{subject}{'fail' if moving[1:] else 'fails'} over to", shortened(destination)]
 
 
 def _targets(names: Sequence[str]) -> str:

@@ -3,22 +3,59 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from momlint.tools.view.form import DrawnScenario, StateKind
 
 if TYPE_CHECKING:
-    from momlint.analysers.answers import Scenario
+    from momlint.analysers.answers import Answers, Scenario
     from momlint.analysers.bridged.answers.routes import BridgedAnswers
-    from momlint.findings import Finding
+    from momlint.findings import Finding, Witness
     from momlint.tools.view.standbys import Standbys
+
+
+#: A diagram adds at most this many failures of whole zones, sites and groups that findings name.
+_MAX_WHOLE = 24
+
+
+def failure_in(answers: Answers, witness: Witness) -> Scenario | None:
+    """Return all that fails in a finding, as ``trace --fail`` simulates it. Return None if a name is unknown."""
+    if witness.whole_cut and witness.colour is None:
+        return answers.scenario(witness.whole_cut)
+    return answers.witnessed(witness)
 
 
 def tolerated_failures(answers: BridgedAnswers, findings: Sequence[Finding]) -> tuple[list[Scenario], bool]:
     """Return the tolerated failures to offer, and whether there are more. Those that findings name come first."""
     witnesses = (finding.witness for finding in findings if finding.code != "MOM501")
-    cuts = dict.fromkeys(witness.cut for witness in witnesses if witness and witness.cut and witness.colour is None)
-    return answers.sample_of_tolerated([*cuts])
+    failing = [witness for witness in witnesses if witness and witness.failure and witness.colour is None]
+    cuts = dict.fromkeys(witness.cut for witness in failing if not witness.whole_cut)
+    sample, has_more = answers.sample_of_tolerated([*cuts])
+    whole_cuts = [*dict.fromkeys(witness.whole_cut for witness in failing if witness.whole_cut)][:_MAX_WHOLE]
+    whole = [scenario for scenario in map(answers.scenario, whole_cuts) if scenario.is_tolerated]
+    chosen = {frozenset(scenario.units): scenario for scenario in (*whole, *sample)}
+    return [*chosen.values()], has_more
+
+
+def has_same_effect(scenario: Scenario, other: Scenario | None) -> bool:
+    """Return whether two scenarios stop the same links, brokers and servers."""
+    return other is not None and (scenario.failure, scenario.members) == (other.failure, other.members)
+
+
+def witnessed_states(
+    answers: Answers, scenarios: Sequence[Scenario], findings: Sequence[Finding]
+) -> dict[frozenset[str], int]:
+    """Return the index among `scenarios` of each finding's failure, by its names."""
+    witnesses = (finding.witness for finding in findings if finding.code != "MOM501")
+    by_names = {witness.failure: witness for witness in witnesses if witness and witness.failure and not witness.colour}
+    states = {}
+    for names, witness in islice(by_names.items(), len(scenarios) + _MAX_WHOLE):
+        failure = failure_in(answers, witness)
+        same = [state for state, scenario in enumerate(scenarios) if has_same_effect(scenario, failure)]
+        if same:
+            states[frozenset(names)] = max(same, key=lambda state: scenarios[state].colour is None)
+    return states
 
 
 def state_of(
@@ -43,4 +80,5 @@ def state_of(
         is_tolerated=kind == "promised",
         unbound=scenario.unbound,
         zones=scenario.zones,
+        sites=scenario.sites,
     )

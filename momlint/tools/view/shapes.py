@@ -5,12 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from momlint.tools.view.form import LegendEntry, LinkKind, Shape
+from momlint.tools.view.form import LinkKind, Shape
+from momlint.tools.view.sheets import LegendEntry
 
 #: The width in pixels that a slanted or rounded end adds to a box.
 _END = 8.0
 _RECTANGLES: Final = ("broker", "client")
-_LINKS: Final[dict[LinkKind, str]] = {"standby": "standby link", "dead-letter": "dead letters"}
+_LINKS: Final[dict[LinkKind, str]] = {
+    "standby": "standby link",
+    "dead-letter": "dead letters",
+    "source": "link with a source of each stream",
+}
 #: The width and height of a sample in the legend.
 SAMPLE: Final = (34.0, 16.0)
 
@@ -66,6 +71,15 @@ def legend_of(shapes: Iterable[tuple[Shape, str]], links: Iterable[LinkKind]) ->
         nouns.setdefault(shape, {})[noun] = None
     centre = SAMPLE[0] / 2, SAMPLE[1] / 2
     entries = [LegendEntry(shape, ", ".join(names), outline(shape, centre, SAMPLE)) for shape, names in nouns.items()]
-    line = f"M0 {centre[1]:g}H{SAMPLE[0]:g}"
-    entries += (LegendEntry(kind, _LINKS[kind], line, is_link=True) for kind in dict.fromkeys(links) if kind)
+    entries += link_entries(links)
     return [] if [entry.kind for entry in entries] == ["broker"] else entries
+
+
+def link_entries(kinds: Iterable[LinkKind]) -> list[LegendEntry]:
+    """Explain the kinds of links other than the plain one."""
+    return [link_entry(kind, _LINKS[kind]) for kind in dict.fromkeys(kinds) if kind]
+
+
+def link_entry(kind: str, text: str) -> LegendEntry:
+    """Return an entry whose sample is a line."""
+    return LegendEntry(kind, text, f"M0 {SAMPLE[1] / 2:g}H{SAMPLE[0]:g}", is_link=True)

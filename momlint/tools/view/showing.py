@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.phrasing import arrow
 from momlint.findings.masking import mask
-from momlint.tools.view.requirements import violated_pairs
+from momlint.report.causes import by_cause
+from momlint.tools.view.requirements import VIOLATIONS, violated_pairs
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Related
@@ -31,20 +32,25 @@ class Highlight(NamedTuple):
     pair: int | None = None
 
 
+def first_error(findings: Sequence[Finding]) -> Finding | None:
+    """Return the error whose case an image shows."""
+    return next((finding for finding in by_cause(findings) if finding.severity == "error"), None)
+
+
 def shown(finding: Finding, picture: Picture, index: Index) -> Highlight:
     """Return the parts of the diagram to highlight for a finding."""
     witness = finding.witness
     if witness is None:
         return Highlight()
-    links, brokers = index.failed(witness.cut)
+    links, brokers = index.failed(witness.failure)
     state: int | None = None
     if witness.colour is not None:
         state = index.colours.get(witness.colour)
-    elif witness.cut:
-        state = index.tolerated.get(frozenset(witness.cut))
+    elif witness.failure:
+        state = index.tolerated.get(frozenset(witness.failure))
         if state is None and (links or brokers):
             state = index.failures.get((links, brokers))
-        if state is None:
+        if state is None and witness.cut:
             with_members = (number for number, drawn in enumerate(picture.states) if {*witness.cut} <= {*drawn.members})
             state = next(with_members, None)
     elif picture.states:
@@ -131,7 +137,8 @@ def mark_faults(picture: Picture, findings: Sequence[Finding]) -> None:
         _mark_filters(picture, filters, elements.links)
         if highlight.state or highlight.links or highlight.brokers:
             risks.add(_Elements({*highlight.links}, {*highlight.brokers}))
-            if highlight.state:
+            # The damage of a scenario shows more exactly than a finding's line which brokers it affects.
+            if highlight.state and (highlight.walks or not any(picture.states[highlight.state].damage)):
                 by_state[highlight.state].add(elements)
         elif highlight.state is None:
             everywhere.add(elements)
@@ -147,6 +154,20 @@ def mark_faults(picture: Picture, findings: Sequence[Finding]) -> None:
         if elements != faults[0]:
             listed = tuple(sorted(elements.links)), tuple(sorted(elements.brokers))
             picture.states[state] = picture.states[state]._replace(faults=listed)
+
+
+def mark_routes(picture: Picture) -> None:
+    """Make the links of the violated routes the faults of each scenario with damage, which names the brokers."""
+    for number, state in enumerate(picture.states):
+        if not any(state.damage):
+            continue
+        links = faults_in(picture, 0)[0] if number == 0 else set()
+        for route in picture.routes:
+            delivery = route.others.get(number, route.usual)
+            if delivery.status in VIOLATIONS:
+                links.update(link for way in delivery.ways for link in picture.ways[way].cables)
+        links.difference_update(state.links, state.idle, [-1])
+        picture.states[number] = state._replace(faults=(tuple(sorted(links)), ()))
 
 
 def faults_in(picture: Picture, state: int) -> tuple[set[int], set[int]]:
@@ -244,7 +265,8 @@ class Index:
             mask(state.name): number for number, state in enumerate(picture.states) if state.kind == "colour"
         }
         promised = ((number, state) for number, state in enumerate(picture.states) if state.kind == "promised")
-        self.tolerated = {frozenset(state.failed): number for number, state in promised if state.failed}
+        named = {frozenset(state.failed): number for number, state in promised if state.failed}
+        self.tolerated = picture.witnessed | named
         self.failures: dict[tuple[tuple[int, ...], tuple[int, ...]], int] = {}
         for number, state in enumerate(picture.states):
             self.failures.setdefault((tuple(sorted(state.links)), tuple(sorted(state.brokers))), number)

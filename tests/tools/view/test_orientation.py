@@ -14,7 +14,8 @@ import pytest
 from momlint.lint import Options
 from momlint.tools.view.connecting import Board, Request
 from momlint.tools.view.curves import points_of
-from momlint.tools.view.form import Picture, Sheet
+from momlint.tools.view.form import Picture
+from momlint.tools.view.sheets import Sheet
 from momlint.tools.view.gathering import gather
 from momlint.tools.view.page import page, svg
 from tests.support.commands import Run

@@ -13,13 +13,23 @@ from fractions import Fraction
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from momlint.analysers.answers import VIOLATIONS, Route, RouteAnswer, Status, Stop, Walk, overruns_of
+from momlint.analysers.answers import (
+    VIOLATIONS,
+    Damage,
+    Route,
+    RouteAnswer,
+    Status,
+    Stop,
+    StoppedStore,
+    Walk,
+    overruns_of,
+)
 from momlint.analysers.bridged.answers.walks import RequirementWalks, walk_along
 from momlint.analysers.bridged.deliveries.unread_names import name_after_failover
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.route_results import Result, RouteResults, RouteSet
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of
-from momlint.analysers.damage import ViolatedRoutes
+from momlint.analysers.damage import ViolatedRoutes, damage_of
 from momlint.base.decimals import decimal_of
 from momlint.base.phrasing import counted
 from momlint.findings.change_records import Overrun
@@ -120,15 +130,52 @@ class ScenarioAnswers:
                 if publishers != down:
                     yield group, self._status(routes, result), publishers ^ down
 
-    def violated(self, skipped: Container[str | None]) -> Iterator[ViolatedRoutes]:
-        """Yield the violated routes between the brokers that serve them, except those of the `skipped` entries."""
-        moved = self.scenario.moved
+    def damage(self, skipped: Container[str | None]) -> Damage:
+        """Sum up the violated routes, except those of the `skipped` entries."""
+        moved, relay = self.scenario.moved, self.scenario.normal
+        violated: list[ViolatedRoutes] = []
+        stores: dict[StoppedStore, None] = {}
+        stranded, waiting = 0, set()
         for group, status, publishers in self.statuses():
             routes = self._checker.sets[group]
-            if status in VIOLATIONS and routes.requirement.entry not in skipped:
-                successor = None if routes.is_forbidden else routes.subscriber.moved(moved.subscribers)
-                dest = (successor or routes.subscriber).broker
-                yield from ViolatedRoutes(status, publishers, dest).served(moved.publishers)
+            if status not in VIOLATIONS or routes.requirement.entry in skipped:
+                continue
+            successor = None if routes.is_forbidden else routes.subscriber.moved(moved.subscribers)
+            dest = (successor or routes.subscriber).broker
+            if status == "lost":
+                stores.update(dict.fromkeys(self._stopped_stores(routes, publishers)))
+                stranded |= publishers & bit_set(home for home, target in moved.publishers.items() if target is None)
+                stranded |= 1 << dest if successor is None else 0
+            stalled = publishers & self._results_of(group).get("stalled", 0)
+            if stalled:
+                waiting.add(dest)
+            if publishers != stalled:
+                violated += ViolatedRoutes(status, publishers ^ stalled, dest).served(moved.publishers)
+        arcs = ((arc.tail, arc.head) for arc in self.scenario.working.arcs) if violated else ()
+        return damage_of(relay.topology, violated, arcs, self.scenario.down)._replace(
+            stranded=tuple(sorted(self.results.without_exemption.intersection(members_of(stranded)))),
+            stopped_stores=tuple(sorted(stores)),
+            waiting=tuple(sorted(waiting.difference(self.scenario.down))),
+        )
+
+    def _stopped_stores(self, routes: RouteSet, publishers: int) -> Iterator[StoppedStore]:
+        """Yield the stores that stop the routes from some publishers."""
+        key, relay = routes.requirement.topic.name, self.scenario.normal
+        if key not in self.results.stores:
+            return
+        unwritable = [*self.results.on_the_way.get(key, ())]
+        for publisher in members_of(publishers):
+            route = routes.route_from(publisher)
+            unwritable += self._checker.unwritable(route, self.scenario)
+            fault = self._checker.stream_fault(route, self.scenario)
+            if fault is not None and not fault.is_accepted:
+                home = fault.route.publisher if fault.held is None else fault.held.broker
+                yield StoppedStore(home, fault.store.name, is_out_of_reach=True)
+        for held in unwritable:
+            nodes = (held.store.node, *relay.topology.clusters[held.cluster].nodes)
+            brokers = (relay.numbers[node] for node in nodes if node in relay.numbers)
+            if (broker := next(brokers, None)) is not None and broker not in self.scenario.down:
+                yield StoppedStore(broker, held.store.name)
 
     def counts(self) -> dict[str | None, Counter[Status]]:
         """Count the routes of each entry of ``topics`` with each status. None stands for ``subscriptions``.

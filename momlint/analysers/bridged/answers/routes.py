@@ -20,7 +20,6 @@ from momlint.analysers.bridged.answers.route_statuses import RouteStatuses
 from momlint.analysers.bridged.answers.scenarios import Scenarios
 from momlint.analysers.bridged.model.form import Relay, relay_of
 from momlint.analysers.bridged.search.copy_counts import MAX_COPIES
-from momlint.analysers.damage import damage_of
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.model.requirements import Requirement
@@ -104,9 +103,7 @@ class BridgedAnswers(Scenarios, Answers):
 
     def damage(self, scenario: Scenario, skipped: Container[str | None] = ()) -> Damage:
         """Sum up the violated routes of a scenario, except those of the entries with the `skipped` keys."""
-        violated = [*self.prepare(scenario).violated(skipped)]
-        arcs = ((arc.tail, arc.head) for arc in self.links_in_use(scenario)) if violated else ()
-        return damage_of(self.topology, violated, arcs, scenario.failure.brokers)
+        return self.prepare(scenario).damage(skipped)
 
     def refusal(self, key: str, client: str) -> str:
         """Return why the link of a client loses messages of a requirement in normal operation, if it does."""

@@ -80,6 +80,7 @@ class Scenarios:
             intolerant=intolerant,
             is_written=is_written,
             zones=tuple(group.name for group in groups if group.noun == "zone"),
+            sites=tuple(group.name for group in groups if group.noun == "site"),
         )
 
     def requires(self, scenario: scenarios.Scenario) -> bool:

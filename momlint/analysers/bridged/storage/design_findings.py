@@ -21,7 +21,7 @@ from momlint.base.phrasing import counted, joined, listed, phrase, reworded
 from momlint.findings import Draft
 from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY
 from momlint.model.facts.stores import Cluster, Location, Store, replica_count, server_count
-from momlint.model.topology.resolved import Topic
+from momlint.model.topology.resolved import Group, Topic
 
 
 class DesignFindings(StoreFindings):
@@ -91,7 +91,12 @@ class DesignFindings(StoreFindings):
         label = (
             f"its replicas may lie on {listed(placement)}" if len(placement) > 1 and stop.held.store.is_topic else ""
         )
-        return replace(draft, data=data, label="; ".join(filter(None, (label, draft.label))))
+        witness = draft.witness
+        if witness is not None and stop.failure.groups:
+            others = map(self._membership.spelling, self._outside_groups(stop, stop.failure.members))
+            whole_cut = (*stop.failure.groups, *others, *self._outside_groups(stop, stop.others))
+            witness = replace(witness, whole_cut=whole_cut)
+        return replace(draft, witness=witness, data=data, label="; ".join(filter(None, (label, draft.label))))
 
     def _placement(self, stop: StoppedStore) -> tuple[str, ...]:
         """Return the members with a copy in the worst placement. There are none if the cluster refuses the store."""
@@ -119,15 +124,19 @@ class DesignFindings(StoreFindings):
 
     def _failed(self, stop: StoppedStore) -> list[str]:
         """Name the failed groups, and then what has failed outside them."""
-        failure = stop.failure
-        groups = set(zip(failure.groups, failure.nouns, strict=True))
-        names = []
+        names = [f"{group.noun} `{group.name}`" for group in self._failed_groups(stop)]
+        return names + [f"`{name}`" for name in self._outside_groups(stop, (*stop.failure.members, *stop.others))]
+
+    def _failed_groups(self, stop: StoppedStore) -> list[Group]:
+        failed = set(zip(stop.failure.groups, stop.failure.nouns, strict=True))
+        return [group for group in self._topology.groups if (group.name, group.noun) in failed]
+
+    def _outside_groups(self, stop: StoppedStore, names: Iterable[str]) -> list[str]:
+        """Return those of some members and brokers that no failed group holds."""
         in_groups: set[str] = set()
-        for group in self._topology.groups:
-            if (group.name, group.noun) in groups:
-                names.append(f"{group.noun} `{group.name}`")
-                in_groups.update(group.members, (self._topology.brokers[broker].id for broker in group.brokers))
-        return names + [f"`{name}`" for name in (*failure.members, *stop.others) if name not in in_groups]
+        for group in self._failed_groups(stop):
+            in_groups.update(group.members, (self._topology.brokers[broker].id for broker in group.brokers))
+        return [name for name in names if name not in in_groups]
 
 
 def _remaining(left: Sequence[str], total: int, noun: str, plural: str | None = None) -> str:

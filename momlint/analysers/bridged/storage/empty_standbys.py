@@ -36,6 +36,8 @@ class Failover(NamedTuple):
     home: int
     target: int
     when: str
+    #: The names of what then fails.
+    failed: tuple[str, ...]
 
 
 class EmptyStandby(NamedTuple):
@@ -150,9 +152,10 @@ class StandbySearch:
             colour = self._losses.colour(down, up=target)
             loss = self._losses.tolerated(tolerate, down, up=target)
             if loss is not None:
-                failovers.append(Failover(home, target, self._losses.when(loss)))
+                failovers.append(Failover(home, target, self._losses.when(loss), self._losses.names(loss)))
             elif colour is not None:
-                failovers.append(Failover(home, target, phrase("in-colour", colour=colour.name)))
+                failed = tuple(self._topology.brokers[broker].id for broker in colour.failed_brokers)
+                failovers.append(Failover(home, target, phrase("in-colour", colour=colour.name), failed))
         return failovers
 
 

@@ -72,7 +72,9 @@ def _draft(relay: Relay, copying: Relay, faults: dict[_Fault, list[EmptyStandby]
         edit.place,
         phrase("empty-standby", when=failover.when, topic=topic, standby=target, why=why),
         help=edit.advice,
-        witness=Witness(source=source, destination=target, topic=relay.language.text(loss.topic)),
+        witness=Witness(
+            source=source, destination=target, topic=relay.language.text(loss.topic), whole_cut=failover.failed
+        ),
         affected=Affected(keys, sum(standby.loss.publishers.bit_count() for standby in standbys)),
         related=tuple(related),
         label=edit.label,

@@ -1,0 +1,172 @@
+"""Fill the box of a broker, a stack or a cluster: its name, its roles, its topics or streams, and its servers."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import counted
+from momlint.findings.masking import mask
+from momlint.tools.view.designs.lettering import starting_at, width_of, wrapped
+from momlint.tools.view.form import Location, Picture
+from momlint.tools.view.labels import shortened
+from momlint.tools.view.roles import roles_of
+from momlint.tools.view.sheets import DrawnBox, Icon
+
+if TYPE_CHECKING:
+    from momlint.tools.view.curves import Area
+    from momlint.tools.view.overview import Box
+
+_PADDING, _GAP = 10.0, 6.0
+_HEADER, _LINE, _PART = 42.0, 17.0, 24.0
+#: The room for the icon before a name, and before a role or the name of a part.
+_LARGE_ICON, _SMALL_ICON = 33.0, 19.0
+#: The room for a tag, which a failure adds beside the name.
+TAG_ROOM = 132.0
+#: A box grows until it is this wide, and then breaks its lines.
+_COMFORTABLE = 236.0
+#: A box names this many topics or streams, and this many servers in each zone.
+_MAX_STORES, _MAX_SERVERS = 6, 4
+#: It lists the topics of a role in at most this many characters.
+_MAX_TOPIC_NAMES = 72
+#: Longer names of servers lose the name of their cluster.
+_SHORT_NAME = 6
+
+
+class Band:
+    """The content of one box. `cells` has the parts that are its servers, by their location."""
+
+    def __init__(self, picture: Picture, box: Box, parts: Sequence[int], location: Location) -> None:
+        self._picture, self.members = picture, box.members
+        first = picture.brokers[box.members[0]]
+        servers = [part for part in parts if picture.parts[part].shape == "member"]
+        self.is_cluster = bool(servers)
+        self.cells: dict[Location, list[int]] = defaultdict(list)
+        for part in servers:
+            self.cells[picture.parts[part].runs_in].append(part)
+        if not servers:
+            self.cells[location] = []
+        self._name = shortened(box.within.name if box.within else mask(first.id))
+        product = f"{first.product} " if first.product else ""
+        self._note = f"{product}cluster" if servers else f"{product}broker"
+        if box.within:
+            self._note = counted(len(box.members), f"{product}broker")
+        if first.external:
+            self._note += ", external"
+        self._roles = [*roles_of(picture, box.members, _MAX_TOPIC_NAMES)]
+        self._stores = self._store_boxes([part for part in parts if part not in servers])
+        self._prefix = _common_prefix(first.id, [picture.parts[part].id for part in servers])
+
+    def _store_boxes(self, stores: Sequence[int]) -> list[tuple[list[int], str]]:
+        """Return the parts and the text of each box of topics, queues or streams."""
+        parts = self._picture.parts
+        named = stores if len(stores) <= _MAX_STORES else stores[: _MAX_STORES - 1]
+        boxes = [([part], f"{shortened(parts[part].id)} {parts[part].note}".rstrip()) for part in named]
+        if others := [*stores[len(named) :]]:
+            boxes.append((others, f"{len(others):,} more"))
+        return boxes
+
+    def _server_boxes(self, location: Location) -> list[tuple[list[int], str]]:
+        """Return the parts and the text of each box of servers in one location."""
+        servers, parts = self.cells[location], self._picture.parts
+        if len(servers) > _MAX_SERVERS:
+            return [(servers, counted(len(servers), parts[servers[0]].noun))]
+        return [([part], shortened(parts[part].id.removeprefix(self._prefix))) for part in servers]
+
+    def _cell_grid(self, location: Location) -> tuple[int, float]:
+        """Return the number of servers that stand side by side in a location, and the width of each."""
+        boxes = self._server_boxes(location)
+        width = max((_part_width(text) for _, text in boxes), default=0)
+        if not any(location):
+            return len(boxes), width
+        return min(len(boxes), 2 if width < 3 * _SMALL_ICON else 1), width
+
+    def cell_width(self, location: Location) -> float:
+        """Return the width that the servers in a location need."""
+        columns, width = self._cell_grid(location)
+        return columns * (width + _GAP) - _GAP + 2 * _PADDING
+
+    @property
+    def least_width(self) -> float:
+        """Return the width that the text needs."""
+        widths = [_LARGE_ICON + width_of(self._name, "title") + _GAP + TAG_ROOM]
+        widths.append(_LARGE_ICON + width_of(self._note, "note"))
+        for _, phrases in self._roles:
+            widths.append(min(_COMFORTABLE, _SMALL_ICON + width_of(" ".join(phrases))))
+            widths += (_SMALL_ICON + width_of(phrase) for phrase in phrases)
+        widths += (_part_width(text) for _, text in self._stores)
+        return math.ceil(max(widths)) + 2 * _PADDING
+
+    def height(self, width: float) -> float:
+        """Return the height that the box needs at a width."""
+        box, stores = self._text((0, 0, width, 0))
+        bottom = max(_HEADER, *(line.y + _LINE / 2 for line in box.label), *(store.y + _PART / 2 for store in stores))
+        if self.is_cluster:
+            bottom += self._server_rows() * (_PART + _GAP) + _GAP / 2
+        return math.ceil(bottom + _PADDING)
+
+    def _server_rows(self) -> int:
+        return max(math.ceil(len(self._server_boxes(cell)) / self._cell_grid(cell)[0]) for cell in self.cells)
+
+    def placed(self, area: Area, centres: Mapping[Location, float]) -> tuple[DrawnBox, list[DrawnBox]]:
+        """Return the box and its parts. `centres` has the middle of each location's column."""
+        box, parts = self._text(area)
+        if not self.is_cluster:
+            return box, parts
+        top = area[1] + area[3] - _PADDING - self._server_rows() * (_PART + _GAP) + _GAP
+        for location in self.cells:
+            columns, width = self._cell_grid(location)
+            left = centres[location] - (columns * (width + _GAP) - _GAP) / 2
+            for position, (members, text) in enumerate(self._server_boxes(location)):
+                row, column = divmod(position, columns)
+                corner = left + column * (width + _GAP), top + row * (_PART + _GAP)
+                parts.append(_part_box(members, text, "server", (*corner, width, _PART)))
+        return box, parts
+
+    def _text(self, area: Area) -> tuple[DrawnBox, list[DrawnBox]]:
+        """Return the box with its name and roles, and the boxes of its topics or streams."""
+        left, top, width, _ = area
+        start, right = left + _PADDING, left + width - _PADDING
+        lines = [starting_at(self._name, start + _LARGE_ICON, top + 16, "title")]
+        lines.append(starting_at(self._note, start + _LARGE_ICON, top + 32, "note"))
+        icons = [Icon("cluster" if self.is_cluster else "broker", round(start + 13, 1), top + 23)]
+        y = top + _HEADER + _LINE / 2 + 2
+        for role, phrases in self._roles:
+            icons.append(Icon(role, round(start + 7, 1), y))
+            for text in wrapped(phrases, right - start - _SMALL_ICON):
+                lines.append(starting_at(text, start + _SMALL_ICON, y)._replace(is_role=True))
+                y += _LINE
+        stores = []
+        x, y = start, y - _LINE / 2 + _GAP
+        for members, text in self._stores:
+            if x > start and x + _part_width(text) > right:
+                x, y = start, y + _PART + _GAP
+            stores.append(_part_box(members, text, "store", (x, y, _part_width(text), _PART)))
+            x += _part_width(text) + _GAP
+        return _box(self.members, area)._replace(label=lines, icons=icons), stores
+
+
+def _common_prefix(cluster: str, servers: Sequence[str]) -> str:
+    """Return the name of a cluster and a separator, if that only lengthens the names of all its servers."""
+    if max(map(len, servers), default=0) <= _SHORT_NAME:
+        return ""
+    prefixes = {match and match[0] for match in map(re.compile(rf"{re.escape(cluster)}[-_.](?=.)").match, servers)}
+    return (prefixes.pop() or "") if len(prefixes) == 1 else ""
+
+
+def _part_width(text: str) -> float:
+    return math.ceil(_SMALL_ICON + width_of(text, "note") + 10)
+
+
+def _box(members: list[int], area: Area) -> DrawnBox:
+    left, top, width, height = area
+    return DrawnBox(members, round(left + width / 2, 1), round(top + height / 2, 1), round(width, 1), height, [])
+
+
+def _part_box(members: list[int], text: str, icon: str, area: Area) -> DrawnBox:
+    box, left = _box(members, area), area[0]
+    label = [starting_at(text, left + _SMALL_ICON + 3, box.y, "note")]
+    return box._replace(label=label, icons=[Icon(icon, round(left + 12, 1), box.y)])

@@ -1,0 +1,73 @@
+"""Lay out a diagram as a reference architecture."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+
+from momlint.tools.view.designs.bands import Band
+from momlint.tools.view.designs.grid import Placement
+from momlint.tools.view.designs.wiring import Wiring
+from momlint.tools.view.form import Focus, Location, Picture
+from momlint.tools.view.grouping import framed_sites
+from momlint.tools.view.overview import Overview
+from momlint.tools.view.sheets import LegendEntry
+
+
+def draw_design(picture: Picture) -> None:
+    """Set the boxes, frames, lines and legend of a diagram."""
+    overview = Overview(picture, (), Focus(), picture.stacks)
+    parts_at: dict[int, list[int]] = defaultdict(list)
+    for number, part in enumerate(picture.parts):
+        parts_at[part.broker].append(number)
+    sites = framed_sites(picture)
+    bands = []
+    for box in overview.boxes:
+        brokers = [picture.brokers[member] for member in box.members]
+        site = _common([broker.site for broker in brokers if broker.site in sites])
+        location = Location(site, _common([broker.zone for broker in brokers]))
+        bands.append(Band(picture, box, parts_at[box.members[0]], location))
+
+    grid = Placement(bands, _tiers(picture, bands)).place()
+    picture.width, picture.height, picture.sites = grid.width, grid.height, grid.frames
+    for number, band in enumerate(bands):
+        drawn, parts = band.placed(grid.areas[number], grid.centres[number])
+        picture.boxes.append(drawn)
+        picture.part_boxes += parts
+    picture.legend = [*_part_entries(picture), *Wiring(picture, overview).draw()]
+
+
+def _common(values: Sequence[str]) -> str:
+    """Return the value that all brokers of a stack share, or an empty string."""
+    return values[0] if len(set(values)) == 1 else ""
+
+
+def _tiers(picture: Picture, bands: Sequence[Band]) -> list[int]:
+    """Return 0 for a stack or a box that only publishes, 2 for one that only subscribes, and 1 for the others.
+
+    A failover target without clients of its own has the tier of the broker that it backs up.
+    """
+    with_role: dict[str, set[int]] = {"publishers": set(), "subscribers": set()}
+    for role in picture.roles:
+        with_role[role.role].update(role.brokers)
+    with_clients = with_role["publishers"] | with_role["subscribers"]
+    for broker, targets in picture.failover.items():
+        for brokers in with_role.values():
+            if broker in brokers:
+                brokers.update(set(targets) - with_clients)
+    tiers = []
+    for band in bands:
+        publishes = not with_role["publishers"].isdisjoint(band.members)
+        subscribes = not with_role["subscribers"].isdisjoint(band.members)
+        tiers.append(0 if publishes and band.members[1:] else 1 + subscribes - publishes)
+    return tiers
+
+
+def _part_entries(picture: Picture) -> Iterator[LegendEntry]:
+    """Explain the icons of the servers, and of the topics, queues or streams."""
+    servers = dict.fromkeys(part.noun for part in picture.parts if part.shape == "member")
+    stores = dict.fromkeys(part.noun for part in picture.parts if part.shape != "member")
+    if servers:
+        yield LegendEntry("server", f"{', '.join(servers)} of a cluster", "", is_icon=True)
+    if stores:
+        yield LegendEntry("store", f"{', '.join(stores)} × replicas", "", is_icon=True)

@@ -1,0 +1,191 @@
+"""Draw the links and the client failover of a reference architecture, and label the links.
+
+A label that every link has is in the legend. One that several links have, or that finds no room, becomes a number that
+the legend explains.
+"""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from typing import TYPE_CHECKING
+
+from momlint.base.phrasing import counted
+from momlint.tools.view.curves import Area, Point, area_around, around_all, contains, grown, overlap
+from momlint.tools.view.designs.lettering import centred, width_of
+from momlint.tools.view.designs.routing import Router, path_through
+from momlint.tools.view.form import Picture
+from momlint.tools.view.labels import Label
+from momlint.tools.view.overview import loop_at
+from momlint.tools.view.shapes import link_entries, link_entry
+from momlint.tools.view.sheets import DrawnConnector, DrawnFailover, LegendEntry
+
+if TYPE_CHECKING:
+    from momlint.tools.view.overview import Overview
+
+#: More arrows of client failover would hide the links. The boxes name the targets in any case.
+_MAX_FAILOVERS = 8
+_LINE, _NUMBER = 15, 18
+#: Where along a straight part of a link a label may stand, in the order of preference.
+_SHARES = (0.5, 0.4, 0.6, 0.3, 0.7, 0.2, 0.8, 0.1, 0.9)
+#: A label keeps this far from a box, so that it hides no arrowhead.
+_ARROW = 13
+
+
+class Wiring:
+    """Adds the lines between the boxes of a diagram, which has its boxes and frames."""
+
+    def __init__(self, picture: Picture, overview: Overview) -> None:
+        self._picture, self._overview = picture, overview
+        self._box_of = {member: number for number, box in enumerate(picture.boxes) for member in box.members}
+        self._boxes = [area_around((box.x, box.y), (box.width, box.height)) for box in picture.boxes]
+        self._captions = []
+        for frame in picture.sites:
+            (line,) = frame.label
+            self._captions.append(around_all([(*frame.frame[:2], 0, 0), (line.x + line.width / 2, line.y + 7, 0, 0)]))
+        #: The areas that a label must not cover.
+        self._taken = [*(grown(box, _ARROW) for box in self._boxes), *self._captions]
+        self._routes: list[list[Point]] = []
+
+    def draw(self) -> list[LegendEntry]:
+        """Add the connectors and the arrows of client failover, and return the entries that explain them."""
+        picture, lines, moves = self._picture, self._overview.between, self._moves()
+        frames = [frame.frame for frame in picture.sites]
+        router = Router((picture.width, picture.height), self._boxes, self._captions, frames, len(lines) + len(moves))
+        ends = [*map(self._ends, lines), *moves]
+        # Short links come first, so that they are straight.
+        order = sorted(range(len(ends)), key=lambda line: (line >= len(lines), self._distance(*ends[line])))
+        routes = {line: router.route(*ends[line]) for line in order}
+        self._routes = [routes[line] for line in range(len(ends))]
+        for ((tail, head), is_mutual), route in zip(moves.items(), self._routes[len(lines) :], strict=True):
+            picture.failovers.append(DrawnFailover(tail, head, is_mutual, path_through(route)))
+
+        common, labels = self._labels()
+        kinds = [picture.links[line[0]].kind for line in lines]
+        legend = [link_entry("", common or "link")] if "" in kinds else []
+        if common and "source" in kinds:
+            legend.append(link_entry("source", f"{common}, with a source of each stream"))
+        legend += link_entries(kind for kind in kinds if kind != "source" or not common)
+        if moves:
+            legend.append(link_entry("failover", "client failover"))
+        legend += self._add_connectors(labels)
+        for loop in self._overview.loops:
+            picture.connectors.append(loop_at(picture.boxes[self._ends(loop)[0]], loop))
+        return legend
+
+    def _ends(self, line: Sequence[int]) -> tuple[int, int]:
+        link = self._picture.links[line[0]]
+        return self._box_of[link.tail], self._box_of[link.head]
+
+    def _distance(self, tail: int, head: int) -> float:
+        first, second = self._picture.boxes[tail], self._picture.boxes[head]
+        return abs(first.x - second.x) + abs(first.y - second.y)
+
+    def _moves(self) -> dict[tuple[int, int], bool]:
+        """Return the boxes between which clients fail over, and whether they do so in both directions."""
+        moves: dict[tuple[int, int], bool] = {}
+        for broker, targets in self._picture.failover.items():
+            for target in targets:
+                tail, head = self._box_of[broker], self._box_of[target]
+                if (head, tail) in moves:
+                    moves[head, tail] = True
+                elif tail != head:
+                    moves.setdefault((tail, head), False)
+        return moves if len(moves) <= _MAX_FAILOVERS else {}
+
+    def _labels(self) -> tuple[str, list[Label]]:
+        """Return the text that all links have in common, and the rest of each line's label."""
+        links, lines = self._picture.links, self._overview.between
+        declared = [line for line in lines if links[line[0]].kind != "standby"]
+        connections = {links[line[0]].connection for line in declared}
+        common = connections.pop() if len(connections) == 1 else ""
+        labels = [self._label(line, has_connection=not common) for line in lines]
+        texts = {tuple(label.lines) for line, label in zip(lines, labels, strict=True) if line in declared}
+        if len(texts) == 1 and declared[1:] and (repeated := ", ".join(texts.pop())):
+            return f"{common or 'link'}: {repeated}", [Label([]) for _ in lines]
+        return common, labels
+
+    def _label(self, line: Sequence[int], *, has_connection: bool) -> Label:
+        links = [self._picture.links[number] for number in line]
+        if links[0].kind == "standby":
+            return Label([])
+        texts = [links[0].connection] if has_connection and links[0].connection else []
+        linked = {end for link in links for end in (link.tail, link.head)}
+        for end in self._ends(line):
+            members = self._picture.boxes[end].members
+            if (count := len(linked.intersection(members))) < len(members):
+                texts.append(f"{count:,} of {counted(len(members), 'broker')}")
+        filters = self._overview.traffic_label(links)
+        return Label([*texts, *filters.lines], filters.faulty)
+
+    def _add_connectors(self, labels: Sequence[Label]) -> list[LegendEntry]:
+        """Add a connector for each line, and return an entry for each number that stands for a label."""
+        picture = self._picture
+        uses = Counter(tuple(label.lines) for label in labels)
+        numbers: dict[tuple[str, ...], str] = {}
+        for position, (line, label) in enumerate(zip(self._overview.between, labels, strict=True)):
+            first, last = picture.links[line[0]], picture.links[line[-1]]
+            is_paired = first.one_way and self._box_of[last.tail] != self._box_of[first.tail]
+            connector = DrawnConnector(line, path_through(self._routes[position]), is_paired=is_paired)
+            texts = tuple(label.lines)
+            if texts and uses[texts] == 1:
+                connector = self._with_text(connector, position, label)
+            if texts and connector.frame is None:
+                connector = self._with_number(connector, position, numbers.setdefault(texts, str(len(numbers) + 1)))
+            picture.connectors.append(connector)
+        for position, connector in enumerate(picture.connectors):
+            picture.connectors[position] = connector._replace(badge=self._small_place(position))
+        return [LegendEntry("number", ", ".join(texts), "", number=number) for texts, number in numbers.items()]
+
+    def _with_text(self, connector: DrawnConnector, position: int, label: Label) -> DrawnConnector:
+        size = round(max(width_of(text, "note") for text in label.lines) + 14, 1), len(label.lines) * _LINE + 5
+        centre = self._place(position, size)
+        if centre is None:
+            return connector
+        top = centre[1] - (len(label.lines) - 1) * _LINE / 2
+        texts = []
+        for row, text in enumerate(label.lines):
+            texts.append(centred(text, centre[0], top + row * _LINE, "note")._replace(is_faulty=text in label.faulty))
+        self._taken.append(grown(area_around(centre, size), 2))
+        return connector._replace(label=texts, frame=area_around(centre, size))
+
+    def _with_number(self, connector: DrawnConnector, position: int, number: str) -> DrawnConnector:
+        centre = self._small_place(position)
+        frame = area_around(centre, (_NUMBER, _NUMBER))
+        self._taken.append(grown(frame, 1))
+        return connector._replace(label=[centred(number, *centre, "number")], frame=frame)
+
+    def _small_place(self, position: int) -> Point:
+        """Return the best centre on a line for a number or a badge, even if it has to cover another line."""
+        size = _NUMBER, _NUMBER
+        centre = self._place(position, size) or self._place(position, size, may_cover_lines=True)
+        return centre or next(_points_on(self._routes[position]))
+
+    def _place(self, position: int, size: Point, *, may_cover_lines: bool = False) -> Point | None:
+        """Return a centre on a line at which a label covers nothing else, or None."""
+        bounds = 0, 0, self._picture.width, self._picture.height
+        reach = grown(around_all((*point, 0, 0) for point in self._routes[position]), max(size))
+        obstacles = [area for area in self._taken if overlap(area, reach)]
+        if not may_cover_lines:
+            obstacles += (step for step in self._steps_besides(position) if overlap(step, reach))
+        for centre in _points_on(self._routes[position]):
+            area = area_around(centre, size)
+            if contains(bounds, area) and not any(overlap(area, obstacle) for obstacle in obstacles):
+                return centre
+        return None
+
+    def _steps_besides(self, position: int) -> Iterator[Area]:
+        """Yield the straight parts of all other lines."""
+        for other, route in enumerate(self._routes):
+            if other != position:
+                for (x, y), (next_x, next_y) in pairwise(route):
+                    yield min(x, next_x) - 2, min(y, next_y) - 2, abs(next_x - x) + 4, abs(next_y - y) + 4
+
+
+def _points_on(route: Sequence[Point]) -> Iterator[Point]:
+    """Yield the places for a label on a line, starting in the middle of its longest straight part."""
+    for (x, y), (next_x, next_y) in sorted(pairwise(route), key=lambda step: -math.dist(*step)):
+        for share in _SHARES:
+            yield round(x + (next_x - x) * share, 1), round(y + (next_y - y) * share, 1)
