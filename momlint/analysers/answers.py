@@ -354,7 +354,7 @@ class Damage(NamedTuple):
     stranded: tuple[int, ...] = ()
     #: The stores that stop a route. One that fails only for that reason loses no message, so its ends are not `losing`.
     stopped_stores: tuple[StoppedStore, ...] = ()
-    #: The brokers that serve the subscribers of such routes.
+    #: The brokers whose subscribers get nothing because of such a store, or because their publishers are stranded.
     waiting: tuple[int, ...] = ()
     #: The failover targets that lack the earlier messages of their new subscribers. Only a finding shows that.
     empty_standbys: tuple[int, ...] = ()

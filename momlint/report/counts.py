@@ -14,7 +14,7 @@ from momlint.findings.guarantees import TopologySize
 #: The short verdict only counts more external resources than these.
 _RESOURCES_NAMED: Final = 3
 #: The title of each ``routing.product``, and its word for one process.
-_PRODUCTS: Final = {
+PRODUCT_WORDS: Final = {
     "kafka": ("Kafka", "broker"),
     "mosquitto": ("Mosquitto", "broker"),
     "nats": ("NATS", "server"),
@@ -49,7 +49,7 @@ def _of_topologies(sizes: Sequence[TopologySize], proof: Proof, *, verbose: bool
         lone[size.product] += size.brokers - size.clusters - size.external
     parts = []
     for product in sorted(lone):
-        title, noun = _PRODUCTS.get(product, ("", "broker"))
+        title, noun = PRODUCT_WORDS.get(product, ("", "broker"))
         if clusters[product]:
             parts.append(f"{counted(clusters[product], f'{title} cluster')} ({counted(servers[product], noun)})")
         if lone[product]:

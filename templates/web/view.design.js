@@ -1,6 +1,6 @@
 // Draw the client failover of a reference architecture, and the marks that Python has worked out for each scenario.
 
-const NO_MARKS = { tags: [], frames: [], parts: [], failovers: [] };
+const NO_MARKS = { tags: [], frames: [], parts: [], failovers: [], badges: [] };
 let failovers = []; // the SVG element of each arrow of client failover
 
 const marksShown = () => failing().marks || NO_MARKS;
@@ -21,12 +21,17 @@ function markDesign() {
   mark(failovers, "forth", arrows((end) => end === "end"));
   mark(failovers, "back", arrows((end) => end === "start"));
   mark(failovers, "idle", arrows((end) => !end && failed.brokers.length));
+  // The risks of other failures would distract from an error or a failure.
+  const isQuiet = failed.failed?.length || data.findings[view.finding]?.severity === "error";
+  for (const [shapes, elements, nodes] of [[sheet.connectors, estate.links, links], [sheet.boxes, estate.brokers, brokers]]) {
+    for (const { members } of shapes) nodes[members[0]].classList.toggle("risk", !isQuiet && riskOf(elements, members) === "risk");
+  }
   mark(sites, "failed", new Set(shown.frames));
   mark(parts, "fault", new Set(shown.parts));
-  const down = new Set(failedMembers(failed));
-  const servers = sheet.partBoxes.filter(({ members }) => members.some((part) => estate.parts[part].shape === "member" && down.has(estate.parts[part].id)));
-  const lostSites = shown.frames.map((index) => sheet.sites[index]);
-  badges.append(...shown.tags.map(tagAt), ...[...servers, ...lostSites].flatMap(({ icons }) => icons).map(([, x, y]) => badge("failed", [x, y])));
+  badges.append(...shown.tags.map(tagAt), ...shown.badges.map((centre) => badge("failed", centre)));
+  const signs = (selectedCase()?.legend || []).map(([kind]) => kind);
+  if (badges.querySelector(".failed") && !signs.includes("failed")) $("case-key").append(signNode("failed", "failed"));
+  if (canvas.querySelector(".cable.fault:not(.walk)") && !signs.includes("path")) $("case-key").append(signNode("path", data.brokenMeaning));
 }
 
 layers.push(drawDesign);

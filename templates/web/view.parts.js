@@ -81,7 +81,8 @@ function markParts(failed) {
   const isFailed = (part) => (part.shape === "member" && (failed.members || []).includes(part.id)) || failed.brokers.includes(part.broker);
   const isUsed = (part) => (part.shape === "topic" && part.id === route.label && [route.tail, route.head].includes(part.broker))
     || (part.shape === "queue" && part.id === queue && part.broker === route.head);
-  mark(parts, "failed", chosen(isFailed));
+  // A stack is down only with its last member.
+  mark(parts, "failed", chosen((part) => isFailed(part) && (part.members || []).every((one) => isFailed(estate.parts[one]))));
   (sheet.zones || []).forEach(({ members }, index) => zones[index].classList.toggle("failed", members.every((part) => isFailed(estate.parts[part]))));
   mark(parts, "on", route ? chosen(isUsed) : new Set());
   mark(parts, "chosen", new Set(view.part === null ? [] : [view.part]));

@@ -30,7 +30,7 @@ function tagNode({ members, x, y, height }, harms) {
 
 function tagAt([text, x, y, width, kind]) {
   const group = s("g", { class: kind ? `tag ${kind}` : "tag" });
-  const label = s("text", { x, y });
+  const label = s("text", sheet.isDesign ? { x, y, textLength: width - 14, lengthAdjust: "spacingAndGlyphs" } : { x, y });
   label.textContent = text;
   group.append(s("rect", { x: x - width / 2, y: y - 8, width, height: 16, rx: 8 }), label);
   return group;

@@ -12,6 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from momlint.analysers.answers import Length, Route, RouteAnswer, Scenario, Walk
+from momlint.analysers.explanations import LostRoute, MessageQuery
 from momlint.base.clock import cpu_seconds, limited
 from momlint.base.decimals import written
 from momlint.base.errors import ReplayError, TooLarge
@@ -97,9 +98,25 @@ class BridgedRoutes:
         lost = within(cpu_seconds() + seconds, partial(self._answers.lost_route, ends, scenario, topics))
         if lost is None or lost.walk.stop is None:
             return
-        way = picture.way(self._drawn(lost.walk, self._loss(lost.walk, self._name(lost.walk.stop.goal)), arrives=False))
+        walk = within(cpu_seconds() + seconds, partial(self._up_to_cut, lost, scenario)) or lost.walk
+        way = picture.way(self._drawn(walk, self._loss(walk, self._name(lost.walk.stop.goal)), arrives=False))
         usual = None if lost.usual is None else picture.way(self._drawn(lost.usual, "", arrives=lost.usual.arrives))
         picture.lost_messages[witness] = LostMessage(way, usual, tuple(map(self._standbys.of, lost.standbys)))
+
+    def _up_to_cut(self, lost: LostRoute, scenario: Scenario) -> Walk:
+        """Follow a message whose route is cut to the last broker of its usual path that it reaches, or its standby."""
+        walk, stop = lost.walk, lost.walk.stop
+        if stop is None or stop.reason != "cut" or lost.usual is None or not walk.topic:
+            return walk
+        reached = {copy.broker for copy in self._answers.deliveries(walk.source, walk.topic, scenario)}
+        standbys = {hop.link: hop.head for hop in lost.standbys if hop.tail == walk.source}
+        for hop in reversed(lost.usual.hops):
+            broker = standbys.get(hop.link, hop.head)
+            if broker != walk.source and self._answers.topology.brokers[broker].id in reached:
+                route = self._answers.message(MessageQuery(walk.source, broker, walk.topic), scenario).route
+                if route is not None and route.worst.arrives:
+                    return route.worst._replace(stop=stop._replace(broker=broker))
+        return walk
 
     def _most_useful_first(self, records: Mapping[str, RequirementState]) -> list[str]:
         """Order the keys: those that do not hold come first, and the entries of ``topics`` take turns."""

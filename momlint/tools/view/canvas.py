@@ -13,9 +13,13 @@ if TYPE_CHECKING:
     from momlint.tools.view.curves import Point
     from momlint.tools.view.sheets import Sheet
 
+#: The signs of a case that are round. The others are strokes.
+BADGES = ("start", "stop", "failed")
 _CAPTION_LINE, _LEGEND_LINE = 18, 24
 #: The text of an entry of the legend starts this far behind its sample, and ends this far before the next.
 _SAMPLE, _GAP = 42, 20
+#: The empty part of a round sample, and the space that keeps a legend from the links in the margin above it.
+_BEFORE_ROUND, _ABOVE_LEGEND = 16, 8
 #: A legend is at least this wide, and an entry has at most this many characters.
 _LEGEND_WIDTH, _MAX_CHARACTERS = 560, 120
 
@@ -51,10 +55,13 @@ def canvas_of(sheet: Sheet, width: float, caption_lines: int, signs: Sequence[tu
     caption_height = 16 + caption_lines * _CAPTION_LINE if caption_lines else 0
     top = 0 if sheet.is_design else caption_height
     keys = []
-    x, y = MARGIN, top + sheet.height
-    for text, text_width in zip(texts, widths, strict=True):
+    x, y = MARGIN, top + sheet.height + (_ABOVE_LEGEND if sheet.is_design else 0)
+    are_round = [entry.is_icon or bool(entry.number) for entry in sheet.legend] + [sign in BADGES for sign, _ in signs]
+    for text, text_width, is_round in zip(texts, widths, are_round, strict=True):
         if x > MARGIN and x + _SAMPLE + text_width > width - MARGIN:
             x, y = MARGIN, y + _LEGEND_LINE
+        if is_round and sheet.is_design:
+            x -= _BEFORE_ROUND
         keys.append(Key(text, text_width, (round(x, 1), round(y, 1))))
         x += _SAMPLE + text_width + _GAP
     bottom = y + _LEGEND_LINE if keys else y

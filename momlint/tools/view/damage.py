@@ -32,13 +32,13 @@ class Harm(NamedTuple):
 
 
 class Tag(NamedTuple):
-    """The text on the lower border of an affected box, with its centre and width in pixels."""
+    """The text on an affected box, with its centre and width in pixels."""
 
     text: str
     x: float
     y: float
     width: float
-    #: Empty for a harm. A reference architecture also tags a box that is ``down``, and a failover ``target``.
+    #: Empty for a harm. A reference architecture also has the kinds ``down``, ``waiting`` and ``target``.
     kind: str = ""
 
 
@@ -161,7 +161,7 @@ def described(picture: Picture, damage: Damage) -> str:
         if refusing := [store.broker for store in damage.stopped_stores if not store.is_out_of_reach]:
             sentences.append(f"Writes are refused at {names(refusing)}.")
         if damage.waiting:
-            sentences.append(f"Subscribers at {names(damage.waiting)} wait for messages that cannot be stored or read.")
+            sentences.append(f"The subscribers at {names(damage.waiting)} are kept waiting.")
         if damage.stranded:
             sentences.append(f"The clients of {names(damage.stranded)} have nowhere to go.")
     return " ".join(sentences)
@@ -172,7 +172,8 @@ def tags_of(boxes: Sequence[DrawnBox], harms: Sequence[Harm]) -> list[Tag]:
     tags = []
     for box, text in zip(boxes, tag_texts(boxes, harms), strict=True):
         if text:
-            tags.append(Tag(text, box.x, round(box.y + box.height / 2 + 4, 1), tag_width(text)))
+            width = round(len(text) * CHARACTER * 0.9 + _TAG_PADDING, 1)
+            tags.append(Tag(text, box.x, round(box.y + box.height / 2 + 4, 1), width))
     return tags
 
 
@@ -187,8 +188,3 @@ def tag_texts(boxes: Sequence[DrawnBox], harms: Sequence[Harm]) -> list[str]:
                 parts.append(f"{count:,} {words}" if box.members[1:] else words)
         texts.append(", ".join(parts))
     return texts
-
-
-def tag_width(text: str) -> float:
-    """Return the width of a tag in pixels."""
-    return round(len(text) * CHARACTER * 0.9 + _TAG_PADDING, 1)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 from momlint.base.phrasing import arrow, listed
 from momlint.findings.masking import mask
 from momlint.tools.view.form import DrawnPath, DrawnScenario, Focus, Picture
-from momlint.tools.view.showing import Highlight, Index, elements_of, faults_in, shown
+from momlint.tools.view.showing import Highlight, Index, elements_of, shown
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
@@ -33,8 +33,9 @@ _MEANINGS: Final[dict[Sign, str]] = {
     "failed": "failed",
     "stop": "stops here",
 }
-#: The meaning of amber, which does not depend on the case.
+#: The meanings of amber and of a red link in a reference architecture, which do not depend on the case.
 RISK: Final = "warning or risk"
+BROKEN: Final = "on a route that fails"
 
 
 class FindingCase(NamedTuple):
@@ -108,7 +109,8 @@ def case_of(finding: Finding, index: Index) -> FindingCase:
     if queue is not None and ways:
         # The path ends with the link whose queue is full, or at the broker whose subscribers' queues are.
         ways = [ways[0]._replace(arrives=False, refused=ways[0].stops[-1] != queue)]
-    if usual is not None and not any(way.cables for way in ways) and _breaks(failure, usual):
+    has_other_path = any(way.cables and (way.arrives or way.refused or picture.kind == "routed") for way in ways)
+    if usual is not None and not has_other_path and _breaks(failure, usual):
         case = case._replace(usual=usual)
     case = case._replace(ways=tuple(ways), start=ways[0].stops[0] if ways else source)
     if ways and not ways[0].arrives and not _loops(ways[0]):
@@ -137,7 +139,7 @@ def _red(case: FindingCase, picture: Picture, failure: DrawnScenario) -> tuple[t
     """Return the links and brokers of an error's own path. In a reference architecture, damage replaces the brokers."""
     links = {link for way in case.ways for link in way.cables}.difference(failure.links, [-1])
     if picture.is_design and any(failure.damage):
-        return tuple(sorted(links | faults_in(picture, case.state or 0)[0])), ()
+        return tuple(sorted(links)), ()
     brokers = {stop for way in case.ways for stop in way.stops[: -1 if way.refused else None]}
     return tuple(sorted(links)), tuple(sorted(brokers if case.goal is None else {*brokers, case.goal}))
 

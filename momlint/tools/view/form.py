@@ -122,6 +122,15 @@ class Location(NamedTuple):
     zone: str = ""
 
 
+class Stack(NamedTuple):
+    """Alike brokers or clusters in one box of a reference architecture, and the `locations` in which it is drawn."""
+
+    brokers: BrokerSet
+    locations: frozenset[Location]
+    #: The number of sites that get no frame, because only one of the brokers runs in each.
+    own_sites: int
+
+
 class DrawnPart(NamedTuple):
     """An exchange, queue, topic or cluster member inside the broker with the index `broker`."""
 
@@ -381,8 +390,7 @@ class Picture(Sheet):
     part_links: list[PartLink] = field(default_factory=list)
     #: A diagram with broker sets is an overview. Each set follows its parent.
     broker_sets: list[BrokerSet] = field(default_factory=list)
-    #: The brokers that share a box in a reference architecture.
-    stacks: list[BrokerSet] = field(default_factory=list)
+    stacks: list[Stack] = field(default_factory=list)
     #: The state in which each finding's failure happens, by its names.
     witnessed: dict[frozenset[str], int] = field(default_factory=dict)
     #: The brokers of each cluster, and those that stand in for each other.

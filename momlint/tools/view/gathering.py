@@ -38,8 +38,7 @@ from momlint.source.collector import collector_paused
 from momlint.tools.view.broker_sets import add_broker_sets
 from momlint.tools.view.cases import add_service_levels, add_worst_cases
 from momlint.tools.view.clients import add_clients
-from momlint.tools.view.designs.contents import add_design_parts
-from momlint.tools.view.designs.selection import choose_design, has_clusters
+from momlint.tools.view.designs.selection import choose_design
 from momlint.tools.view.finding_cases import case_of
 from momlint.tools.view.form import DrawOptions, Picture, SourceLocations
 from momlint.tools.view.large_tables import open_sample, sample_notes
@@ -351,19 +350,14 @@ def _add_contents(
         numbered.append((loaded, {broker.id: next(indices) for broker in loaded.topology.brokers}))
     if picture.brokers and opened is not None:
         add_clients(picture, opened, numbered, findings)
-    may_be_design = is_written and picture.kind == "relayed" and not picture.clients and parts[0].content is None
-    if may_be_design and (has_clusters(parts[0]) or parts[0].designed):
-        add_broker_sets(picture, parts[0])
-        choose_design(picture, parts[0])
-        # An overview has no room for the servers of its clusters.
-        if picture.is_design:
-            add_design_parts(picture, parts[0])
-            mark_routes(picture)
-        return
-    if picture.brokers and opened is not None:
         for loaded, own_brokers in numbered:
             add_parts(picture, opened, loaded, own_brokers, findings)
     add_broker_sets(picture, parts[0] if is_written else None)
+    if is_written and picture.kind == "relayed" and not (picture.clients or picture.parts or parts[0].content):
+        assert parts[0].topology is not None
+        choose_design(picture, parts[0].topology)
+    if picture.is_design:
+        mark_routes(picture)
 
 
 def _tolerated_twin(picture: Picture, state: int) -> int:

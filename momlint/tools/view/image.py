@@ -12,10 +12,10 @@ from momlint.base.escaping import printable
 from momlint.base.phrasing import listed
 from momlint.base.rendering import template
 from momlint.findings.masking import mask
-from momlint.tools.view.canvas import canvas_of
+from momlint.tools.view.canvas import BADGES, canvas_of
 from momlint.tools.view.damage import described, harms_of, tags_of
 from momlint.tools.view.designs.marks import marks_of
-from momlint.tools.view.finding_cases import RISK, FindingCase, case_of, failure_of
+from momlint.tools.view.finding_cases import BROKEN, RISK, FindingCase, case_of, failure_of
 from momlint.tools.view.form import Focus, Picture
 from momlint.tools.view.labels import CHARACTER
 from momlint.tools.view.levels import case_sheet
@@ -30,7 +30,6 @@ if TYPE_CHECKING:
 
 #: How a link is drawn. ``walk`` is a path, and ``path`` is one that is at fault.
 Stroke: TypeAlias = Literal["used", "usual", "failed", "refused", "path", "walk", "fault", "risk", ""]
-_BADGES = ("start", "stop", "failed")
 #: An image with a caption is at least this many pixels wide.
 _CAPTION_WIDTH = 720
 _MARGIN = 24
@@ -57,7 +56,7 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
     faulty_brokers = faulty_brokers.union(*(harm.brokers for harm in harms))
     risky_brokers = {number for number, broker in enumerate(picture.brokers) if broker.fault == "risk"}
     risky_links = {number for number, link in enumerate(picture.links) if link.fault == "risk"}
-    if picture.is_design and (harms or failure.failed):
+    if picture.is_design and (finding or failure.failed):
         # The risks of other failures would distract from this one.
         risky_brokers, risky_links = set(), set()
     marks = marks_of(picture, failure)
@@ -78,7 +77,7 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
     has_caption |= picture.is_design and bool(failure.failed)
     width = max(sheet.width, _CAPTION_WIDTH if has_caption or picture.is_design else 0)
     caption = _caption(finding, case, failure, picture, width) if has_caption else []
-    signs = _signs(case, strokes, has_amber=has_amber, has_failure=bool(marks.frames or failure.members))
+    signs = _signs(case, strokes, has_amber=has_amber, has_badges=bool(marks.badges), is_design=picture.is_design)
     # The template needs only the names and the attributes of the elements.
     elements = Picture(picture.name, picture.file, picture.kind, picture.brokers, picture.links, noun=picture.noun)
     elements = replace(elements, parts=picture.parts, part_links=picture.part_links, clients=picture.clients)
@@ -96,17 +95,24 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
         failed_links=set(failure.links),
         idle_links={*failure.idle, *case.idle},
         active_links=set(failure.active),
-        failed_parts={
-            number for number, part in enumerate(picture.parts) if part.shape == "member" and part.id in failure.members
-        },
+        failed_parts=_failed_parts(picture, failure),
         failed_brokers=set(failure.brokers),
         risky_brokers=risky_brokers,
         faulty_links=faulty_links,
         faulty_brokers=faulty_brokers,
-        on_way=stops,
+        on_way=set() if finding and picture.is_design else stops,
         says=printable(mask(way.says)) if way else "",
         state=_printable(failure._replace(name=mask(failure.name))),
     )
+
+
+def _failed_parts(picture: Picture, failure: DrawnScenario) -> set[int]:
+    """Return the failed servers, and all parts of the failed brokers."""
+    failed = set()
+    for number, part in enumerate(picture.parts):
+        if part.broker in failure.brokers or (part.shape == "member" and part.id in failure.members):
+            failed.add(number)
+    return failed
 
 
 def _stroke(connector: DrawnConnector, links_with: Mapping[Stroke, Collection[int]]) -> Stroke:
@@ -130,19 +136,19 @@ def _has_amber_box(picture: Picture, sheet: Sheet, amber: set[int], red: set[int
 
 
 def _signs(
-    case: FindingCase, strokes: Sequence[Stroke], *, has_amber: bool, has_failure: bool
+    case: FindingCase, strokes: Sequence[Stroke], *, has_amber: bool, has_badges: bool, is_design: bool
 ) -> list[tuple[str, str]]:
     """Return the badges and strokes of the image, each with its meaning."""
     signs: list[tuple[str, str]] = []
     for sign, meaning in case.legend:
         if sign == "path" and "walk" in strokes:
             signs.append(("walk", meaning))
-        if sign in _BADGES or sign in strokes:
+        if sign in BADGES or sign in strokes:
             signs.append((sign, meaning))
-    if has_failure and all(sign != "failed" for sign, _ in signs):
+    if has_badges and all(sign != "failed" for sign, _ in signs):
         signs.append(("failed", "failed"))
-    if "fault" in strokes and (has_failure or case.red):
-        signs.append(("fault", "broken route"))
+    if "fault" in strokes and is_design:
+        signs.append(("fault", BROKEN))
     return [*signs, ("risk", RISK)] if has_amber else signs
 
 
@@ -202,9 +208,12 @@ def _caption(
     if not failure.failed:
         failed += (picture.brokers[broker].id for broker in failure.brokers)
     sentences = [f"Failed: {listed(failed, 6, plain=True)}."] if failed else []
-    moves = []
+    homes: dict[tuple[int, str], list[str]] = defaultdict(list)
     for home, target, clients in failure.takeover:
-        moves.append(f"{picture.brokers[target].id} takes over the {clients} of {picture.brokers[home].id}")
+        homes[target, clients].append(picture.brokers[home].id)
+    moves = []
+    for (target, clients), names in homes.items():
+        moves.append(f"{picture.brokers[target].id} takes over the {clients} of {listed(names, 3, plain=True)}")
     if moves:
         sentences.append(f"{listed(moves, 3, plain=True)}.")
     sentences += (described(picture, failure.damage), case.says if finding else failure.says)

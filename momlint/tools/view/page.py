@@ -26,7 +26,7 @@ from momlint.report.requirements import worst_first
 from momlint.report.wording import shown_verdict
 from momlint.tools.view.damage import described, harms_of
 from momlint.tools.view.designs.marks import marks_of
-from momlint.tools.view.finding_cases import RISK, FindingCase, case_of
+from momlint.tools.view.finding_cases import BROKEN, RISK, FindingCase, case_of
 from momlint.tools.view.grouping import common_text
 from momlint.tools.view.image import svg  # noqa: F401  earlier releases have it here
 from momlint.tools.view.masking import masked
@@ -130,6 +130,7 @@ def data_of(gathered: PageContent, title: str) -> dict[str, Any]:
         "title": title,
         "version": __version__,
         "riskMeaning": RISK,
+        "brokenMeaning": BROKEN,
         "summary": {key: getattr(summary, key) for key in ("errors", "warnings", "notes", "undecided")},
         "verdict": shown_verdict(gathered.report)._asdict(),
         "deployments": _deployments(gathered.report),

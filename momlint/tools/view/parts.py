@@ -32,8 +32,10 @@ def add_parts(
     """
     assert loaded.topology is not None
     parts = _Parts(picture, opened, brokers)
-    infos = {info.name: info.stores for info in cluster_infos(opened, loaded)}
-    for cluster in loaded.topology.clusters:
+    # `momlint.tools.view.designs` draws the clusters that a topology file declares.
+    clusters = [cluster for cluster in loaded.topology.clusters if not cluster.is_designed]
+    infos = {info.name: info.stores for info in cluster_infos(opened, loaded)} if clusters else {}
+    for cluster in clusters:
         parts.add_members(cluster, zones_of(cluster, loaded.topology, findings))
         parts.add_stores(cluster, infos.get(cluster.name, ()), findings)
         if cluster.default_topic is not None:
@@ -42,7 +44,7 @@ def add_parts(
         for broker in joined.network.brokers.values():
             if broker.family.inner_parts is not None:
                 parts.add_inner_parts(load(broker.family.inner_parts)(broker, joined.network))
-        for cluster in loaded.topology.clusters:
+        for cluster in clusters:
             runners = (joined.network.brokers.get(member.runner) for member in cluster.members)
             runner = next(filter(None, runners), None)
             if runner is not None and runner.kind in PRODUCTS:
@@ -77,7 +79,7 @@ class _Parts:
             if zone is not None and member.broker in self._brokers:
                 number = self._brokers[member.broker]
                 self._picture.brokers[number] = self._picture.brokers[number]._replace(zone=zone.caption)
-            elif cluster.is_designed or (len(cluster.members) > 1 and not member.broker):
+            elif len(cluster.members) > 1 and not member.broker:
                 facts = (zone.caption if zone else "", "holds no messages" if member.holds_nothing else "")
                 self._add(
                     DrawnPart(

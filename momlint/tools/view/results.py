@@ -40,6 +40,8 @@ class TopicRole(NamedTuple):
     name: str
     entry: tuple[str, Position]
     brokers: tuple[int, ...]
+    #: The key of its entry as the file has it, such as ``orders.{region}``.
+    written: str
 
 
 class LostMessage(NamedTuple):

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
+from momlint.model.topology.written_entries import topic_label
 from momlint.tools.view.grouping import common_text
 from momlint.tools.view.labels import shortened
 from momlint.tools.view.results import TopicRole
@@ -33,11 +34,12 @@ def add_roles(picture: Picture, loaded: LoadedTopology, places: SourceLocations)
     topology = loaded.topology
     assert topology is not None
     for topic in topology.topics:
-        entry = places.position(loaded, (topic.written_entry or topic.place).key)
+        place = topic.written_entry or topic.place
+        entry, written = places.position(loaded, place.key), topic_label(loaded.origins.written(place), topic.name)
         # An entry that only forbids says who might publish, and not who does.
         publishers = () if topic.never and not topic.subscribers else topic.publishers
-        picture.roles.append(TopicRole("publishers", topic.name, topic.filter, entry, publishers))
-        picture.roles.append(TopicRole("subscribers", topic.name, topic.filter, entry, topic.subscribers))
+        picture.roles.append(TopicRole("publishers", topic.name, topic.filter, entry, publishers, written))
+        picture.roles.append(TopicRole("subscribers", topic.name, topic.filter, entry, topic.subscribers, written))
     picture.failover = {broker: targets.brokers for broker, targets in topology.takeover.items()}
 
 
@@ -54,29 +56,34 @@ def roles_of(picture: Picture, members: Sequence[int], most: int = _MAX_CHARACTE
     yield from _topic_roles(picture, set(members), most)
     for phrases in _failover_phrases(picture, members):
         yield "failover", phrases
+    if picture.is_design and picture.spares.issuperset(members):
+        homes = [home for home, targets in picture.failover.items() if not set(targets).isdisjoint(members)]
+        if homes:
+            yield "failover", ["standby for", shortened(_brokers([mask(picture.brokers[home].id) for home in homes]))]
 
 
 def _topic_roles(picture: Picture, members: set[int], most: int) -> Iterator[tuple[str, list[str]]]:
     for role, (singular, plural) in _VERBS.items():
-        names_by_entry: dict[object, dict[str, None]] = defaultdict(dict)
+        names_by_entry: dict[str, dict[str, None]] = defaultdict(dict)
         active: set[int] = set()
         for topic in picture.roles:
             if topic.role == role and (own := members.intersection(topic.brokers)):
-                names_by_entry[topic.entry][topic.name] = None
+                names_by_entry[topic.written][topic.name] = None
                 active |= own
         if active:
             verb = plural if len(active) > 1 else singular
-            yield role, [f"{_subject(len(active), len(members))}{verb}", *_topics([*names_by_entry.values()], most)]
+            yield role, [f"{_subject(len(active), len(members))}{verb}", *_topics(names_by_entry, most)]
 
 
-def _topics(entries: Sequence[Collection[str]], most: int) -> list[str]:
-    """Name the topics of some written entries, with commas between them, or count them."""
-    total = len(set().union(*entries))
-    if len(entries) <= most:
-        *others, last = dict.fromkeys(common_text([*map(mask, names)]) for names in entries)
-        if len(", ".join([*others, last])) <= most or total == 1:
+def _topics(entries: Mapping[str, Collection[str]], most: int) -> list[str]:
+    """Name the topics of some entries, with commas between them. If they are too long, give the keys or a count."""
+    names = list(dict.fromkeys(name for of_entry in entries.values() for name in of_entry))
+    keys = [key if len(of_entry) > 1 else min(of_entry) for key, of_entry in entries.items()]
+    for texts in (names, keys):
+        if len(texts) <= most and (len(", ".join(texts)) <= most or len(names) == 1):
+            *others, last = map(mask, texts)
             return [*(f"{shortened(name)}," for name in others), shortened(last, min(most, _MAX_NAME))]
-    return [counted(total, "topic")]
+    return [counted(len(names), "topic")]
 
 
 def _failover_phrases(picture: Picture, members: Sequence[int]) -> Iterator[list[str]]:
@@ -88,7 +95,7 @@ def _failover_phrases(picture: Picture, members: Sequence[int]) -> Iterator[list
     if targets.keys() <= set(members):
         destination = "each other" if len(targets) > 1 else names[0]
     else:
-        destination = _targets(names)
+        destination = _brokers(names)
     subject = _subject(len(moving), len(members))
     if picture.is_design and not subject:
         yield ["clients fail over to", shortened(destination)]
@@ -96,8 +103,8 @@ def _failover_phrases(picture: Picture, members: Sequence[int]) -> Iterator[list
         yield [f"{subject}{'fail' if moving[1:] else 'fails'} over to", shortened(destination)]
 
 
-def _targets(names: Sequence[str]) -> str:
-    """List some failover targets, or give the pattern of their names if that is shorter."""
+def _brokers(names: Sequence[str]) -> str:
+    """List some brokers, or give the pattern of their names if that is shorter."""
     text, pattern = ", ".join(names), common_text(names)
     if len(text) <= _MAX_LISTED or len(names) == 1:
         return text

@@ -237,7 +237,7 @@ def _mark_filters(picture: Picture, cited: set[tuple[int, int]], links: set[int]
 def _brokers_of(finding: Finding, index: Index) -> set[int]:
     """Return the brokers that a finding names, or at whose declaration it is located."""
     picture = index.picture
-    named = (finding.witness and finding.witness.destination, finding.data.get("broker"))
+    named = (finding.witness and finding.witness.destination, finding.data.get("broker"), finding.data.get("standby"))
     drawn = (picture.names.shown(name) for name in named if isinstance(name, str))
     brokers = {index.brokers[name] for name in drawn if name in index.brokers}
     return brokers | picture.broker_sources.get((finding.file, finding.span.start), set())

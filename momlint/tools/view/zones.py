@@ -1,8 +1,7 @@
 """Find out where the members of a cluster run, as far as the files or a finding show it.
 
-A *zone* is a caption for some members: a label in a design, a group, a pinned zone or machine, a rack, the placement
-that a finding reports, or a rule for the scheduler. Each member gets the first that applies, and none if its placement
-is unknown.
+A *zone* is a caption for some members: a group, a pinned zone or machine, a rack, the placement that a finding
+reports, or a rule for the scheduler. Each member gets the first that applies, and none if its placement is unknown.
 """
 
 from __future__ import annotations
@@ -25,8 +24,7 @@ _DOMAINS: tuple[DomainKind, ...] = ("zone", "machine")
 
 def zones_of(cluster: Cluster, topology: Topology, findings: Sequence[Finding]) -> dict[str, Zone]:
     """Return the zone of each member that has one, by the member's name."""
-    candidates = [*_labelled(cluster, topology)]
-    candidates += (Zone(mask(group.name), group.members) for group in topology.groups)
+    candidates = [Zone(mask(group.name), group.members) for group in topology.groups]
     if cluster.placement is not None:
         candidates += _pinned(cluster.placement)
     candidates += _racks(cluster)
@@ -39,19 +37,6 @@ def zones_of(cluster: Cluster, topology: Topology, findings: Sequence[Finding]) 
         if zones.keys().isdisjoint(zone.members):
             zones.update(dict.fromkeys(zone.members, zone))
     return zones
-
-
-def _labelled(cluster: Cluster, topology: Topology) -> Iterator[Zone]:
-    """Yield the zones, sites and racks of a declared cluster. Without zones, its groups come before the others."""
-    names = {member.name for member in cluster.members}
-    has_groups = any(group.noun == "group" and not names.isdisjoint(group.members) for group in topology.groups)
-    keys = ["zone"] if has_groups else ["zone", "site", "rack"]
-    for key in keys:
-        members_in: dict[str, list[str]] = defaultdict(list)
-        for member in cluster.members:
-            if getattr(member, key):
-                members_in[getattr(member, key)].append(member.name)
-        yield from (Zone(f"{key} {mask(label)}", tuple(members)) for label, members in members_in.items())
 
 
 def _pinned(placement: Placement) -> Iterator[Zone]:

@@ -7,7 +7,7 @@ is an integer with one bit per broker.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Container, Hashable, Iterator, Sequence
+from collections.abc import Container, Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from functools import cached_property
@@ -132,31 +132,41 @@ class ScenarioAnswers:
 
     def damage(self, skipped: Container[str | None]) -> Damage:
         """Sum up the violated routes, except those of the `skipped` entries."""
-        moved, relay = self.scenario.moved, self.scenario.normal
+        moved = self.scenario.moved
+        stranded_publishers, stranded_subscribers = map(self._without_target, (moved.publishers, moved.subscribers))
         violated: list[ViolatedRoutes] = []
-        stores: dict[StoppedStore, None] = {}
-        stranded, waiting = 0, set()
+        stores: set[StoppedStore] = set()
+        waiting: set[int] = set()
+        stranded = 0
         for group, status, publishers in self.statuses():
             routes = self._checker.sets[group]
             if status not in VIOLATIONS or routes.requirement.entry in skipped:
                 continue
             successor = None if routes.is_forbidden else routes.subscriber.moved(moved.subscribers)
             dest = (successor or routes.subscriber).broker
+            # Nothing is lost on the way if a client has no broker, or if a store refuses the message.
+            unsent = 0
             if status == "lost":
-                stores.update(dict.fromkeys(self._stopped_stores(routes, publishers)))
-                stranded |= publishers & bit_set(home for home, target in moved.publishers.items() if target is None)
-                stranded |= 1 << dest if successor is None else 0
-            stalled = publishers & self._results_of(group).get("stalled", 0)
-            if stalled:
+                stores.update(self._stopped_stores(routes, publishers))
+                stranded |= publishers & stranded_publishers
+                unsent = publishers & (stranded_publishers | self._results_of(group).get("stalled", 0))
+                if successor is None and stranded_subscribers >> dest & 1:
+                    stranded |= 1 << dest
+                    unsent = publishers
+            if unsent:
                 waiting.add(dest)
-            if publishers != stalled:
-                violated += ViolatedRoutes(status, publishers ^ stalled, dest).served(moved.publishers)
+            if publishers != unsent:
+                violated += ViolatedRoutes(status, publishers ^ unsent, dest).served(moved.publishers)
         arcs = ((arc.tail, arc.head) for arc in self.scenario.working.arcs) if violated else ()
-        return damage_of(relay.topology, violated, arcs, self.scenario.down)._replace(
-            stranded=tuple(sorted(self.results.without_exemption.intersection(members_of(stranded)))),
+        return damage_of(self.scenario.normal.topology, violated, arcs, self.scenario.down)._replace(
+            stranded=tuple(members_of(stranded)),
             stopped_stores=tuple(sorted(stores)),
             waiting=tuple(sorted(waiting.difference(self.scenario.down))),
         )
+
+    def _without_target(self, targets: Mapping[int, int | None]) -> int:
+        """Return the failed brokers that need a failover target, and have none among `targets`."""
+        return bit_set(home for home in self.results.without_exemption if targets.get(home) is None)
 
     def _stopped_stores(self, routes: RouteSet, publishers: int) -> Iterator[StoppedStore]:
         """Yield the stores that stop the routes from some publishers."""
@@ -175,7 +185,7 @@ class ScenarioAnswers:
             nodes = (held.store.node, *relay.topology.clusters[held.cluster].nodes)
             brokers = (relay.numbers[node] for node in nodes if node in relay.numbers)
             if (broker := next(brokers, None)) is not None and broker not in self.scenario.down:
-                yield StoppedStore(broker, held.store.name)
+                yield StoppedStore(broker, held.store.name or key)
 
     def counts(self) -> dict[str | None, Counter[Status]]:
         """Count the routes of each entry of ``topics`` with each status. None stands for ``subscriptions``.

@@ -11,21 +11,20 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
 from momlint.tools.view.designs.lettering import starting_at, width_of, wrapped
-from momlint.tools.view.form import Location, Picture
+from momlint.tools.view.form import Location, Picture, Stack
 from momlint.tools.view.labels import shortened
 from momlint.tools.view.roles import roles_of
 from momlint.tools.view.sheets import DrawnBox, Icon
 
 if TYPE_CHECKING:
     from momlint.tools.view.curves import Area
-    from momlint.tools.view.overview import Box
 
 _PADDING, _GAP = 10.0, 6.0
 _HEADER, _LINE, _PART = 42.0, 17.0, 24.0
 #: The room for the icon before a name, and before a role or the name of a part.
 _LARGE_ICON, _SMALL_ICON = 33.0, 19.0
-#: The room for a tag, which a failure adds beside the name.
-TAG_ROOM = 132.0
+#: The least room for a tag, which a failure adds beside the name.
+_TAG_ROOM = 132.0
 #: A box grows until it is this wide, and then breaks its lines.
 _COMFORTABLE = 236.0
 #: A box names this many topics or streams, and this many servers in each zone.
@@ -39,40 +38,43 @@ _SHORT_NAME = 6
 class Band:
     """The content of one box. `cells` has the parts that are its servers, by their location."""
 
-    def __init__(self, picture: Picture, box: Box, parts: Sequence[int], location: Location) -> None:
-        self._picture, self.members = picture, box.members
-        first = picture.brokers[box.members[0]]
+    def __init__(self, picture: Picture, members: list[int], parts: Sequence[int], stack: Stack | None) -> None:
+        self._picture, self.members = picture, members
+        first = picture.brokers[members[0]]
         servers = [part for part in parts if picture.parts[part].shape == "member"]
         self.is_cluster = bool(servers)
         self.cells: dict[Location, list[int]] = defaultdict(list)
         for part in servers:
-            self.cells[picture.parts[part].runs_in].append(part)
+            self.cells[_drawn_in(picture.parts[part].runs_in, stack)].append(part)
         if not servers:
-            self.cells[location] = []
-        self._name = shortened(box.within.name if box.within else mask(first.id))
-        product = f"{first.product} " if first.product else ""
-        self._note = f"{product}cluster" if servers else f"{product}broker"
-        if box.within:
-            self._note = counted(len(box.members), f"{product}broker")
+            self.cells[_drawn_in(Location(first.site, first.zone), stack)] = []
+        self._name = shortened(stack.brokers.name if stack else mask(first.id))
+        noun = f"{first.product} {'cluster' if servers else 'broker'}".lstrip()
+        self._note = counted(len(members), noun) if stack else noun
+        if stack and stack.own_sites:
+            self._note += f" in {counted(stack.own_sites, 'site')}"
         if first.external:
             self._note += ", external"
-        self._roles = [*roles_of(picture, box.members, _MAX_TOPIC_NAMES)]
-        self._stores = self._store_boxes([part for part in parts if part not in servers])
-        self._prefix = _common_prefix(first.id, [picture.parts[part].id for part in servers])
+        self._roles = [*roles_of(picture, members, _MAX_TOPIC_NAMES)]
+        self._stores = self._store_boxes([part for part in parts if picture.parts[part].shape != "member"])
+        self._prefix = _common_prefix(mask(first.id), [picture.parts[part].id for part in servers])
 
     def _store_boxes(self, stores: Sequence[int]) -> list[tuple[list[int], str]]:
         """Return the parts and the text of each box of topics, queues or streams."""
-        parts = self._picture.parts
-        named = stores if len(stores) <= _MAX_STORES else stores[: _MAX_STORES - 1]
-        boxes = [([part], f"{shortened(parts[part].id)} {parts[part].note}".rstrip()) for part in named]
-        if others := [*stores[len(named) :]]:
-            boxes.append((others, f"{len(others):,} more"))
-        return boxes
+        by_text: dict[str, list[int]] = defaultdict(list)
+        for number in stores:
+            part = self._picture.parts[number]
+            by_text[f"{shortened(part.id)} {part.note}"].append(number)
+        boxes = [(parts, text) for text, parts in by_text.items()]
+        if len(boxes) <= _MAX_STORES:
+            return boxes
+        named, others = boxes[: _MAX_STORES - 1], boxes[_MAX_STORES - 1 :]
+        return [*named, ([part for parts, _ in others for part in parts], f"{len(others):,} more")]
 
     def _server_boxes(self, location: Location) -> list[tuple[list[int], str]]:
         """Return the parts and the text of each box of servers in one location."""
         servers, parts = self.cells[location], self._picture.parts
-        if len(servers) > _MAX_SERVERS:
+        if len(servers) > _MAX_SERVERS or (servers and self.members[1:]):
             return [(servers, counted(len(servers), parts[servers[0]].noun))]
         return [([part], shortened(parts[part].id.removeprefix(self._prefix))) for part in servers]
 
@@ -80,7 +82,7 @@ class Band:
         """Return the number of servers that stand side by side in a location, and the width of each."""
         boxes = self._server_boxes(location)
         width = max((_part_width(text) for _, text in boxes), default=0)
-        if not any(location):
+        if not location.zone and len(self.cells) == 1:
             return len(boxes), width
         return min(len(boxes), 2 if width < 3 * _SMALL_ICON else 1), width
 
@@ -92,7 +94,7 @@ class Band:
     @property
     def least_width(self) -> float:
         """Return the width that the text needs."""
-        widths = [_LARGE_ICON + width_of(self._name, "title") + _GAP + TAG_ROOM]
+        widths = [_LARGE_ICON + width_of(self._name, "title") + _GAP + _TAG_ROOM]
         widths.append(_LARGE_ICON + width_of(self._note, "note"))
         for _, phrases in self._roles:
             widths.append(min(_COMFORTABLE, _SMALL_ICON + width_of(" ".join(phrases))))
@@ -147,6 +149,15 @@ class Band:
             stores.append(_part_box(members, text, "store", (x, y, _part_width(text), _PART)))
             x += _part_width(text) + _GAP
         return _box(self.members, area)._replace(label=lines, icons=icons), stores
+
+
+def _drawn_in(location: Location, stack: Stack | None) -> Location:
+    """Return a location without the site and the zone that get no frame around a stack."""
+    if stack is None:
+        return location
+    has_site = any(location.site == shared.site for shared in stack.locations)
+    has_zone = any(location.zone == shared.zone for shared in stack.locations)
+    return Location(location.site if has_site else "", location.zone if has_zone else "")
 
 
 def _common_prefix(cluster: str, servers: Sequence[str]) -> str:

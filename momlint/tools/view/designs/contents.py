@@ -7,28 +7,24 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
 from momlint.model.facts.designed_stores import stored_subject
-from momlint.readers.products.registry import PRODUCTS
+from momlint.report.counts import PRODUCT_WORDS
 from momlint.tools.view.form import DrawnPart, Location, Picture
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster, ClusterMember, Store
-    from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
 
 #: A diagram lists this many topics, queues or streams of one cluster.
 _MAX_STORES = 1_000
 
 
-def add_design_parts(picture: Picture, loaded: LoadedTopology) -> None:
-    """Add the parts of each cluster, with secrets masked, and name the product of each broker."""
-    topology = loaded.topology
-    assert topology is not None
+def add_design_parts(picture: Picture, topology: Topology) -> None:
+    """Add the parts of each cluster, with secrets masked, and name the product of the brokers."""
     numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
-    designed = loaded.designed.network.brokers if loaded.designed else {}
-    for broker in designed.values():
-        if broker.id in numbers and broker.kind in PRODUCTS:
-            number = numbers[broker.id]
-            picture.brokers[number] = picture.brokers[number]._replace(product=PRODUCTS[broker.kind].title)
+    if topology.product is not None:
+        title, _ = PRODUCT_WORDS[topology.product]
+        for number, broker in enumerate(picture.brokers):
+            picture.brokers[number] = broker._replace(product="" if broker.external else title)
     for cluster in topology.clusters:
         if cluster.is_designed:
             number = numbers[cluster.name]
@@ -38,6 +34,11 @@ def add_design_parts(picture: Picture, loaded: LoadedTopology) -> None:
             if len(stores) > _MAX_STORES:
                 total = counted(len(stores), stores[0].noun)
                 picture.notes.append(f"The diagram has {_MAX_STORES:,} of the {total} of {mask(cluster.name)}.")
+
+
+def location_of(member: ClusterMember) -> Location:
+    """Return where a server runs, with secrets masked."""
+    return Location(mask(member.site or ""), f"zone {mask(member.zone)}" if member.zone else "")
 
 
 def _server(member: ClusterMember, cluster: Cluster, broker: int) -> DrawnPart:
@@ -53,7 +54,7 @@ def _server(member: ClusterMember, cluster: Cluster, broker: int) -> DrawnPart:
         noun=cluster.server_noun,
         about="; ".join(facts),
         location=f"{file}:{span.start.line}",
-        runs_in=Location(mask(member.site or ""), f"zone {mask(member.zone)}" if member.zone else ""),
+        runs_in=location_of(member),
     )
 
 

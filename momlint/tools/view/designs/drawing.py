@@ -8,38 +8,30 @@ from collections.abc import Iterator, Sequence
 from momlint.tools.view.designs.bands import Band
 from momlint.tools.view.designs.grid import Placement
 from momlint.tools.view.designs.wiring import Wiring
-from momlint.tools.view.form import Focus, Location, Picture
-from momlint.tools.view.grouping import framed_sites
+from momlint.tools.view.form import Focus, Picture
 from momlint.tools.view.overview import Overview
 from momlint.tools.view.sheets import LegendEntry
 
 
 def draw_design(picture: Picture) -> None:
     """Set the boxes, frames, lines and legend of a diagram."""
-    overview = Overview(picture, (), Focus(), picture.stacks)
+    overview = Overview(picture, (), Focus(), [stack.brokers for stack in picture.stacks])
     parts_at: dict[int, list[int]] = defaultdict(list)
     for number, part in enumerate(picture.parts):
         parts_at[part.broker].append(number)
-    sites = framed_sites(picture)
+    stacks = {stack.brokers.members[0]: stack for stack in picture.stacks}
     bands = []
-    for box in overview.boxes:
-        brokers = [picture.brokers[member] for member in box.members]
-        site = _common([broker.site for broker in brokers if broker.site in sites])
-        location = Location(site, _common([broker.zone for broker in brokers]))
-        bands.append(Band(picture, box, parts_at[box.members[0]], location))
+    for members, _ in overview.boxes:
+        parts = [part for member in members for part in parts_at[member]]
+        bands.append(Band(picture, members, parts, stacks.get(members[0])))
 
     grid = Placement(bands, _tiers(picture, bands)).place()
     picture.width, picture.height, picture.sites = grid.width, grid.height, grid.frames
     for number, band in enumerate(bands):
-        drawn, parts = band.placed(grid.areas[number], grid.centres[number])
+        drawn, part_boxes = band.placed(grid.areas[number], grid.centres[number])
         picture.boxes.append(drawn)
-        picture.part_boxes += parts
+        picture.part_boxes += part_boxes
     picture.legend = [*_part_entries(picture), *Wiring(picture, overview).draw()]
-
-
-def _common(values: Sequence[str]) -> str:
-    """Return the value that all brokers of a stack share, or an empty string."""
-    return values[0] if len(set(values)) == 1 else ""
 
 
 def _tiers(picture: Picture, bands: Sequence[Band]) -> list[int]:

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from momlint.tools.view.designs.bands import Band
 
 #: The space between two rows of boxes, in which the links run.
-_ROW_GAP = 80.0
+_ROW_GAP = 92.0
 #: The least and the most space between two blocks.
 _BLOCK_GAPS = 40.0, 128.0
 #: The space around a box in its column, between two columns, and around the columns of a site.

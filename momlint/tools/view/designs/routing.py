@@ -29,10 +29,12 @@ _BOX_CLEARANCE, _CAPTION_CLEARANCE = 17, 4
 _CORNER = 14
 #: A bend, a crossing, and a step on another link cost as much as this many pixels of length.
 _BEND, _CROSSING, _SHARED = 45, 50, 300
-#: A step along the border of a frame, and a step close to a box, cost this much more.
-_ON_BORDER, _NEAR_BOX = 30, 3
+#: A step along the border of a frame, close to a box, or beside another link costs this much more.
+_ON_BORDER, _NEAR_BOX, _BESIDE_LINK = 30, 3, 5
 #: The cost of each pixel between the end of a link and the middle of its side of the box.
 _OFF_CENTRE = 0.3
+#: A link keeps this far from the edge of the diagram.
+_EDGE = 10.0
 _RADIUS = 8
 
 
@@ -97,11 +99,19 @@ class Router:
             return [(left + width / 2, top) for left, top, width, _ in (self._boxes[tail], self._boxes[head])]
         for state in states:
             self._used.setdefault(state, set()).update(ends)
+            self._discourage_beside(state)
         points = [starts[states[0]][0]]
         for (column, row, axis), following in pairwise(states):
             if axis != following[2]:
                 points.append((self._lines[0][column], self._lines[1][row]))
         return [*points, goals[states[-1]][0]]
+
+    def _discourage_beside(self, state: _State) -> None:
+        """Make the lines next to a link dearer, so that parallel links leave room for their labels."""
+        column, row, axis = state
+        for offset in (-1, 1):
+            beside = (column + offset, row) if axis else (column, row + offset)
+            self._costs[*beside, axis] += _BESIDE_LINK
 
     def _toll(self, state: _State, ends: set[tuple[int, int]]) -> float:
         """Return the cost of a state apart from the distance to it."""
@@ -163,8 +173,8 @@ class Router:
 
 def _lattice(length: float, step: int, middles: Iterable[float]) -> list[float]:
     """Return lines about a `step` apart along one axis. They include the `middles` of boxes, unless those crowd."""
-    fixed = [4.0]
-    for middle in (*sorted(middles), length - 4):
+    fixed = [_EDGE]
+    for middle in (*sorted(middles), length - _EDGE):
         if middle - fixed[-1] >= step:
             fixed.append(middle)
     lines = []

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterator
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from momlint.findings.masking import mask
 from momlint.tools.view.broker_sets import MAX_BOXES, MAX_VALUES
-from momlint.tools.view.form import BrokerSet, Focus, Picture
-from momlint.tools.view.grouping import framed_sites
+from momlint.tools.view.designs.contents import add_design_parts, location_of
+from momlint.tools.view.form import BrokerSet, Focus, Location, Picture, Stack
+from momlint.tools.view.grouping import common_text
 from momlint.tools.view.overview import Overview
 
 if TYPE_CHECKING:
-    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Topology
 
 #: More lines leave no room between the boxes.
 _MAX_LINES = 120
@@ -21,55 +23,84 @@ _MAX_PLAIN_BOXES = 12
 _SMALLEST_STACK = 3
 
 
-def has_clusters(loaded: LoadedTopology) -> bool:
-    """Return whether a topology file declares clusters."""
-    return loaded.topology is not None and any(cluster.is_designed for cluster in loaded.topology.clusters)
-
-
-def choose_design(picture: Picture, loaded: LoadedTopology) -> None:
+def choose_design(picture: Picture, topology: Topology) -> None:
     """Replace the broker sets of a diagram with `Picture.stacks`, if it suits a reference architecture.
 
-    That needs clusters, or else a product and a few brokers with sites, zones or client failover.
+    That needs clusters, or else a product and a few boxes with sites, zones or a standby for clients.
     """
-    assert loaded.topology is not None
-    clusters = {cluster.name for cluster in loaded.topology.clusters if cluster.is_designed}
-    is_placed = bool(picture.failover) or any(broker.site or broker.zone for broker in picture.brokers)
-    if not (clusters or (loaded.designed and is_placed and len(picture.brokers) <= MAX_BOXES)):
+    locations = [[Location(broker.site, broker.zone)] for broker in picture.brokers]
+    numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
+    clusters = set()
+    for cluster in topology.clusters:
+        if cluster.is_designed:
+            clusters.add(numbers[cluster.name])
+            locations[numbers[cluster.name]] = [location_of(member) for member in cluster.members]
+    has_standby = any(not picture.spares.isdisjoint(targets) for targets in picture.failover.values())
+    is_placed = any(broker.site or broker.zone for broker in picture.brokers)
+    if not (clusters or (topology.product and (is_placed or has_standby))):
         return
-    bands = {number for number, broker in enumerate(loaded.topology.brokers) if broker.id in clusters}
-    stacks = [*_stacks(picture, bands)]
-    overview = Overview(picture, (), Focus(), stacks)
-    most_boxes = MAX_BOXES if clusters else _MAX_PLAIN_BOXES
+    stacks = [*_stacks(picture, locations, clusters)]
+    overview = Overview(picture, (), Focus(), [stack.brokers for stack in stacks])
     # Stacks that hide most links say less than a layout of all their brokers.
     if stacks and not clusters and not overview.is_useful():
         return
+    most_boxes = MAX_BOXES if clusters else _MAX_PLAIN_BOXES
     if len(overview.boxes) <= most_boxes and len(overview.between) <= _MAX_LINES:
         picture.is_design, picture.stacks = True, stacks
         picture.broker_sets.clear()
+        add_design_parts(picture, topology)
 
 
-def _stacks(picture: Picture, bands: set[int]) -> Iterator[BrokerSet]:
-    """Yield the sets of alike brokers that run in the same place. A broker with its standby among them stays alone."""
-    sites = framed_sites(picture)
-    zones = {broker.zone for broker in picture.brokers}
-    has_few_zones = len(zones) <= MAX_BOXES // 2
-    sets = picture.broker_sets
+def _stacks(picture: Picture, locations: Sequence[Sequence[Location]], clusters: Collection[int]) -> Iterator[Stack]:
+    """Yield the sets of alike brokers that run in the same place. `locations` has those of each broker's servers.
+
+    A few clusters keep a band each. In a larger set, a site or zone of only one broker is no place worth a frame.
+    """
+    site_users: Counter[str] = Counter()
+    zone_users: Counter[str] = Counter()
+    for own in locations:
+        site_users.update({location.site for location in own})
+        zone_users.update({location.zone for location in own})
+    for brokers in _outer_sets(picture):
+        is_large = len(brokers.members) > MAX_VALUES
+        alike: dict[tuple[bool, tuple[Location, ...]], list[int]] = defaultdict(list)
+        for member in _without_standby_pairs(picture, brokers.members):
+            if is_large:
+                shared = [_shared(location, site_users, zone_users) for location in locations[member]]
+                alike[member in clusters, tuple(sorted(shared))].append(member)
+            elif member not in clusters:
+                alike[False, tuple(locations[member])].append(member)
+        for (is_cluster, places), members in alike.items():
+            if len(members) < _SMALLEST_STACK:
+                continue
+            name = brokers.name
+            if is_cluster:  # The name of the set is the pattern of their servers.
+                name = common_text([mask(picture.brokers[member].id) for member in members]).replace("…", "*")
+            sites = {location.site for member in members for location in locations[member]}
+            sites.difference_update(place.site for place in places)
+            yield Stack(brokers._replace(name=name, members=members, parent=-1), frozenset(places), len(sites))
+
+
+def _outer_sets(picture: Picture) -> Iterator[BrokerSet]:
+    """Yield the outermost sets. One that has a few subsets, such as the shops of each region, gives way to those."""
     divided = set()
-    for number, brokers in enumerate(sets):
+    for number, brokers in enumerate(picture.broker_sets):
         if brokers.parent < 0 and brokers.parts <= MAX_VALUES and brokers.parts < len(brokers.members):
             divided.add(number)
-    for number, brokers in enumerate(sets):
-        if number in divided or not (brokers.parent < 0 or brokers.parent in divided):
-            continue
-        alone = set(bands)
-        members = set(brokers.members)
-        for member in brokers.members:
-            if targets := members.intersection(picture.failover.get(member, ())):
-                alone.update(targets, [member])
-        by_place: dict[tuple[str, str], list[int]] = defaultdict(list)
-        for member in sorted(members - alone):
-            broker = picture.brokers[member]
-            by_place[broker.site if broker.site in sites else "", broker.zone if has_few_zones else ""].append(member)
-        for stack in by_place.values():
-            if len(stack) >= _SMALLEST_STACK:
-                yield brokers._replace(members=stack, parent=-1)
+        elif brokers.parent < 0 or brokers.parent in divided:
+            yield brokers
+
+
+def _without_standby_pairs(picture: Picture, members: Sequence[int]) -> list[int]:
+    """Return the members that neither fail over to another member nor take over from one."""
+    in_set, paired = set(members), set()
+    for member in members:
+        if targets := in_set.intersection(picture.failover.get(member, ())):
+            paired.update(targets, [member])
+    return [member for member in members if member not in paired]
+
+
+def _shared(location: Location, site_users: Mapping[str, int], zone_users: Mapping[str, int]) -> Location:
+    """Return a location without the site and the zone that no other broker uses."""
+    site = location.site if site_users[location.site] > 1 else ""
+    return Location(site, location.zone if zone_users[location.zone] > 1 else "")

@@ -20,7 +20,7 @@ from momlint.tools.view.form import Picture
 from momlint.tools.view.labels import Label
 from momlint.tools.view.overview import loop_at
 from momlint.tools.view.shapes import link_entries, link_entry
-from momlint.tools.view.sheets import DrawnConnector, DrawnFailover, LegendEntry
+from momlint.tools.view.sheets import DrawnBox, DrawnConnector, DrawnFailover, LegendEntry
 
 if TYPE_CHECKING:
     from momlint.tools.view.overview import Overview
@@ -32,6 +32,7 @@ _LINE, _NUMBER = 15, 18
 _SHARES = (0.5, 0.4, 0.6, 0.3, 0.7, 0.2, 0.8, 0.1, 0.9)
 #: A label keeps this far from a box, so that it hides no arrowhead.
 _ARROW = 13
+_STACK_OFFSET = 4
 
 
 class Wiring:
@@ -40,7 +41,7 @@ class Wiring:
     def __init__(self, picture: Picture, overview: Overview) -> None:
         self._picture, self._overview = picture, overview
         self._box_of = {member: number for number, box in enumerate(picture.boxes) for member in box.members}
-        self._boxes = [area_around((box.x, box.y), (box.width, box.height)) for box in picture.boxes]
+        self._boxes = [*map(_area_of, picture.boxes)]
         self._captions = []
         for frame in picture.sites:
             (line,) = frame.label
@@ -182,6 +183,13 @@ class Wiring:
             if other != position:
                 for (x, y), (next_x, next_y) in pairwise(route):
                     yield min(x, next_x) - 2, min(y, next_y) - 2, abs(next_x - x) + 4, abs(next_y - y) + 4
+
+
+def _area_of(box: DrawnBox) -> Area:
+    """Return the area that a box covers. That of a stack includes the outline behind it."""
+    left, top, width, height = area_around((box.x, box.y), (box.width, box.height))
+    offset = _STACK_OFFSET if box.members[1:] else 0
+    return left, top, width + offset, height + offset
 
 
 def _points_on(route: Sequence[Point]) -> Iterator[Point]:
