@@ -84,11 +84,7 @@ def draw(
 
     # List the scenarios: normal operation, the declared ones and the tolerated failures.
     scenarios = [declared.scenario(), *map(_accepting_cuts, declared.declared())]
-    tolerated, has_more = tolerated_failures(declared, findings)
-    if sight.is_one_case:
-        shown = _shown_failures(declared, findings, sight)
-        tolerated = [scenario for scenario in tolerated if any(has_same_effect(scenario, own) for own in shown)]
-        has_more = True
+    tolerated, has_more = _offered_failures(declared, findings, sight)
     if topology.tolerate is not None:
         # The page offers only the reported failures of machines, zones and drains.
         picture.tolerated = "some" if has_more or topology.clusters else "all"
@@ -152,11 +148,21 @@ def draw(
     return picture
 
 
-def _shown_failures(answers: BridgedAnswers, findings: Sequence[Finding], sight: DrawOptions) -> list[Scenario | None]:
-    """Return the failure of the first error, and the one that the command line names."""
+def _offered_failures(
+    answers: BridgedAnswers, findings: Sequence[Finding], sight: DrawOptions
+) -> tuple[list[Scenario], bool]:
+    """Return the tolerated failures to draw, and whether there are more.
+
+    An image of one case needs only that of the first error, and the one that the command line names.
+    """
+    if not sight.is_one_case:
+        return tolerated_failures(answers, findings)
     error = first_error(findings)
-    of_error = failure_in(answers, error.witness) if error and error.witness else None
-    return [of_error, answers.scenario(sight.failed)]
+    shown = [answers.scenario(sight.failed)]
+    if error and error.witness and (failure := failure_in(answers, error.witness)):
+        shown.append(failure)
+    tolerated, _ = tolerated_failures(answers, [error, *findings] if error else findings)
+    return [scenario for scenario in tolerated if any(has_same_effect(scenario, own) for own in shown)], True
 
 
 def _accepting_cuts(scenario: Scenario) -> Scenario:
@@ -169,12 +175,9 @@ def _without_path(findings: Sequence[Finding], most: int) -> list[Finding]:
     pathless = []
     for finding in by_cause(findings):
         witness = finding.witness
-        if (
-            witness
-            and witness.source
-            and witness.destination
-            and not (witness.walk or witness.paths or witness.whole_cut)
-        ):
+        if witness is None or witness.walk or witness.paths or witness.whole_cut:
+            continue
+        if witness.source and witness.destination:
             pathless.append(finding)
     return sorted(pathless, key=lambda finding: finding.severity.rank)[:most]
 

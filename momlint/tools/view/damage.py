@@ -83,6 +83,7 @@ def _damaged(
     if picture.asked is not None and picture.asked in scenarios:
         reported.add(_identity(scenarios[picture.asked]))
     cutting = {error.data.get("colour") for error in errors if error.code == "MOM506"}
+    cutting.update(error.witness.colour for error in errors if error.witness and error.code == "MOM503")
 
     def is_reported(state: int) -> bool:
         return _identity(scenarios[state]) in reported

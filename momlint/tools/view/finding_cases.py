@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, Literal, NamedTuple, TypeAlias
 from momlint.base.phrasing import arrow, listed
 from momlint.findings.masking import mask
 from momlint.tools.view.form import DrawnPath, DrawnScenario, Focus, Picture
-from momlint.tools.view.showing import Highlight, Index, elements_of, shown
+from momlint.tools.view.showing import Highlight, Index, elements_of, faults_in, shown
 
 if TYPE_CHECKING:
     from momlint.findings import Finding
@@ -93,7 +93,9 @@ def case_of(finding: Finding, index: Index) -> FindingCase:
         source = destination = None  # The messages that a standby lacks were sent before the failure.
         highlight, case = highlight._replace(pair=None), case._replace(pair=None)
     ways, usual = _ways(finding, highlight, picture, failure)
-    if witness and witness.colour and source is None and not ways and (lost := _plainest_loss(finding, picture, case)):
+    # A store that refuses writes loses no message, so it needs no example.
+    lacks_example = witness and witness.colour and source is None and not (ways or failure.damage.stopped_stores)
+    if lacks_example and (lost := _plainest_loss(finding, picture, case)):
         case, ways = case._replace(pair=lost[0]), [lost[1]]
         route = picture.route(lost[0])
         source, destination, usual = route.tail, route.head, _usual_way(picture, lost[0])
@@ -139,7 +141,9 @@ def _red(case: FindingCase, picture: Picture, failure: DrawnScenario) -> tuple[t
     """Return the links and brokers of an error's own path. In a reference architecture, damage replaces the brokers."""
     links = {link for way in case.ways for link in way.cables}.difference(failure.links, [-1])
     if picture.is_design and any(failure.damage):
-        return tuple(sorted(links)), ()
+        # Normal operation has the routes of all other errors too.
+        others = faults_in(picture, case.state)[0] if case.state else set()
+        return tuple(sorted(links | others)), ()
     brokers = {stop for way in case.ways for stop in way.stops[: -1 if way.refused else None]}
     return tuple(sorted(links)), tuple(sorted(brokers if case.goal is None else {*brokers, case.goal}))
 

@@ -115,9 +115,8 @@ def _frames(picture: Picture, scenario: DrawnScenario) -> Iterator[int]:
     in_lost_site: set[tuple[bool, int]] = set()
     # Each site precedes its zones.
     for number, frame in enumerate(picture.sites):
-        if not brokers.issuperset(frame.members) or _servers_down(picture, scenario, frame.servers) < len(
-            frame.servers
-        ):
+        has_working_server = _servers_down(picture, scenario, frame.servers) < len(frame.servers)
+        if has_working_server or not brokers.issuperset(frame.members):
             continue
         content = {*((False, broker) for broker in frame.members), *((True, part) for part in frame.servers)}
         if frame.name in named or len(content) > 1 or content <= in_lost_site:
