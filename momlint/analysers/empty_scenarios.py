@@ -30,7 +30,13 @@ def empty_colour(colour: Colour, stranded: Sequence[str]) -> Draft:
 
 
 def failed_with_targets(
-    topology: Topology, down: Sequence[int], clients: str, *, when: str, colour: str | None
+    topology: Topology,
+    down: Sequence[int],
+    clients: str,
+    *,
+    when: str,
+    colour: str | None,
+    whole_cut: tuple[str, ...] = (),
 ) -> Draft:
     """Return the finding for the first broker in `down`, which fails together with the targets of its `clients`."""
     broker, *targets = (topology.brokers[number].id for number in down)
@@ -43,7 +49,7 @@ def failed_with_targets(
         label=f"its {clients} cannot fail over in this case",
         help=f"name a broker that does not fail together with `{broker}`",
         data={"broker": broker, "adopter": ", ".join(targets), **role},
-        witness=Witness(colour, cut=(broker, *targets)),
+        witness=Witness(colour, cut=(broker, *targets), whole_cut=whole_cut),
     )
 
 

@@ -119,9 +119,9 @@ class ClientLosses:
             zones = [topology.groups[group].name for group in loss.groups if topology.groups[group].noun == "zone"]
         data = {"zones": tuple(zones)} if zones else {}
         if len(down) > 1:
-            draft = failed_with_targets(topology, down, topology.takeover[down[0]].noun(role), when=when, colour=colour)
-            witness = draft.witness and replace(draft.witness, whole_cut=whole_cut)
-            return replace(draft, witness=witness, data={**draft.data, **data})
+            clients = topology.takeover[down[0]].noun(role)
+            draft = failed_with_targets(topology, down, clients, when=when, colour=colour, whole_cut=whole_cut)
+            return replace(draft, data={**draft.data, **data})
         if isinstance(loss, Loss) and loss.groups and topology.groups[loss.groups[0]].noun == "cluster":
             message = phrase("clients-of-lost-cluster", cluster=topology.groups[loss.groups[0]].name)
         elif down[0] in self._members:

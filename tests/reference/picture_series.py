@@ -19,7 +19,7 @@ from momlint.tools.view.gathering import gather
 from momlint.tools.view.image import svg
 from tests.reference.bridged import ROLES
 from tests.reference.bridged_comparison import text_of
-from tests.reference.cluster_generator import PRODUCTS, generate
+from tests.reference.cluster_generator import PRODUCTS, TOPICS, generate
 from tests.reference.clusters import ClusterReference, Outage
 
 #: The harm that each red tag stands for, from the worst. A box has only the tag of its worst harm.
@@ -61,6 +61,10 @@ class Marks:
 
 class Consequences(ClusterReference):
     """The reference's answer for one failure of a design, in the terms of a picture."""
+
+    def _example_topics(self):
+        # The examples lack the one topic that the generator's crossing Kafka filters have in common.
+        return [*dict.fromkeys([*super()._example_topics(), TOPICS[self.product][0]])]
 
     def outage_of(self, finding):
         """Return the outage that the names in the witness of a finding stand for."""
@@ -163,6 +167,9 @@ def _wrong_red_marks(reference, picture, outage, marks, seen):
     for route in failing:
         paths, arriving = reference.hops_of(route, outage)
         used.update(*paths)
+        if not arriving:  # The path of a lost message ends with the link that refuses it.
+            reached = {route.publisher.home}.union(*(hop for path in paths for hop in path))
+            used.update(hop for hop in red_hops if hop & reached)
         seen["failing routes"] += 1
         if arriving and not any(path <= red_hops for path in arriving):
             yield f"has no red path from {route.publisher.home} to {route.subscriber.home}"

@@ -12,6 +12,7 @@ from momlint.base.phrasing import counted, listed
 from momlint.findings.masking import mask
 from momlint.tools.view.labels import CHARACTER
 from momlint.tools.view.scenarios import failure_in
+from momlint.tools.view.showing import Index, shown
 
 if TYPE_CHECKING:
     from momlint.analysers.answers import Answers, Scenario
@@ -22,6 +23,8 @@ if TYPE_CHECKING:
 #: A page has the damage of this many scenarios.
 MAX_SCENARIOS = 200
 _TAG_PADDING = 10
+#: The key in a finding's data that names the affected broker, for the rules in `_add_reported_harms`.
+_BROKER_KEYS = {"MOM409": "broker", "MOM820": "standby"}
 
 
 class Harm(NamedTuple):
@@ -57,19 +60,30 @@ def add_damage(
             picture.notes.append("The diagram marks only some affected brokers: the search space is too large.")
             return
         picture.states[state] = picture.states[state]._replace(damage=damage)
-    _add_empty_standbys(picture, findings)
+    _add_reported_harms(picture, findings)
 
 
-def _add_empty_standbys(picture: Picture, findings: Sequence[Finding]) -> None:
-    """Add the failover targets that lack earlier messages. The routes of a scenario have only the later ones."""
-    numbers = {mask(broker.id): number for number, broker in enumerate(picture.brokers)}
-    for finding in findings:
-        witness, standby = finding.witness, numbers.get(str(finding.data.get("standby")))
-        state = picture.witnessed.get(frozenset(witness.whole_cut)) if witness else None
-        if state is not None and standby is not None:
-            damage = picture.states[state].damage
-            damage = damage._replace(empty_standbys=tuple(sorted({*damage.empty_standbys, standby})))
-            picture.states[state] = picture.states[state]._replace(damage=damage)
+def _add_reported_harms(picture: Picture, findings: Sequence[Finding]) -> None:
+    """Add the harms that a finding reports although no route of its scenario has them.
+
+    Those routes do not carry the messages from before the failure, and some are exempt if a client has no broker.
+    """
+    reporting = [finding for finding in findings if finding.code in _BROKER_KEYS and finding.severity == "error"]
+    if not reporting:
+        return
+    index = Index(picture)
+    for finding in reporting:
+        state = shown(finding, picture, index).state
+        broker = index.brokers.get(str(finding.data.get(_BROKER_KEYS[finding.code])))
+        if not state or broker is None:
+            continue
+        scenario = picture.states[state]
+        damage = scenario.damage
+        if finding.code == "MOM820":
+            damage = damage._replace(empty_standbys=tuple(sorted({*damage.empty_standbys, broker})))
+        elif broker in scenario.brokers:
+            damage = damage._replace(stranded=tuple(sorted({*damage.stranded, broker})))
+        picture.states[state] = scenario._replace(damage=damage)
 
 
 def _damaged(

@@ -130,8 +130,8 @@ class ScenarioAnswers:
                 if publishers != down:
                     yield group, self._status(routes, result), publishers ^ down
 
-    def damage(self, skipped: Container[str | None]) -> Damage:
-        """Sum up the violated routes, except those of the `skipped` entries."""
+    def damage(self, skipped: Container[str | None], unbound: Container[str | None]) -> Damage:
+        """Sum up the violated routes, except those of the `skipped` entries. The `unbound` ones need not survive."""
         moved = self.scenario.moved
         stranded_publishers, stranded_subscribers = map(self._without_target, (moved.publishers, moved.subscribers))
         violated: list[ViolatedRoutes] = []
@@ -140,6 +140,9 @@ class ScenarioAnswers:
         stranded = 0
         for group, status, publishers in self.statuses():
             routes = self._checker.sets[group]
+            # The store at one end must accept writes even if the route is exempt because of the other.
+            if status in ("down", "exempt") and not routes.is_forbidden and routes.requirement.entry not in unbound:
+                stores.update(self._stopped_stores(routes, publishers, is_stalled=False))
             if status not in VIOLATIONS or routes.requirement.entry in skipped:
                 continue
             successor = None if routes.is_forbidden else routes.subscriber.moved(moved.subscribers)
@@ -147,9 +150,10 @@ class ScenarioAnswers:
             # Nothing is lost on the way if a client has no broker, or if a store refuses the message.
             unsent = 0
             if status == "lost":
-                stores.update(self._stopped_stores(routes, publishers))
+                stalled = publishers & self._results_of(group).get("stalled", 0)
+                stores.update(self._stopped_stores(routes, publishers, is_stalled=bool(stalled)))
                 stranded |= publishers & stranded_publishers
-                unsent = publishers & (stranded_publishers | self._results_of(group).get("stalled", 0))
+                unsent = stalled | (publishers & stranded_publishers)
                 if successor is None and stranded_subscribers >> dest & 1:
                     stranded |= 1 << dest
                     unsent = publishers
@@ -168,12 +172,12 @@ class ScenarioAnswers:
         """Return the failed brokers that need a failover target, and have none among `targets`."""
         return bit_set(home for home in self.results.without_exemption if targets.get(home) is None)
 
-    def _stopped_stores(self, routes: RouteSet, publishers: int) -> Iterator[StoppedStore]:
-        """Yield the stores that stop the routes from some publishers."""
+    def _stopped_stores(self, routes: RouteSet, publishers: int, *, is_stalled: bool) -> Iterator[StoppedStore]:
+        """Yield the stores that stop some routes. Those on the way count only if a route `is_stalled` by a store."""
         key, relay = routes.requirement.topic.name, self.scenario.normal
         if key not in self.results.stores:
             return
-        unwritable = [*self.results.on_the_way.get(key, ())]
+        unwritable = [*self.results.on_the_way.get(key, ())] if is_stalled else []
         for publisher in members_of(publishers):
             route = routes.route_from(publisher)
             unwritable += self._checker.unwritable(route, self.scenario)

@@ -103,7 +103,7 @@ class BridgedAnswers(Scenarios, Answers):
 
     def damage(self, scenario: Scenario, skipped: Container[str | None] = ()) -> Damage:
         """Sum up the violated routes of a scenario, except those of the entries with the `skipped` keys."""
-        return self.prepare(scenario).damage(skipped)
+        return self.prepare(scenario).damage(skipped, scenario.unbound)
 
     def refusal(self, key: str, client: str) -> str:
         """Return why the link of a client loses messages of a requirement in normal operation, if it does."""

@@ -46,7 +46,8 @@ def failed_targets(
                 when = phrase("in-colour", colour=colour.name)
                 yield failed_with_targets(topology, down, clients, when=when, colour=colour.name)
             elif loss is not None:
-                yield failed_with_targets(topology, down, clients, when=losses.when(loss), colour=None)
+                when, whole_cut = losses.when(loss), losses.names(loss)
+                yield failed_with_targets(topology, down, clients, when=when, colour=None, whole_cut=whole_cut)
 
 
 def lost_clients(topology: Topology, requirements: Sequence[Requirement]) -> list[Draft]:
