@@ -81,7 +81,7 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
         for row, entry in enumerate(own or ()):
             picture.filter_sources.setdefault(places.position(loaded, entry.place), set()).add((number, row))
     picture.teams, picture.failure_units = _teams(topology), _failure_units(topology)
-    picture.spares = _spares(topology)
+    picture.spares = _spares(topology, has_targets=kind == "relayed")
     if not is_content:
         add_roles(picture, loaded, places)
     if topology.uplinks == "one":
@@ -112,8 +112,11 @@ def _teams(topology: Topology) -> list[list[int]]:
     return [team for team in teams if team[1:]]
 
 
-def _spares(topology: Topology) -> frozenset[int]:
-    """Return the standby addresses that no link with a standby dials first, and the targets of client failover."""
+def _spares(topology: Topology, *, has_targets: bool) -> frozenset[int]:
+    """Return the standby addresses that no link with a standby dials first.
+
+    With `has_targets`, add the targets of client failover. In a routed topology, those carry routes at all times.
+    """
     standbys: set[int] = set()
     first: set[int] = set()
     for link in topology.links:
@@ -122,9 +125,10 @@ def _spares(topology: Topology) -> frozenset[int]:
             # If the system picks an address, any of them can be the first.
             is_picked = any(not choice.follows_failure for choice in link.address_choices)
             (first if is_picked else standbys).update(others)
-    for broker, targets in topology.takeover.items():
-        first.add(broker)
-        standbys.update(targets.brokers)
+    if has_targets:
+        for broker, targets in topology.takeover.items():
+            first.add(broker)
+            standbys.update(targets.brokers)
     return frozenset(standbys - first)
 
 

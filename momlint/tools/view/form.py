@@ -22,7 +22,7 @@ from momlint.base.nouns import BROKER, Noun
 from momlint.model.opened import real_location
 from momlint.source.node_names import NO_NAMES, NodeNames
 from momlint.tools.view.results import RequirementSummary  # noqa: F401  the target of the old name `Summary`
-from momlint.tools.view.sheets import Sheet
+from momlint.tools.view.sheets import DrawnBox, DrawnConnector, Sheet  # noqa: F401  the targets of old names
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Place, Position, Witness
@@ -395,7 +395,7 @@ class Picture(Sheet):
     witnessed: dict[frozenset[str], int] = field(default_factory=dict)
     #: The brokers of each cluster, and those that stand in for each other.
     teams: list[list[int]] = field(default_factory=list)
-    #: The brokers that links dial only after another address has failed.
+    #: The brokers that links or clients dial only after another one has failed.
     spares: frozenset[int] = frozenset()
     #: The brokers that keep one of several uplinks.
     choosers: frozenset[int] = frozenset()

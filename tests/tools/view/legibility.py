@@ -31,3 +31,41 @@ for (const path of all("#drawing .link")) {
 }
 return [...flaws];
 """
+
+#: Return what overlaps in a reference architecture, in the page or in an SVG. Frames may lie behind anything.
+OVERLAPS = """
+const root = document.querySelector("#drawing svg") || document.documentElement;
+const all = (selector) => [...root.querySelectorAll(selector)];
+const measured = (node, name) => ({ node, name, area: node.getBoundingClientRect() });
+const outlines = (selector) => all(selector).map((group) =>
+  measured([...group.querySelectorAll(".outline")].at(-1), group.querySelector("text").textContent));
+const overlap = (a, b, by = 1) =>
+  a.left + by < b.right && b.left + by < a.right && a.top + by < b.bottom && b.top + by < a.bottom;
+const contains = (a, b) =>
+  a.left <= b.left + 1 && b.right <= a.right + 1 && a.top <= b.top + 1 && b.bottom <= a.bottom + 1;
+const [boxes, parts] = [outlines(".broker"), outlines(".part")];
+const texts = all("text").map((node) => measured(node, node.textContent));
+const labels = all(".filters rect, .cable rect").map((node) => measured(node, node.nextSibling.textContent));
+const flaws = new Set();
+for (const group of [[...boxes, ...labels], parts, texts]) {
+  group.forEach((one, number) => {
+    for (const other of group.slice(0, number)) {
+      if (overlap(one.area, other.area)) flaws.add(`${one.name} overlaps ${other.name}`);
+    }
+  });
+}
+for (const { node, name, area } of [...texts, ...parts]) {
+  if (!contains(root.getBoundingClientRect(), area)) flaws.add(`${name} leaves the picture`);
+  const owners = node.matches(".part text") ? parts : node.closest(".broker, .part") && boxes;
+  if (owners && !owners.some((owner) => contains(owner.area, area))) flaws.add(`${name} leaves its box`);
+}
+const obstacles = [...boxes, ...texts.filter(({ node }) => node.closest(".zone, .legend"))];
+for (const path of all(".link").filter((node) => !node.closest(".legend"))) {
+  for (let at = path.getTotalLength(); at > 0; at -= 4) {
+    const { x, y } = path.getPointAtLength(at).matrixTransform(path.getScreenCTM());
+    const crossed = obstacles.find(({ area }) => overlap({ left: x, right: x, top: y, bottom: y }, area, 2));
+    if (crossed) flaws.add(`a link crosses ${crossed.name}`);
+  }
+}
+return boxes.length ? [...flaws] : ["there are no boxes"];
+"""

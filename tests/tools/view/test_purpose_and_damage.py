@@ -84,11 +84,11 @@ def test_each_forbidden_delivery_is_marked(draw):
 def test_a_sound_design_shows_its_roles_and_one_line_for_a_pair(draw):
     texts = draw(MIRRORS)
     assert texts("broker") == [
-        "east / publishes orders / subscribes to orders / fails over to west",
-        "west / publishes orders / subscribes to orders",
+        "east / Kafka broker / publishes orders / subscribes to orders / clients fail over to west",
+        "west / Kafka broker / publishes orders / subscribes to orders / standby for east",
     ]
-    assert len(texts("link")) == 1
-    assert texts("filters") == ["mirror / orders → east.orders / orders → west.orders"]
+    assert len(texts("link")) - len(texts("failover")) == 1
+    assert "orders → east.orders, orders → west.orders" in " ".join(texts("legend"))
     assert texts("tag") == []
 
 

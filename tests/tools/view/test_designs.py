@@ -1,0 +1,213 @@
+"""A design is drawn as a reference architecture. Its layout is stable, and its marks follow the failure."""
+
+from collections import Counter
+from xml.etree import ElementTree
+
+import pytest
+
+from momlint.lint import Options
+from momlint.tools.view.gathering import gather
+from momlint.tools.view.image import svg
+from momlint.tools.view.page import page
+from tests.reference.cluster_generator import PRODUCTS
+from tests.reference.picture_series import disagreements, edited_design
+from tests.support.budget import seeds
+from tests.tools.view.browsers import needed, open_browser
+from tests.tools.view.designs import DESIGNS, REGIONS, write_design
+from tests.tools.view.legibility import OVERLAPS
+
+pytestmark = pytest.mark.slow
+
+#: Return the names of what is down or red, the tags and the number of badges, from the page or from an SVG.
+MARKS = """
+const root = document.querySelector("#drawing svg") || document.documentElement;
+const names = (selector) => [...root.querySelectorAll(selector)].map((node) => node.querySelector("text").textContent);
+const selectors = [".zone.failed", ".broker.failed", ".part.failed", ".broker.fault", ".part.fault", ".tag"];
+return [...selectors.map(names), root.querySelectorAll(".badge").length];
+"""
+
+
+class Image:
+    """The groups of an SVG, each under its first text."""
+
+    def __init__(self, text):
+        self.root = ElementTree.fromstring(text)
+
+    def groups(self, *classes):
+        return [node for node in self.root.iterfind(".//{*}g") if set(classes) <= set(node.get("class", "").split())]
+
+    def names(self, *classes):
+        return [group.findtext("{*}text") for group in self.groups(*classes)]
+
+    def lines(self, name):
+        (group,) = (group for group in self.groups("broker") if group.findtext("{*}text") == name)
+        return [line.text for line in group.iterfind("{*}text")]
+
+    def areas(self, *classes):
+        """Return the left, top, right and bottom of each group. A server goes by its full name."""
+        areas = {}
+        for group in self.groups(*classes):
+            left, top, width, height = (float(group.find("{*}rect").get(key)) for key in ("x", "y", "width", "height"))
+            name = group.findtext("{*}title" if "member" in classes else "{*}text").partition(":")[0]
+            areas[name] = left, top, left + width, top + height
+        return areas
+
+    def caption(self):
+        return " ".join(node.text for node in self.root.iterfind("{*}text"))
+
+
+def contains(outer, inner):
+    return outer[0] <= inner[0] and outer[1] <= inner[1] and inner[2] <= outer[2] and inner[3] <= outer[3]
+
+
+@pytest.fixture
+def draw(run, tmp_path):
+    """Return a function that draws a design, with a replacement in its text."""
+
+    def drawn(name, *arguments, edit=("", ""), has_mistake=False):
+        file = tmp_path / "topology.yaml"
+        write_design(tmp_path, name, has_mistake=has_mistake)
+        assert edit[0] in file.read_text()
+        file.write_text(file.read_text().replace(*edit))
+        code, out, err = run("view", "-q", "--svg", str(file), *arguments)
+        assert (code, err) == (0, "")
+        return Image(out)
+
+    return drawn
+
+
+@pytest.fixture(scope="module")
+def browser():
+    needed()
+    browser = open_browser(1400, 900)
+    yield browser
+    log = browser.get_log("browser")
+    browser.quit()
+    assert log == []
+
+
+def test_each_server_lies_in_its_cluster_its_zone_and_its_site(draw):
+    image = draw("regions")
+    frames, bands, servers = image.areas("zone"), image.areas("broker"), image.areas("member")
+    assert len(servers) == 24
+    for name, area in servers.items():
+        region, tier, (zone, _) = name.split("-")
+        around = {caption for caption, outer in (frames | bands).items() if contains(outer, area)}
+        assert around == {f"site {region}", f"zone {region}-{zone}", f"{region}-{tier}"}
+    assert image.lines("north-in")[1:] == ["Kafka cluster", "publishes fares", "clients fail over to south-in"]
+    assert image.names("topic") == ["fares ×3"] * 4
+
+
+def test_a_label_that_every_link_has_is_in_the_legend(draw):
+    image = draw("regions")
+    assert image.names("filters") == [None]
+    assert "identity mirror: fares" in image.names("legend")
+
+
+def test_a_stretched_cluster_crosses_its_sites_with_a_stack_in_each(draw):
+    image = draw("stretched")
+    sites, band = image.areas("site"), image.areas("broker")["ledger"]
+    crossed = {name for name, area in sites.items() if area[0] < band[2] and band[0] < area[2]}
+    assert crossed == {"site paris", "site lyon", "site lille"}
+    assert image.names("member").count("5 brokers") == 3
+
+
+def test_a_stack_is_down_only_with_its_last_server(draw):
+    image = draw("stretched", "--fail", "k-lyon2", "--fail", "paris")
+    assert image.names("member", "failed") == ["5 brokers"]
+    assert "1 down" in image.names("tag")
+    assert image.names("zone", "failed") == ["site paris"]
+
+
+def test_alike_clusters_share_a_stack(draw):
+    image = draw("plants", has_mistake=True)
+    assert image.names("broker") == ["plant-*", "core"]
+    assert image.lines("plant-*")[1] == "12 Kafka clusters in 12 sites"
+    assert "36 brokers" in image.names("member")
+
+
+def test_a_standby_has_a_box_of_its_own(draw):
+    image = draw("fleet")
+    assert {"server-main", "server-backup", "control-main", "control-backup"} < set(image.names("broker"))
+    assert image.lines("control-backup")[2:] == ["standby for control-main"]
+    assert image.lines("pump-*")[1:] == ["8 Mosquitto brokers", "publish data/#", "subscribe to commands/#"]
+
+
+def test_a_lost_zone_is_down_in_every_cluster_and_a_refused_write_is_no_loss(draw):
+    image = draw("regions", has_mistake=True)
+    assert image.names("zone", "failed") == ["zone north-a"]
+    assert set(image.areas("member", "failed")) == {f"north-{tier}-a{n}" for tier in ("in", "out") for n in (1, 2)}
+    assert image.names("broker", "fault") == ["north-in", "north-out"]
+    assert image.names("tag") == ["refuses writes"] * 2
+
+
+def test_a_wrong_standby_is_red_and_the_lost_site_is_down(draw):
+    image = draw("regions", edit=("north-out: [south-out]", "north-out: [south-in]"))
+    assert image.names("broker", "failed") == ["north-in", "north-out"]
+    assert image.names("broker", "fault") == ["south-in"]
+    assert "empty standby" in image.names("tag")
+
+
+def test_a_message_stops_at_the_standby_that_it_reaches(draw):
+    image = draw("fleet", has_mistake=True)
+    (badge,) = (node for node in image.root.iterfind(".//{*}use") if node.get("class") == "badge stop")
+    _, top, right, _ = image.areas("broker")["server-backup"]
+    assert (float(badge.get("x")), float(badge.get("y"))) == pytest.approx((right, top), abs=0.2)
+    assert "pump-1 → server-backup and stops there" in image.caption()
+
+
+@pytest.mark.parametrize(
+    ("name", "arguments", "edit"),
+    [
+        ("regions", ("--fail", "north"), ("", "")),
+        ("regions", (), ('from: "*-in"', "from: north-in")),
+        ("regions", (), ('to: "*-out"', "to: south-out")),
+        ("fleet", (), ('"server-*", to: office', "server-main, to: office")),
+        ("kafka", (), ("from: east, to: west", "from: west, to: east")),
+        ("mosquitto", (), ("alternatives: {hub: [standby]}  ", "")),
+    ],
+)
+def test_a_failure_or_an_edited_link_moves_no_box(draw, name, arguments, edit):
+    before, after = draw(name), draw(name, *arguments, edit=edit)
+    for kind in ("broker", "zone", "member"):
+        assert after.areas(kind) == before.areas(kind)
+
+
+def test_markup_in_a_name_stays_text(draw):
+    image = draw("awkward-names", has_mistake=True)
+    assert "site </svg><script>alert(1)</script>" in image.names("site")
+    assert not image.root.findall(".//{*}script") + image.root.findall(".//{*}b")
+
+
+def test_a_secret_in_the_name_of_a_site_is_masked(tmp_path):
+    (tmp_path / "topology.yaml").write_text(REGIONS.replace('site: "', 'site: "amqp://user:hunter22@'))
+    content = gather([str(tmp_path / "topology.yaml")], Options(engine="graph"))
+    assert content.pictures[0].is_design
+    assert "hunter22" not in svg(content.pictures[0]) + page(content, "design")
+
+
+@pytest.mark.parametrize("has_mistake", [False, True], ids=["sound", "broken"])
+@pytest.mark.parametrize("name", DESIGNS)
+def test_nothing_overlaps_and_the_page_has_the_marks_of_the_image(browser, tmp_path, name, has_mistake):
+    content = gather([write_design(tmp_path, name, has_mistake=has_mistake)], Options(engine="graph"))
+    assert bool(content.report.summary.errors) == has_mistake
+    assert content.pictures[0].is_design
+    outputs = {"design.svg": svg(content.pictures[0])}
+    if has_mistake:
+        outputs["design.html"] = page(content, name)
+    marks = []
+    for file, text in outputs.items():
+        (tmp_path / file).write_text(text, encoding="utf-8")
+        browser.get((tmp_path / file).as_uri())
+        assert browser.execute_script(OVERLAPS) == []
+        marks.append(browser.execute_script(MARKS))
+    assert marks[0] == marks[-1]
+    assert any(marks[0]) == has_mistake
+
+
+@pytest.mark.parametrize("product", PRODUCTS)
+def test_the_marks_of_random_designs_agree_with_the_reference(product):
+    seen = Counter()
+    for seed in seeds(6, first=26):
+        assert disagreements(edited_design(product, seed), seen) == [], seed
+    assert seen["pictures"]
