@@ -42,6 +42,7 @@ SMALL: dict[str, list[list[str]]] = {
     "leaf_clusters": [["--clusters", "4", "--runs", "1"]],
     "large": [],  # it needs scipy
     "path_lengths": [["--graphs", "2"]],
+    "pictures": [["--clusters", "4", "--topics", "5", "--no-estate", "--runs", "1"]],
     "pubsub": [["--quick"]],
     "registry": [],  # it needs Spark
     "smt": [["--quick"], ["--growth", "--quick"]],

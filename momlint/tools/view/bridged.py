@@ -110,7 +110,8 @@ def draw(
     patterns = Patterns(declared)
     copies = _Copies(loaded, picture, patterns, places, standbys)
     is_simulating = sight.failure is not None and any(sight.failure)
-    is_traced = copies.trace(findings, seconds, has_failures=is_simulating or "colour" in kinds)
+    has_failures = is_simulating or "colour" in kinds
+    is_traced = _shows_pairs(findings, sight) and copies.trace(findings, seconds, has_failures=has_failures)
     deadline = cpu_seconds() + seconds
     for state, scenario in enumerate(scenarios[1:], 1):
         is_affordable = is_traced and (scenario.colour is not None or patterns.is_small)
@@ -163,6 +164,14 @@ def _offered_failures(
         shown.append(failure)
     tolerated, _ = tolerated_failures(answers, [error, *findings] if error else findings)
     return [scenario for scenario in tolerated if any(has_same_effect(scenario, own) for own in shown)], True
+
+
+def _shows_pairs(findings: Sequence[Finding], sight: DrawOptions) -> bool:
+    """Return whether the pairs are worth tracing. An image of one case needs them only for its error's message."""
+    if not sight.is_one_case:
+        return True
+    error = first_error(findings)
+    return bool(error and error.witness and (error.witness.source or error.witness.walk or error.witness.paths))
 
 
 def _accepting_cuts(scenario: Scenario) -> Scenario:

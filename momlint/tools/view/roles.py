@@ -43,6 +43,14 @@ def add_roles(picture: Picture, loaded: LoadedTopology, places: SourceLocations)
     picture.failover = {broker: targets.brokers for broker, targets in topology.takeover.items()}
 
 
+def brokers_with_roles(picture: Picture) -> dict[Role, set[int]]:
+    """Return the brokers that have publishers, and those that have subscribers."""
+    with_role: dict[Role, set[int]] = {role: set() for role in _VERBS}
+    for topic in picture.roles:
+        with_role[topic.role].update(topic.brokers)
+    return with_role
+
+
 def role_lines(picture: Picture, members: Sequence[int]) -> list[str]:
     """Describe the roles of the brokers in one box."""
     return [shortened(" ".join(phrases)) for _, phrases in roles_of(picture, members)]
@@ -59,7 +67,8 @@ def roles_of(picture: Picture, members: Sequence[int], most: int = _MAX_CHARACTE
     if picture.is_design and picture.spares.issuperset(members):
         homes = [home for home, targets in picture.failover.items() if not set(targets).isdisjoint(members)]
         if homes:
-            yield "failover", ["standby for", shortened(_brokers([mask(picture.brokers[home].id) for home in homes]))]
+            names = brief_names([mask(picture.brokers[home].id) for home in homes])
+            yield "failover", ["standby for", shortened(names)]
 
 
 def _topic_roles(picture: Picture, members: set[int], most: int) -> Iterator[tuple[str, list[str]]]:
@@ -95,7 +104,7 @@ def _failover_phrases(picture: Picture, members: Sequence[int]) -> Iterator[list
     if targets.keys() <= set(members):
         destination = "each other" if len(targets) > 1 else names[0]
     else:
-        destination = _brokers(names)
+        destination = brief_names(names)
     subject = _subject(len(moving), len(members))
     if picture.is_design and not subject:
         yield ["clients fail over to", shortened(destination)]
@@ -103,7 +112,7 @@ def _failover_phrases(picture: Picture, members: Sequence[int]) -> Iterator[list
         yield [f"{subject}{'fail' if moving[1:] else 'fails'} over to", shortened(destination)]
 
 
-def _brokers(names: Sequence[str]) -> str:
+def brief_names(names: Sequence[str]) -> str:
     """List some brokers, or give the pattern of their names if that is shorter."""
     text, pattern = ", ".join(names), common_text(names)
     if len(text) <= _MAX_LISTED or len(names) == 1:

@@ -126,6 +126,24 @@ def test_alike_clusters_share_a_stack(draw):
     assert "36 brokers" in image.names("member")
 
 
+def test_the_only_subscriber_among_alike_clusters_has_its_own_band(draw):
+    image = draw("plants", edit=("subscribers: [core]", "subscribers: [core, plant-07]"))
+    assert set(image.names("broker")) == {"plant-*", "plant-07", "core"}
+    assert image.lines("plant-*")[1:] == ["11 Kafka clusters in 11 sites", "publish readings"]
+
+
+def test_a_topic_lies_across_the_zones_of_its_cluster(draw):
+    image = draw("nats")
+    ((left, _, right, _),) = image.areas("topic").values()
+    assert all(left < zone[2] and zone[0] < right for zone in image.areas("zone").values())
+
+
+def test_links_name_the_broker_that_they_replace_and_the_topics_that_they_rename(draw):
+    (labels,) = draw("mosquitto").groups("filters")
+    texts = {line.text for line in labels.iterfind("{*}text")}
+    assert texts == {"sales/#", "→ shops/…/sales/#", "prices/#", "instead of hub"}
+
+
 def test_a_standby_has_a_box_of_its_own(draw):
     image = draw("fleet")
     assert {"server-main", "server-backup", "control-main", "control-backup"} < set(image.names("broker"))

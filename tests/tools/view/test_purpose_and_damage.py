@@ -81,14 +81,14 @@ def test_each_forbidden_delivery_is_marked(draw):
     assert {"press", "partner"} <= set(texts("fault"))
 
 
-def test_a_sound_design_shows_its_roles_and_one_line_for_a_pair(draw):
+def test_a_sound_design_shows_its_roles_and_the_name_of_each_copy(draw):
     texts = draw(MIRRORS)
     assert texts("broker") == [
         "east / Kafka broker / publishes orders / subscribes to orders / clients fail over to west",
         "west / Kafka broker / publishes orders / subscribes to orders / standby for east",
     ]
-    assert len(texts("link")) - len(texts("failover")) == 1
-    assert "orders → east.orders, orders → west.orders" in " ".join(texts("legend"))
+    assert texts("filters") == ["orders / → east.orders / 1"]
+    assert texts("legend") == ["mirror", "client failover", "1 / orders → west.orders"]
     assert texts("tag") == []
 
 

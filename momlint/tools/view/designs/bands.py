@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 _PADDING, _GAP = 10.0, 6.0
 _HEADER, _LINE, _PART = 42.0, 17.0, 24.0
+#: The height of the bar of a topic or stream, and the space between two.
+_BAR, _BAR_GAP = 20.0, 4.0
 #: The room for the icon before a name, and before a role or the name of a part.
 _LARGE_ICON, _SMALL_ICON = 33.0, 19.0
 #: The least room for a tag, which a failure adds beside the name.
@@ -81,7 +83,7 @@ class Band:
     def _cell_grid(self, location: Location) -> tuple[int, float]:
         """Return the number of servers that stand side by side in a location, and the width of each."""
         boxes = self._server_boxes(location)
-        width = max((_part_width(text) for _, text in boxes), default=0)
+        width = max((_part_width(text) for cell in self.cells for _, text in self._server_boxes(cell)), default=0)
         if not location.zone and len(self.cells) == 1:
             return len(boxes), width
         return min(len(boxes), 2 if width < 3 * _SMALL_ICON else 1), width
@@ -105,7 +107,7 @@ class Band:
     def height(self, width: float) -> float:
         """Return the height that the box needs at a width."""
         box, stores = self._text((0, 0, width, 0))
-        bottom = max(_HEADER, *(line.y + _LINE / 2 for line in box.label), *(store.y + _PART / 2 for store in stores))
+        bottom = max(_HEADER, *(line.y + _LINE / 2 for line in box.label), *(store.y + _BAR / 2 for store in stores))
         if self.is_cluster:
             bottom += self._server_rows() * (_PART + _GAP) + _GAP / 2
         return math.ceil(bottom + _PADDING)
@@ -141,14 +143,15 @@ class Band:
             for text in wrapped(phrases, right - start - _SMALL_ICON):
                 lines.append(starting_at(text, start + _SMALL_ICON, y)._replace(is_role=True))
                 y += _LINE
-        stores = []
-        x, y = start, y - _LINE / 2 + _GAP
-        for members, text in self._stores:
-            if x > start and x + _part_width(text) > right:
-                x, y = start, y + _PART + _GAP
-            stores.append(_part_box(members, text, "store", (x, y, _part_width(text), _PART)))
-            x += _part_width(text) + _GAP
+        stores = self._store_bars(start, y - _LINE / 2 + _GAP, right - start)
         return _box(self.members, area)._replace(label=lines, icons=icons), stores
+
+    def _store_bars(self, left: float, top: float, width: float) -> list[DrawnBox]:
+        """Return a bar across all zones for each topic or stream. A narrower box would seem to lie in one zone."""
+        bars = []
+        for row, (members, text) in enumerate(self._stores):
+            bars.append(_part_box(members, text, "store", (left, top + row * (_BAR + _BAR_GAP), width, _BAR)))
+        return bars
 
 
 def _drawn_in(location: Location, stack: Stack | None) -> Location:

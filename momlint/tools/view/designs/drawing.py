@@ -10,6 +10,7 @@ from momlint.tools.view.designs.grid import Placement
 from momlint.tools.view.designs.wiring import Wiring
 from momlint.tools.view.form import Focus, Picture
 from momlint.tools.view.overview import Overview
+from momlint.tools.view.roles import brokers_with_roles
 from momlint.tools.view.sheets import LegendEntry
 
 
@@ -39,9 +40,7 @@ def _tiers(picture: Picture, bands: Sequence[Band]) -> list[int]:
 
     A failover target without clients of its own has the tier of the broker that it backs up.
     """
-    with_role: dict[str, set[int]] = {"publishers": set(), "subscribers": set()}
-    for role in picture.roles:
-        with_role[role.role].update(role.brokers)
+    with_role = brokers_with_roles(picture)
     with_clients = with_role["publishers"] | with_role["subscribers"]
     for broker, targets in picture.failover.items():
         for brokers in with_role.values():

@@ -12,6 +12,7 @@ from momlint.tools.view.designs.contents import add_design_parts, location_of
 from momlint.tools.view.form import BrokerSet, Focus, Location, Picture, Stack
 from momlint.tools.view.grouping import common_text
 from momlint.tools.view.overview import Overview
+from momlint.tools.view.roles import brokers_with_roles
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
@@ -52,7 +53,7 @@ def choose_design(picture: Picture, topology: Topology) -> None:
 
 
 def _stacks(picture: Picture, locations: Sequence[Sequence[Location]], clusters: Collection[int]) -> Iterator[Stack]:
-    """Yield the sets of alike brokers that run in the same place. `locations` has those of each broker's servers.
+    """Yield the sets of alike brokers with the same roles and places. `locations` has those of each broker's servers.
 
     A few clusters keep a band each. In a larger set, a site or zone of only one broker is no place worth a frame.
     """
@@ -61,16 +62,18 @@ def _stacks(picture: Picture, locations: Sequence[Sequence[Location]], clusters:
     for own in locations:
         site_users.update({location.site for location in own})
         zone_users.update({location.zone for location in own})
+    with_role = brokers_with_roles(picture)
     for brokers in _outer_sets(picture):
         is_large = len(brokers.members) > MAX_VALUES
-        alike: dict[tuple[bool, tuple[Location, ...]], list[int]] = defaultdict(list)
+        alike: dict[tuple[bool, tuple[Location, ...], tuple[bool, ...]], list[int]] = defaultdict(list)
         for member in _without_standby_pairs(picture, brokers.members):
+            roles = tuple(member in having for having in with_role.values())
             if is_large:
                 shared = [_shared(location, site_users, zone_users) for location in locations[member]]
-                alike[member in clusters, tuple(sorted(shared))].append(member)
+                alike[member in clusters, tuple(sorted(shared)), roles].append(member)
             elif member not in clusters:
-                alike[False, tuple(locations[member])].append(member)
-        for (is_cluster, places), members in alike.items():
+                alike[False, tuple(locations[member]), roles].append(member)
+        for (is_cluster, places, _), members in alike.items():
             if len(members) < _SMALLEST_STACK:
                 continue
             name = brokers.name

@@ -13,12 +13,14 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import counted
+from momlint.findings.masking import mask
 from momlint.tools.view.curves import Area, Point, area_around, around_all, contains, grown, overlap
 from momlint.tools.view.designs.lettering import centred, width_of
 from momlint.tools.view.designs.routing import Router, path_through
-from momlint.tools.view.form import Picture
-from momlint.tools.view.labels import Label
+from momlint.tools.view.form import DrawnLink, Picture
+from momlint.tools.view.labels import Label, shortened
 from momlint.tools.view.overview import loop_at
+from momlint.tools.view.roles import brief_names
 from momlint.tools.view.shapes import link_entries, link_entry
 from momlint.tools.view.sheets import DrawnBox, DrawnConnector, DrawnFailover, LegendEntry
 
@@ -105,13 +107,14 @@ class Wiring:
         labels = [self._label(line, has_connection=not common) for line in lines]
         texts = {tuple(label.lines) for line, label in zip(lines, labels, strict=True) if line in declared}
         if len(texts) == 1 and declared[1:] and (repeated := ", ".join(texts.pop())):
-            return f"{common or 'link'}: {repeated}", [Label([]) for _ in lines]
+            others = [Label([]) if line in declared else label for line, label in zip(lines, labels, strict=True)]
+            return f"{common or 'link'}: {repeated}", others
         return common, labels
 
     def _label(self, line: Sequence[int], *, has_connection: bool) -> Label:
         links = [self._picture.links[number] for number in line]
         if links[0].kind == "standby":
-            return Label([])
+            return Label([f"instead of {shortened(brief_names(self._replaced(links)))}"])
         texts = [links[0].connection] if has_connection and links[0].connection else []
         linked = {end for link in links for end in (link.tail, link.head)}
         for end in self._ends(line):
@@ -121,21 +124,36 @@ class Wiring:
         filters = self._overview.traffic_label(links)
         return Label([*texts, *filters.lines], filters.faulty)
 
+    def _replaced(self, standbys: Sequence[DrawnLink]) -> list[str]:
+        """Return the names of the brokers that some standby links avoid."""
+        replaced: set[int] = set()
+        for standby in standbys:
+            primary = self._picture.links[standby.primary]
+            replaced |= {primary.tail, primary.head} - {standby.tail, standby.head}
+        return [mask(self._picture.brokers[broker].id) for broker in sorted(replaced)]
+
     def _add_connectors(self, labels: Sequence[Label]) -> list[LegendEntry]:
         """Add a connector for each line, and return an entry for each number that stands for a label."""
         picture = self._picture
         uses = Counter(tuple(label.lines) for label in labels)
         numbers: dict[tuple[str, ...], str] = {}
-        for position, (line, label) in enumerate(zip(self._overview.between, labels, strict=True)):
+        for line, route in zip(self._overview.between, self._routes, strict=False):
             first, last = picture.links[line[0]], picture.links[line[-1]]
             is_paired = first.one_way and self._box_of[last.tail] != self._box_of[first.tail]
-            connector = DrawnConnector(line, path_through(self._routes[position]), is_paired=is_paired)
-            texts = tuple(label.lines)
-            if texts and uses[texts] == 1:
-                connector = self._with_text(connector, position, label)
-            if texts and connector.frame is None:
+            picture.connectors.append(DrawnConnector(line, path_through(route), is_paired=is_paired))
+
+        def room(position: int) -> int:
+            texts = tuple(labels[position].lines)
+            return max(map(len, texts)) if uses[texts] == 1 else 0
+
+        # Small labels come first, so that a large one does not take the place of several.
+        for position in sorted((position for position, label in enumerate(labels) if label.lines), key=room):
+            connector, texts = picture.connectors[position], tuple(labels[position].lines)
+            if uses[texts] == 1:
+                connector = self._with_text(connector, position, _broken_at_arrows(labels[position]))
+            if connector.frame is None:
                 connector = self._with_number(connector, position, numbers.setdefault(texts, str(len(numbers) + 1)))
-            picture.connectors.append(connector)
+            picture.connectors[position] = connector
         for position, connector in enumerate(picture.connectors):
             picture.connectors[position] = connector._replace(badge=self._small_place(position))
         return [LegendEntry("number", ", ".join(texts), "", number=number) for texts, number in numbers.items()]
@@ -183,6 +201,17 @@ class Wiring:
             if other != position:
                 for (x, y), (next_x, next_y) in pairwise(route):
                     yield min(x, next_x) - 2, min(y, next_y) - 2, abs(next_x - x) + 4, abs(next_y - y) + 4
+
+
+def _broken_at_arrows(label: Label) -> Label:
+    """Give the new name of a renamed topic its own line, so that the label fits between two boxes."""
+
+    def halves(text: str) -> list[str]:
+        old, sign, new = text.partition(" → ")
+        return [old, f"→ {new}"] if sign else [text]
+
+    lines = [half for text in label.lines for half in halves(text)]
+    return Label(lines, frozenset(half for text in label.faulty for half in halves(text)))
 
 
 def _area_of(box: DrawnBox) -> Area:
