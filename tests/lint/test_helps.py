@@ -95,6 +95,23 @@ def test_a_comment_at_the_last_link_still_accepts_a_leak():
     assert not findings(report, "MOM819") + findings(report, "MOM109")
 
 
+@pytest.mark.parametrize(
+    ("forwarded", "code", "removed"), [("public/#", "MOM803", "iad, "), ("#", "MOM819", ", never: [iad]")]
+)
+def test_no_link_is_blamed_in_the_help_for_a_forbidden_subscriber(forwarded, code, removed):
+    text = f"""\
+momlint: 1
+routing: {{product: mosquitto}}
+brokers: [fra, sin, iad]
+links: [{{topics: ["{forwarded}"], from: fra, to: iad}}, {{from: fra, to: sin}}]
+topics:
+  people: {{publishers: [fra], subscribers: [iad, sin], never: [iad]}}
+"""
+    (finding,) = findings(check(text), code)
+    assert finding.help == "`iad` is a subscriber, but `never` forbids it; remove it from one of the two lists"
+    assert check(text.replace(removed, "")).verdict.status == "proved"
+
+
 def test_no_filter_is_advised_if_required_routes_need_every_link():
     report = check(PUMPS + '  "cmd/+": {publishers: [dmz], subscribers: [control]}\n')
     assert all(finding.help.startswith("no filter can stop the topic") for finding in findings(report, "MOM819"))

@@ -1,4 +1,4 @@
-"""Reports the required routes that could only pass a broker which ``never`` forbids.
+"""Reports the required routes that could only pass, or end at, a broker which ``never`` forbids.
 
 The publishers of an entry that only forbids also serve the wider subscriptions. If each chain of links to such a
 subscription passes a forbidden broker, no filter can meet both requirements. The finding then points to the ``never``.
@@ -7,6 +7,7 @@ subscription passes a forbidden broker, no filter can meet both requirements. Th
 from __future__ import annotations
 
 from collections.abc import Container, Sequence
+from dataclasses import replace
 
 from momlint.analysers.bridged.deliveries.delivery import Lost
 from momlint.analysers.bridged.matching.patterns import TopicSets, whole
@@ -39,6 +40,24 @@ def without_contradictions(relay: Relay, lost: Sequence[Lost]) -> tuple[list[Los
         if publishers:
             remaining.append(loss._replace(publishers=publishers))
     return remaining, [*drafts.values()]
+
+
+def with_forbidden_subscriber(draft: Draft, relay: Relay, topic: Topic, source: int, broker: int) -> Draft:
+    """Return the finding for a route. If its entry both lists and forbids `broker`, advise no edit of a link."""
+    if broker not in topic.never or broker in topic.never.divided or source in topic.exempt_publishers(broker):
+        return draft
+    subscription = dict(topic.subscriber_places()).get(broker)
+    if subscription is None:
+        return draft
+    name = relay.names[broker]
+    return replace(
+        draft,
+        help=f"`{name}` is a subscriber, but `never` forbids it; remove it from one of the two lists",
+        related=(
+            RelatedDraft(subscription, f"`{name}` subscribes here"),
+            RelatedDraft(topic.never_place(broker), "forbidden here"),
+        ),
+    )
 
 
 def _barrier(relay: Relay, ban: Topic, source: int, target: int) -> int | None:

@@ -15,6 +15,7 @@ from functools import cached_property
 from itertools import islice
 from typing import TypeAlias
 
+from momlint.analysers.bridged.deliveries.contradictions import with_forbidden_subscriber
 from momlint.analysers.bridged.deliveries.violations import DeliveryVerdict, Trip
 from momlint.analysers.bridged.matching.patterns import Constrained, Tokens, TopicSets, whole
 from momlint.analysers.bridged.model.form import Relay
@@ -79,7 +80,7 @@ class LeakFindings:
             related.append(publication)
             help_ += f"; {unnamed_publisher_advice(relay, trip)}"
         renamed = "" if name == text else phrase("under-name", name=name)
-        return Draft(
+        draft = Draft(
             "MOM819",
             steps[position].place,
             phrase("forbidden-delivery", topic=text, source=source, broker=broker, renamed=renamed, filter=label),
@@ -92,6 +93,7 @@ class LeakFindings:
             data={"topic": text, "broker": broker, "source": source, "filter": label},
             anchor=None if position == len(steps) - 1 else steps[-1].place,
         )
+        return with_forbidden_subscriber(draft, relay, trip.requirement.topic, trip.source, trip.broker)
 
 
 def _in_divided_cluster(relay: Relay, trip: Trip) -> Draft:

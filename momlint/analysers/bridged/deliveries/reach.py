@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from momlint.analysers.bridged.deliveries.blocked_topics import blocked_topics
+from momlint.analysers.bridged.deliveries.contradictions import with_forbidden_subscriber
 from momlint.analysers.bridged.deliveries.new_names import name_on_arrival, renaming_help
 from momlint.analysers.bridged.deliveries.repairs import DeliveryChange
 from momlint.analysers.bridged.deliveries.undelivered import UndeliveredMessage
@@ -129,7 +130,7 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
     elif kind == "backwards" and (external := _external_counterpart(relay, changes[0])) is not None:
         setting, label = relay.topology.brokers[external].place, "leads to no known broker"
         help_ = f"if this address should lead to `{relay.names[changes[0].tail]}`, correct it; otherwise {help_}"
-    return Draft(
+    draft = Draft(
         "MOM803",
         setting or cause.place,
         phrase("undelivered", broker=broker_name, topic=name, source=source, why=reason),
@@ -143,6 +144,10 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
         anchor=cause.place if setting else None,
         undelivered=routes,
     )
+    for topic in relay.topology.topics:
+        if topic.name == first.need.entry:
+            return with_forbidden_subscriber(draft, relay, topic, first.source, first.need.broker)
+    return draft
 
 
 def _routes_of(relay: Relay, messages: Iterable[UndeliveredMessage]) -> list[RouteSet]:
