@@ -175,6 +175,7 @@ class _Collector:
             is_local=all(map(_is_local, topics)),
             never=self._shared(topics, "never", self._never),
             never_others=self._shared(topics, "never_others", self._never_others),
+            forbids_publisher=any(map(_forbids_publisher, topics)),
             arrives_as=self._shared(topics, "arrives_as", _arrives_as),
             allows_duplicates=any(topic.allows_duplicates for topic in topics),
             max_latency_ms=_highest([topic.max_latency_ms for topic in topics]) if has_budgets else None,
@@ -219,10 +220,7 @@ class _Collector:
         hosted = {node for node, _ in topic.never_hosted}
         brokers = tuple(broker for broker in topic.never.always if broker not in hosted)
         described = self._brokers(brokers)
-        # A publisher's own broker always has its messages.
-        if any(publisher in topic.never.always for publisher in topic.publishers):
-            described = f"the others among {described}"
-        elif len(brokers) > 1:
+        if len(brokers) > 1:
             described = f"any of {described}"
         return _together(described, _services(topic, "never"))
 
@@ -410,6 +408,10 @@ def _receivers(topic: Topic) -> Iterator[int]:
 def _shortest_outage(topics: Sequence[Topic]) -> str:
     """Return the ``max_outage`` that all matches of an entry survive."""
     return min({topic.max_outage for topic in topics if topic.max_outage}, key=seconds_of)
+
+
+def _forbids_publisher(topic: Topic) -> bool:
+    return any(publisher in topic.never.always for publisher in topic.publishers)
 
 
 def _is_local(topic: Topic) -> bool:

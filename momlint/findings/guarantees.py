@@ -48,6 +48,8 @@ class EntryGuarantee(NamedTuple):
     topic: str = ""
     never: str = ""
     never_others: str = ""
+    #: Whether ``never`` selects the broker of a publisher, which has that publisher's messages anyway.
+    forbids_publisher: bool = False
     arrives_as: str = ""
     allows_duplicates: bool = False
     max_latency_ms: float | None = None

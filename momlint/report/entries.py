@@ -277,8 +277,10 @@ class _EntryWording:
             verb = "can reach" if any(entry.is_filtered for entry in delivering) else "reach"
             clauses.append(f"{_share(delivering, entries)} {verb} their subscribers {path}".rstrip())
             clauses += self._further_scope(level, "they are")
+        exception = ", except where they are published" if any(entry.forbids_publisher for entry in entries) else ""
+        forbidding = [entry for entry in entries if entry.never or entry.never_others]
         claims = {
-            "no broker that they forbid": ("reach", [entry for entry in entries if entry.never or entry.never_others]),
+            f"no broker that they forbid{exception}": ("reach", forbidding),
             "their latency and hop limits": ("keep", [entry for entry in entries if _has_limits(entry)]),
             "writable": ("stay", [entry for entry in entries if entry.stays_writable and level.scope.has_failures]),
         }
@@ -327,7 +329,8 @@ def _route(topology: Guarantees, entry: EntryGuarantee) -> str:
         path = _ANY_PATHS if entry.allows_duplicates else topology.path
         parts.append(f"{verb} {entry.subscribers or 'its subscribers'} {path}".rstrip())
     if entry.never:
-        parts.append(f"never reaches {entry.never}")
+        exception = ", except where it is published" if entry.forbids_publisher else ""
+        parts.append(f"never reaches {entry.never}{exception}")
     if entry.never_others:
         parts.append(f"never reaches the others among {entry.never_others}")
     if not parts:

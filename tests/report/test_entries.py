@@ -82,11 +82,25 @@ def test_an_assumption_is_omitted_if_a_setting_states_it_or_the_file_settles_it(
     assert not items_under("Assumed", verdict_of(mirror + entry.replace("NAME", "a.b.v1")))
 
 
+def test_a_match_that_is_published_at_a_forbidden_broker_is_named_as_an_exception() -> None:
+    text = """\
+momlint: 1
+routing: {product: kafka}
+brokers: [fra, iad, sin]
+links: [{from: fra, to: sin, kind: identity, topics: [a]}, {from: iad, to: sin, kind: identity, topics: [b]}]
+topics:
+  personal: {for_each: [{name: a, home: fra}, {name: b, home: iad}], topic: "{name}",
+             publishers: ["{home}"], subscribers: [sin], never: [iad]}
+"""
+    assert "never reaches `iad`, except where it is published." in verdict_of(text)
+    assert "never reaches `iad`." in verdict_of(text.replace(", {name: b, home: iad}", ""))
+
+
 def test_a_fleet_has_a_line_for_each_written_entry_and_names_what_is_exempt() -> None:
     verdict = verdict_of(FLEET)
     assert verdict.splitlines()[1:4] == [
-        "  sales/{n}    (6 topics) from `shop-{n}` reaches `hq` by one path, and never reaches the others among "
-        "6 brokers (`shop-*`).",
+        "  sales/{n}    (6 topics) from `shop-{n}` reaches `hq` by one path, and never reaches any of "
+        "6 brokers (`shop-*`), except where it is published.",
         "  sales/kiosk  from `kiosk` reaches `hq` by one path.",
         "  prices/#     from `hq` reaches 7 brokers (`shop-*` and `kiosk`) by one path.",
     ]
