@@ -151,6 +151,12 @@ def test_a_wrong_name_in_a_list_is_reported_at_its_cell() -> None:
     assert concise()[0].startswith("topics.csv:2:13: MOM104 error broker `dc33`")
 
 
+def test_a_list_at_the_end_of_a_link_gets_the_advice_to_write_rows() -> None:
+    write_registry(allow=ALLOW + "hub-b,dc02; dc03,clicks\n")
+    (finding,) = report()["findings"]
+    assert finding["help"] == "the end of a link is not split into names; give each broker its own row or list item"
+
+
 def test_parallel_rows_get_the_advice_to_group() -> None:
     write_registry(REGISTRY.replace("group_by: [from, to], ", ""))
     assert "`group_by: [from, to]`" in report()["findings"][0]["help"]

@@ -15,6 +15,7 @@ from momlint.model.topology.resolution.links import Links, endpoint_splits
 from momlint.model.topology.resolution.scenarios import Scenarios
 from momlint.model.topology.resolution.topics import TopicResolver
 from momlint.model.topology.sections.selector_text import has_selector_syntax
+from momlint.model.topology.short_forms.cell_lists import names_in
 from momlint.model.topology.spellings import SCENARIO_PATHS
 from momlint.model.topology.validation.nearest import broker_hint, did_you_mean, name_help
 from momlint.source.node_names import sought_noun, worded_as
@@ -127,6 +128,8 @@ class UnknownNames:
                 help_ = f"write `{link}` to name the link"
             elif places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (inside := self._in_zone(name)):
                 help_ = f"list the brokers of that zone ({listed(inside)}), or write `tolerate: {{zones: 1}}`"
+            elif places[0].section == "links" and self._is_list_of_brokers(name):
+                help_ = "the end of a link is not split into names; give each broker its own row or list item"
             elif has_selector_syntax(name) and self._brokers.selectable.select(name, {}):
                 help_ = "this key takes no selector, so write an entry for each broker"
             elif _accepts_selector(places[0]) or places[0].section == "links":
@@ -211,6 +214,10 @@ class UnknownNames:
             return self._brokers.index
         groups = self._scenarios.group_index if all(in_colours) else ()
         return dict.fromkeys([*self._brokers.index, *groups, *self._scenarios.membership.names()])
+
+    def _is_list_of_brokers(self, cell: str) -> bool:
+        names = names_in(cell, self._brokers.index)
+        return len(names) > 1 and all(name in self._brokers.index for name in names)
 
     def _link_with_one_dash(self, name: str) -> str | None:
         """Return ``a--b`` for the name ``a-b``, if there is such a link."""

@@ -17,10 +17,11 @@ def listed_values(item: str, values: Bindings, brokers: Collection[str]) -> list
     variable = VARIABLE.fullmatch(item)
     if variable is None or variable[1] not in values or values[variable[1]] in brokers:
         return [values]
-    return [{**values, variable[1]: name} for name in _names(values[variable[1]], brokers)] or [values]
+    return [{**values, variable[1]: name} for name in names_in(values[variable[1]], brokers)] or [values]
 
 
-def _names(cell: str, brokers: Collection[str]) -> dict[str, None]:
+def names_in(cell: str, brokers: Collection[str]) -> dict[str, None]:
+    """Return the distinct names that a cell lists, in their order."""
     names: list[str] = []
     for part in map(str.strip, _SEPARATOR.split(cell)):
         words = part.split()
