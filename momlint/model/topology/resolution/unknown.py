@@ -121,23 +121,7 @@ class UnknownNames:
             message = phrase("unmatched-broker-pattern", pattern=name)
             help_ = self._brokers.selectable.advice_for(name, {})
         else:
-            hint = broker_hint(name, self._candidates(places)) if with_hint else ""
-            message = phrase("undeclared-broker", name=name, hint=hint)
-            help_ = name_help(hint, "declare it under `brokers:`")
-            if places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (link := self._link_with_one_dash(name)):
-                help_ = f"write `{link}` to name the link"
-            elif places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (inside := self._in_zone(name)):
-                help_ = f"list the brokers of that zone ({listed(inside)}), or write `tolerate: {{zones: 1}}`"
-            elif places[0].section == "links" and self._is_list_of_brokers(name):
-                help_ = "the end of a link is not split into names; give each broker its own row or list item"
-            elif has_selector_syntax(name) and self._brokers.selectable.select(name, {}):
-                help_ = "this key takes no selector, so write an entry for each broker"
-            elif _accepts_selector(places[0]) or places[0].section == "links":
-                if selector := self._brokers.selectable.selector_for_value(name):
-                    message = phrase("undeclared-broker", name=name, hint="")
-                    help_ = f"write `{selector}` to select these brokers"
-                elif with_hint and (advice := self._brokers.selectable.advice_for_syntax(name, {})):
-                    message, help_ = phrase("undeclared-broker", name=name, hint=""), advice
+            message, help_ = self._undeclared_broker(name, places, with_hint=with_hint)
         names, ids = self._brokers.names, self._brokers.index
         if names.common_noun(ids) is not BROKER:
             noun, help_ = sought_noun(name, [*map(names.noun, ids)]), "`momlint inspect` lists the names"
@@ -157,6 +141,27 @@ class UnknownNames:
             elif self._topics.clients.index.names(name):
                 help_ = f'a plain pattern matches only brokers; write `{{client: "{name}"}}` for clients'
         self._report_name("MOM104", message, places, help_)
+
+    def _undeclared_broker(self, name: str, places: list[Place], *, with_hint: bool) -> tuple[str, str]:
+        """Return the message and the help for a name that is neither a pattern nor a member of a cluster."""
+        hint = broker_hint(name, self._candidates(places)) if with_hint else ""
+        message = phrase("undeclared-broker", name=name, hint=hint)
+        help_ = name_help(hint, "declare it under `brokers:`")
+        if places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (link := self._link_with_one_dash(name)):
+            help_ = f"write `{link}` to name the link"
+        elif places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (inside := self._in_zone(name)):
+            help_ = f"list the brokers of that zone ({listed(inside)}), or write `tolerate: {{zones: 1}}`"
+        elif places[0].section == "links" and self._is_list_of_brokers(name):
+            help_ = "the end of a link is not split into names; give each broker its own row or list item"
+        elif has_selector_syntax(name) and self._brokers.selectable.select(name, {}):
+            help_ = "this key takes no selector, so write an entry for each broker"
+        elif _accepts_selector(places[0]) or places[0].section == "links":
+            if selector := self._brokers.selectable.selector_for_value(name):
+                message = phrase("undeclared-broker", name=name, hint="")
+                help_ = f"write `{selector}` to select these brokers"
+            elif with_hint and (advice := self._brokers.selectable.advice_for_syntax(name, {})):
+                message, help_ = phrase("undeclared-broker", name=name, hint=""), advice
+        return message, help_
 
     def _in_zone(self, zone: str) -> list[str]:
         names = [broker.id for broker in self._brokers.declared if broker.zone == zone]
