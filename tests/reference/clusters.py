@@ -245,6 +245,12 @@ class ClusterReference(Reference):
         else:
             # A message without a declared publisher needs only the quorum, and one member that holds copies.
             entries = [self.entry_of(publisher) for publisher in publishers]
+            if self.product == "rabbitmq":
+                # Each required route of the message has a queue, as it has for delivery.
+                routes = [
+                    route for route in self.requirements if route.publisher in publishers and route.topic == topic
+                ]
+                entries += [self.entries.get(self._storing_key(route), {}) for route in routes]
             for name, cluster in self.clusters.items():
                 works = cluster.has_quorum(down) and not down.issuperset(cluster.holders)
                 if not works or not all(self._takes(name, entry, down) for entry in entries):

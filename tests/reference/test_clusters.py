@@ -2,11 +2,12 @@
 
 import pytest
 
+from tests.reference import bridged_comparison
 from tests.reference.bridged_comparison import check, text_of
 from tests.reference.bridged_generator import is_reduced
 from tests.reference.cluster_generator import PRODUCTS, generate
 from tests.reference.cluster_series import disagreements
-from tests.reference.clusters import faults_of
+from tests.reference.clusters import all_faults, faults_of
 from tests.support.budget import seeds
 
 pytestmark = pytest.mark.slow
@@ -107,6 +108,18 @@ def test_the_series_notices_a_false_proof_and_a_false_alarm():
     broken, _ = EXAMPLES["copies-share-a-zone"]
     assert disagreements(broken, check(STANDBY)) == ["false proof: store"]
     assert disagreements(STANDBY, check(broken)) == ["false MOM504 error"]
+
+
+@pytest.mark.parametrize(("replicas", "kinds"), [(3, set()), (1, {"store", "fragile-specification"})])
+def test_a_specification_needs_the_queue_of_each_route_of_its_message(replicas, kinds):
+    design = STANDBY | {
+        "routing": {"product": "rabbitmq"},
+        "topics": {"orders": ENTRY, "audit": {"topic": "orders", "subscribers": ["west"], "replicas": replicas}},
+        "failures": {"tolerate": {"brokers": 1}},
+        "specs": [{"ctl": 'src = east & topic = "orders" -> EF loc = west'}],
+    }
+    assert {fault.kind for fault in all_faults(design)} == kinds
+    assert bridged_comparison.disagreements(design, check(design)) == []
 
 
 @pytest.mark.parametrize("name", ["copies-share-a-zone", "meta-group", "one-path"])
