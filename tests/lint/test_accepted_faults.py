@@ -136,6 +136,46 @@ def test_another_route_is_new_although_the_count_stays_equal(case: str) -> None:
     assert new_faults(text(publishers="a, c")) == []
 
 
+BEYOND_AN_UPLINK = """\
+momlint: 1
+routing: {{product: mosquitto}}
+brokers: [a, b, c, d, hub, lake]
+links: [{{between: [[a, b, c, d], hub]}}, {{between: [hub, lake]}}]
+failures: {{tolerate: {{links: 1}}, unprotected: [a, b, c, d]}}
+topics:
+  audit: {{publishers: [{publishers}], subscribers: [lake]}}
+"""
+EMPTY_STANDBY = """\
+momlint: 1
+routing: {{product: kafka}}
+brokers: [a, b, c, d, hub, spare]
+links: [{{from: [a, b, c, d], to: hub, kind: identity}}]
+failures: {{tolerate: {{brokers: 1, among: [hub]}}, takeover: {{hub: [spare]}}}}
+topics:
+  audit: {{publishers: [{publishers}], subscribers: [hub], durable: true}}
+"""
+CONFINED = """\
+momlint: 1
+brokers: [a, b, c, d, hub, lake]
+links: [{{between: [[a, b, c, d], hub]}}, [hub, lake]]
+topics:
+  audit: {{publishers: [{publishers}], subscribers: [lake]}}
+"""
+RULE = "{code: ACME1, id: no-hub, title: No hub, check: stays-within, with: {brokers: {names: [a, b, c, d, lake]}}}"
+
+
+@pytest.mark.parametrize(
+    ("code", "text"), [("MOM510", BEYOND_AN_UPLINK), ("MOM820", EMPTY_STANDBY), ("ACME1", CONFINED)]
+)
+def test_another_publisher_is_new(code: str, text: str) -> None:
+    if code == "ACME1":
+        Path("rules.yaml").write_text(RULE)
+        Path("momlint.toml").write_text('rules = ["rules.yaml"]')
+    record(text.format(publishers="a, b, c"))
+    assert code in {finding.code for finding in new_faults(text.format(publishers="a, b, d"))}
+    assert new_faults(text.format(publishers="a, c")) == []
+
+
 def with_filters(filters: str, prefix: str = "") -> str:
     """Return a file in which the link to `lake` has some filters. ``-a`` denies ``plant/a``."""
     items = []

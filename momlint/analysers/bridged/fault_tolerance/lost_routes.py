@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import TypeAlias
 
@@ -41,20 +42,27 @@ class LostRoutes:
         if interrupted:
             drafts.append(self._interruption(scenario, verdict, interrupted))
         interrupted_owners = {self._owner_of(key) for key, _ in interrupted}
+        cut: _Routes = {}
         for (key, subscriber), publishers in self._interrupted(scenario, verdict.cut_beyond).items():
             if self._owner_of(key) not in interrupted_owners:
-                broker = scenario.relay.owners[subscriber.broker]
-                drafts.append(cut_beyond_uplink(scenario, next(members_of(publishers)), broker))
-                break
+                cut[key, subscriber] = publishers
+        if cut:
+            (_, subscriber), publishers = next(iter(cut.items()))
+            draft = cut_beyond_uplink(scenario, next(members_of(publishers)), scenario.relay.owners[subscriber.broker])
+            drafts.append(replace(draft, faults=route_sets(scenario.relay, self._by_label(cut))))
         return drafts
+
+    def _by_label(self, routes: _Routes) -> _Routes:
+        """Join the routes of the derived requirements that have one label."""
+        joined: _Routes = defaultdict(int)
+        for (key, subscriber), publishers in routes.items():
+            joined[self._by_key[key].label, subscriber] |= publishers
+        return joined
 
     def _interruption(self, scenario: Scenario, verdict: DeliveryVerdict, interrupted: _Routes) -> Draft:
         """Return MOM502 for the first of some `interrupted` routes."""
         (key, subscriber), publishers = next(iter(interrupted.items()))
-        # Several derived requirements may have the same route.
-        routes: dict[tuple[str, Subscriber], int] = defaultdict(int)
-        for (other_key, other_subscriber), others in interrupted.items():
-            routes[self._by_key[other_key].label, other_subscriber] |= others
+        routes = self._by_label(interrupted)
         topics = dict.fromkeys(filter(None, (self._by_key[other_key].entry for other_key, _ in interrupted)))
         draft = interruption(
             code="MOM502",

@@ -16,6 +16,7 @@ from momlint.analysers.bridged.search.arrivals import members_of
 from momlint.analysers.bridged.storage.empty_standbys import EmptyStandby, lacks_backlogs
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
+from momlint.findings.routes import RouteSet
 
 
 class _Fault(NamedTuple):
@@ -67,6 +68,7 @@ def _draft(relay: Relay, copying: Relay, faults: dict[_Fault, list[EmptyStandby]
     if edit.place != takeover:
         related.append(RelatedDraft(takeover, f"the subscribers of `{relay.names[failover.home]}` move here"))
     keys = tuple(standby.loss.requirement.label for standby in standbys)
+    routes = [RouteSet(lost.requirement.label, target, lost.publishers, relay.names) for _, lost in standbys]
     return Draft(
         "MOM820",
         edit.place,
@@ -75,7 +77,7 @@ def _draft(relay: Relay, copying: Relay, faults: dict[_Fault, list[EmptyStandby]
         witness=Witness(
             source=source, destination=target, topic=relay.language.text(loss.topic), whole_cut=failover.failed
         ),
-        affected=Affected(keys, sum(standby.loss.publishers.bit_count() for standby in standbys)),
+        affected=Affected(keys, sum(standby.loss.publishers.bit_count() for standby in standbys), routes),
         related=tuple(related),
         label=edit.label,
         data={"topic": topic, "standby": target},

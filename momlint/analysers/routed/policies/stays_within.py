@@ -244,7 +244,8 @@ def _draft(
         ends = np.flatnonzero((overlay.pair_source == broker) | (overlay.pair_dest == broker))
         pairs = np.append(pairs, overlay.keys.pair(overlay.pair_source[ends], overlay.pair_dest[ends]))
     pairs = distinct(pairs)
-    topics = restricted.topics_of(pairs)
+    affected = restricted.of_pairs(pairs)
+    topics = affected.topics
     related: list[RelatedDraft] = [
         RelatedDraft(restricted.broker_place(broker), policy.declared(restricted.topology.brokers[broker]))
     ]
@@ -253,6 +254,7 @@ def _draft(
             topic.name for topic in restricted.topology.topics if broker in (*topic.publishers, *topic.subscribers)
         ]
         affected_names = {*topics, *with_client}
+        names = [topic.name for topic in restricted.topology.topics if topic.name in affected_names]
         return Draft(
             policy.code,
             client.place,
@@ -260,10 +262,7 @@ def _draft(
             label="outside",
             help=policy.rule.remedy or "move the client, or allow this broker in the rule",
             data={"topic": client.topic, "broker": name},
-            affected=Affected(
-                tuple(topic.name for topic in restricted.topology.topics if topic.name in affected_names),
-                len(pairs),
-            ),
+            affected=replace(affected, topics=tuple(names)),
             related=related,
         )
     colour = int(arrivals.colour[0])
@@ -290,7 +289,7 @@ def _draft(
         _reaching_draft(policy, restricted, broker, topics[0] if topics else None, witness),
         label=f"leaves the allowed brokers{restricted.unnamed(colour)}",
         steps=restricted.steps(path),
-        affected=Affected(topics, len(pairs)),
+        affected=affected,
         related=[*related, *moves, *restricted.colour_defined(witness)],
     )
 
