@@ -95,13 +95,16 @@ def with_backlogs(document, rng):
     for entry in document["topics"].values():
         if entry.get("publishers") and rng.random() < 0.93:
             entry["rate"] = rng.choice(RATES)
-    queues = Queues(Reference(document))
+    reference = Reference(document)
+    queues = Queues(reference)
+    connections = {link["id"]: connection_of(link) for link in reference.document["links"]}
     shortfall = rng.choice([0, 0.1, 0.3])
     is_per_broker = document["routing"].get("product") == "mosquitto"
 
     def need_at(link, senders):
         links = document["links"] if is_per_broker and rng.random() < 0.9 else [link]
-        backlogs = (queues.backlog((connection_of(each), at), amount_of(outage)) for each in links for at in senders)
+        filled = [(connections[each["id"]], sender) for each in links for sender in senders]
+        backlogs = (queues.backlog(queue, amount_of(outage)) for queue in filled)
         return max(len(times) for times, _ in backlogs)
 
     def limits(link, sender):
@@ -137,8 +140,9 @@ def files_of(seed):
 
 def wrong_sums(document, report):
     """Yield a line for each finding whose number of messages is not the one that the reference puts into its queue."""
-    queues = Queues(Reference(document))
-    links = {link["id"]: link for link in document["links"]}
+    reference = Reference(document)
+    queues = Queues(reference)
+    links = {link["id"]: link for link in reference.document["links"]}
     for finding in report.findings:
         if finding.reason == "backlog-overflows" and finding.data["link"] in links:
             queue = connection_of(links[finding.data["link"]]), finding.data["queue_at"]

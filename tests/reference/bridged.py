@@ -12,6 +12,7 @@ from itertools import combinations, product
 from typing import NamedTuple
 
 from tests.reference.bridged_backlogs import Queues, overflows
+from tests.reference.bridged_connections import with_separate_bridges
 from tests.reference.bridged_flow import MAX_GROWTH, TooLarge, connection_of, ends_of, exact, first_up, networks_of
 from tests.reference.bridged_outages import empty_standbys, losses_in_outages
 from tests.reference.bridged_rules import is_measured, outside_brokers, selected_keys
@@ -107,7 +108,7 @@ class Reference:
     """The clients, requirements and failures of one topology."""
 
     def __init__(self, document):
-        self.document = document
+        self.document = document = with_separate_bridges(document)
         self.syntax = document["routing"].get("syntax", "mqtt")
         self.entries = document.get("topics", {})
         self.failures = document.get("failures", {})
