@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from copy import deepcopy
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 import pytest
@@ -14,6 +14,7 @@ from momlint.analysers.bridged.model.leaves import Leaves
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.bridged.model.scenarios import scenario_of
 from momlint.analysers.bridged.model.traits import arc_traits, filter_traits, need_traits
+from momlint.analysers.bridged.model.twin_edges import TwinEdges
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.outlines import Outlines
 from momlint.analysers.bridged.propagation.pruning import Pruner
@@ -21,7 +22,11 @@ from momlint.analysers.bridged.specifications.paths import PathModel
 from momlint.analysers.bridged.specifications.stand_ins import StandIns
 from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.budgets.twins import classes_of
+from momlint.analysers.routed.diagnosis.destinations import path_formulas
 from momlint.analysers.routed.overlay.build import build_overlay
+from momlint.analysers.routed.recovery.implied import with_normal_colour
+from momlint.analysers.routed.specs.twin_destinations import without_twins
+from momlint.analysers.temporal.vocabulary import names_of
 from momlint.analysers.traits import all_fields_except
 from momlint.base.errors import InternalError
 from tests.analysers.bridged.engines import topology_of
@@ -235,6 +240,14 @@ def test_the_traits_that_no_key_states_alone_count_too():
         assert need_traits(need._replace(**{field: 7})) != need_traits(need), field
 
 
+def test_no_failure_stands_for_another_if_a_leaf_is_a_virtual_host():
+    topology = topology_of(text_of(fleet(Trait())))
+    brokers = [*topology.brokers]
+    brokers[ODD] = replace(brokers[ODD], host="server")
+    relay = relay_of(replace(topology, brokers=brokers))
+    assert not TwinEdges(relay, Leaves(relay), requirements_of(relay)).are_comparable
+
+
 ROUTED_TRAITS = {
     "labels": Trait(broker={"tags": ["new"], "site": "north"}),
     "processing_ms": Trait(broker={"processing_ms": 5}),
@@ -267,6 +280,26 @@ def test_an_odd_routed_leaf_has_no_twin(name):
     classes = classes_of(BudgetModel(topology, build_overlay(topology)))
     assert classes[:ODD] == [FIRST] * ODD
     assert (classes[ODD] == FIRST) == (name == "labels")
+
+
+@pytest.mark.parametrize(
+    ("formula", "kept"),
+    [
+        ("AF loc = dest", [0, 1]),
+        ("src = leaf0 -> AF loc = dest", [0, 1, 2]),
+        ("dest = leaf4 -> AG loc != hub", [0, 1, ODD]),
+        ("AG loc != leaf4", [0, 1, ODD]),
+    ],
+)
+def test_a_specification_keeps_two_destinations_of_each_kind(formula, kept):
+    links = [[leaf, "hub"] for leaf in LEAVES]
+    brokers = {leaf: {"transit": False} for leaf in LEAVES} | {"hub": {}}
+    document = {"momlint": 1, "brokers": brokers, "links": links, "specs": [{"ctl": formula}]}
+    topology = topology_of(text_of(document))
+    names = names_of(with_normal_colour(topology))
+    formulas = path_formulas(names, topology.specs)
+    with forced_reductions():
+        assert without_twins(topology, build_overlay(topology), names, formulas, range(len(LEAVES))) == kept
 
 
 def test_a_new_field_counts_until_a_list_names_it():

@@ -9,6 +9,7 @@ networks are those of `premise_series`, with clients that the reference mostly c
 import random
 import sys
 from contextlib import suppress
+from itertools import islice, pairwise
 
 from momlint.analysers.bridged.deliveries.delivery import check_requirements
 from momlint.analysers.bridged.fault_tolerance.branches import loss_of
@@ -128,6 +129,10 @@ def _single_failures(relay):
     return [Scenario(relay, (unit,)) for unit in elements(relay)]
 
 
+def _some_pairs_of_failures(relay):
+    return [Scenario(relay, pair) for pair in islice(pairwise(elements(relay)), 0, None, 5)]
+
+
 def _summary(loss):
     return loss and (loss.first, loss.pairs)
 
@@ -144,7 +149,8 @@ def a_shared_search_gives_the_loss_of_a_single_failure(facts):
                 continue
             deliveries = NormalDeliveries(facts.relay, requirements, normal)
             shortcuts = Shortcuts(outcomes, deliveries)
-            for scenario in filter(shortcuts.decides, _single_failures(facts.relay)):
+            failures = _single_failures(facts.relay) + _some_pairs_of_failures(facts.relay)
+            for scenario in filter(shortcuts.decides, failures):
                 loss = shortcuts.loss(scenario)
                 if loss is None or not shortcuts.may_have_other_topics(scenario):
                     yield _summary(loss) == _summary(loss_of(deliveries.interrupted(scenario).items()))

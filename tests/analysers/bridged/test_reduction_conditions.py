@@ -6,10 +6,14 @@ from itertools import product
 import pytest
 
 from momlint.analysers.bridged.matching.patterns import Language
+from momlint.analysers.bridged.model.form import relay_of
+from momlint.analysers.bridged.model.leaves import may_pass_on
+from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.bridged.propagation import outlines
 from momlint.findings.verdict import Trusted
+from tests.analysers.bridged.engines import topology_of
 from tests.reference.bridged import faults_of
-from tests.reference.bridged_comparison import check, disagreements
+from tests.reference.bridged_comparison import check, disagreements, text_of
 from tests.reference.bridged_topics import matches
 from tests.reference.reduction_series import differences
 
@@ -26,6 +30,16 @@ def link(tail, head, *filters, **keys):
     return {"from": tail, "to": head, "topics": [{"filter": text} for text in filters or ["#"]], **keys}
 
 
+def relay_in(document):
+    return relay_of(topology_of(text_of(document)))
+
+
+def assert_reduced_check_finds(kinds, document):
+    """Assert that the reference finds some kinds of fault, and that a reduced check agrees."""
+    assert {fault.kind for fault in faults_of(document)} == set(kinds)
+    assert disagreements(document, check(document, reduced=True)) == []
+
+
 #: The keys of a link that keep the messages of its sender from a subscription to ``a/#``.
 BLOCKED_LINKS = {
     "hop limit": {"max_hops": 0},
@@ -40,8 +54,7 @@ BLOCKED_LINKS = {
 def test_a_blocked_last_hop_serves_no_subscription(name):
     subscriptions = [{"at": "hub", "filter": "a/#"}]
     document = topology(["edge", "hub"], [link("edge", "hub") | BLOCKED_LINKS[name]], subscriptions=subscriptions)
-    assert {fault.kind for fault in faults_of(document)} == {"loss"}
-    assert disagreements(document, check(document, reduced=True)) == []
+    assert_reduced_check_finds(["loss"], document)
 
 
 def test_filters_with_one_rest_in_an_outline_match_the_same_endings():
@@ -109,3 +122,118 @@ def test_the_verdict_says_whether_z3_saw_only_some_publishers(last_keys, is_redu
     report = check(topology(["hub", *EDGES], links, topics={"a/x": {"publishers": EDGES, "subscribers": ["hub"]}}))
     (delivery,) = (entry for entry in report.verdict.properties if entry.name == "delivery")
     assert (Trusted.REDUCED_NETWORK in delivery.trusted) == is_reduced
+
+
+def test_a_broker_is_no_edge_if_the_filters_of_two_links_share_a_topic():
+    filters = ["#", "a/#", "a/x", "a/x/#", "a/y", "a/+/z", "b/#"]
+    topics = ["a/x", "a/y", "a/x/z", "b/x"]
+    for first, second in product(filters, repeat=2):
+        relay = relay_in(topology(EDGES, [link("edge1", "edge2", first), link("edge2", "edge3", second)]))
+        if any(matches("mqtt", first, topic) and matches("mqtt", second, topic) for topic in topics):
+            assert may_pass_on(relay, *relay.arcs), (first, second)
+
+
+_EXIT = {"connection": "mesh", "counter": "exit", "max_hops": 1}
+#: The further keys of the second exit of a mesh, the keys of the link between its hubs, and a further link.
+ODD_MESHES = {
+    "sound": ({}, {}, None),
+    "other counter": ({"counter": "own"}, {}, None),
+    "higher limit": ({"max_hops": 2}, {}, None),
+    "forgetful core": ({}, {"forgets": True}, None),
+    "second exit": ({}, {}, {"between": ["edge1", "hub2"], **_EXIT}),
+    "parallel link": ({}, {}, {"between": ["edge1", "edge2"], "connection": "mesh"}),
+    "link between the hubs": ({}, {}, {"between": ["hub1", "hub2"], "connection": "mesh"}),
+}
+
+
+def mesh_with_two_exits(exit_keys, core_keys, further):
+    """Return two edges and two hubs in a square. Only the hop limit keeps a message from going round."""
+    links = [{"between": ["edge1", "edge2"], "connection": "mesh"}, {"between": ["hub1", "hub2"], **core_keys}]
+    links += [{"between": ["edge1", "hub1"], **_EXIT}, {"between": ["edge2", "hub2"], **_EXIT, **exit_keys}]
+    return topology(["hub1", "hub2", *EDGES[:2]], [*links, further] if further else links)
+
+
+@pytest.mark.parametrize("name", ODD_MESHES)
+def test_a_mesh_is_pruned_only_if_no_message_returns_to_it(name):
+    document = mesh_with_two_exits(*ODD_MESHES[name])
+    assert bool([*faults_of(document)]) == (name != "sound")
+    assert disagreements(document, check(document, reduced=True)) == []
+
+
+@pytest.mark.parametrize("split_horizon", ["link", "none"])
+def test_a_mesh_is_pruned_only_if_each_broker_keeps_a_copy_out_of_it(split_horizon):
+    document = mesh_with_two_exits({}, {}, None)
+    document["brokers"]["edge1"] = {"guard": {"split_horizon": split_horizon}}
+    assert [*faults_of(document)]
+    assert disagreements(document, check(document, reduced=True)) == []
+
+
+#: The filter of the link to a broker, and that of the link onwards, which restores the topic.
+RENAMINGS = {
+    "add": ({"filter": "a/#", "add": "p/"}, {"filter": "p/#", "strip": "p/"}),
+    "strip": ({"filter": "a/#", "strip": "a/"}, {"filter": "+/x", "add": "a/"}),
+    "to": ({"filter": "a/#", "to": "b"}, {"filter": "b", "to": "a/edge1/x"}),
+}
+
+
+@pytest.mark.parametrize("name", RENAMINGS)
+def test_a_link_that_renames_a_topic_is_no_dead_end_of_an_outline(name):
+    inward, onward = RENAMINGS[name]
+    links = [link("edge1", "hub") | {"topics": [inward]}, link("hub", "top") | {"topics": [onward]}]
+    links.append(link("top", "cloud"))
+    entries = {f"a/{edge}/x": {"publishers": [edge], "subscribers": ["cloud"]} for edge in EDGES[:2]}
+    assert_reduced_check_finds(["loss"], topology([*EDGES[:2], "hub", "top", "cloud"], links, topics=entries))
+
+
+#: A topic that two links deliver, a similar one that they lose, and the filters of those links.
+SIMILAR_TOPICS = {
+    "reserved topic": ("a/x", "$sys/x", {"filter": "#"}, {"filter": "#"}),
+    "reserved subtree": ("a/#", "$sys/#", {"filter": "#"}, {"filter": "#"}),
+    "reserved level": ("a/x/#", "$sys/x/#", {"filter": "+/x/#"}, {"filter": "+/x/#"}),
+    "empty remainder": ("a/x", "a/", {"filter": "a/#", "strip": "a/"}, {"filter": "#", "add": "a/"}),
+}
+
+
+@pytest.mark.parametrize("name", SIMILAR_TOPICS)
+def test_an_outline_tells_a_special_topic_from_an_ordinary_one(name):
+    delivered, lost, inward, onward = SIMILAR_TOPICS[name]
+    links = [link("edge", "hub") | {"topics": [inward]}, link("hub", "cloud") | {"topics": [onward]}]
+    entries = {topic: {"publishers": ["edge"], "subscribers": ["cloud"]} for topic in (delivered, lost)}
+    document = topology(["edge", "hub", "cloud"], links, topics=entries)
+    assert {fault.entry for fault in faults_of(document)} == {lost}
+    assert disagreements(document, check(document, reduced=True)) == []
+
+
+@pytest.mark.parametrize("topic", ["#", "+/x", "/x", "a//#"])
+def test_a_topic_needs_a_prefix_without_an_empty_level_for_an_outline(topic):
+    entry = {"publishers": ["edge"], "subscribers": ["hub"]}
+    relay = relay_in(topology(["edge", "hub"], [link("edge", "hub")], topics={topic: entry}))
+    assert [*map(outlines.Outlines(relay).of, requirements_of(relay))] == [None]
+
+
+@pytest.mark.parametrize("direction", [("lab", "hub"), ("hub", "lab")])
+def test_a_sample_keeps_the_clients_that_a_failure_moves(direction):
+    links = [{"between": [edge, "hub"]} for edge in [*EDGES, "edge4"]]
+    entry = {"publishers": [*EDGES, "edge4"], "subscribers": [*EDGES, "edge4"]}
+    failures = {"takeover": {"edge4": ["lab"]}, "tolerate": {"brokers": 1, "among": ["edge4"]}}
+    brokers = [*EDGES, "edge4", "hub", "lab"]
+    document = topology(brokers, [*links, link(*direction)], topics={"a/x": entry}, failures=failures)
+    assert {fault.failed for fault in faults_of(document)} == {("edge4",)}
+    assert differences(document) == []
+
+
+@pytest.mark.parametrize("filters", [("a/#", "b/#"), ("b/#", "a/#")])
+def test_a_reduced_search_gives_a_loop_the_example_of_a_plain_one(filters):
+    links = [link("edge1", "edge2", *filters), link("edge2", "edge3", *filters), link("edge3", "edge1", *filters)]
+    document = topology(EDGES, links)
+    findings = check(document).findings
+    assert "MOM801" in {finding.code for finding in findings}
+    assert check(document, reduced=True).findings == findings
+
+
+def test_a_colour_exempts_the_routes_whose_chain_passes_its_failed_leaf():
+    """No topic passes a leaf that has another neighbour for each. A chain of links does, and that decides."""
+    links = [link("cloud", "edge1", "b/#"), link("edge1", "hub", "c/#"), link("edge2", "hub", "c/#")]
+    colours = {"first": ["edge1"], "second": ["edge1", "edge2"]}
+    sections = {"topics": {"a/x": {"publishers": ["cloud"], "subscribers": ["hub"]}}, "failures": {"colours": colours}}
+    assert differences(topology(["cloud", "hub", *EDGES[:2]], links, **sections)) == []

@@ -11,6 +11,7 @@ import pytest
 
 from bench.topologies.bench_estates import estate_text
 from momlint.analysers.bridged.deliveries import delivery
+from momlint.analysers.bridged.failure_search import screening
 from momlint.analysers.bridged.failure_search.smt_goals import Goals
 from momlint.analysers.bridged.failure_search.smt_graphs import Graphs
 from momlint.analysers.bridged.failure_search.smt_tolerance import FailureSearch
@@ -89,10 +90,14 @@ def test_a_requirement_that_is_expensive_only_after_a_failure_is_undecided(monke
     assert check()[0] == DECIDED | {"slow": "undecided"}
 
 
-def test_an_expensive_query_of_the_solver_leaves_the_others_decided(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("blocks", [1, 32])
+def test_an_expensive_query_of_the_solver_leaves_the_others_decided(
+    blocks: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
     def has_slow(_: Goals, requirements: Any, *__: Any) -> bool:
         return any(requirement.topic.name == "slow" for requirement in requirements)
 
+    monkeypatch.setattr(screening, "MAX_BLOCKS", blocks)
     monkeypatch.setattr(Goals, "add_requirements", costing(100, Goals.add_requirements, has_slow))
     states, (finding,) = check()
     assert states == DECIDED | {"slow": "undecided"}
