@@ -73,6 +73,21 @@ def test_spark_checks_the_slices_that_the_driver_has_cut(spark, tmp_path):
     assert rendered(check_files(files, OPTIONS, spark, least=0)) == expected
 
 
+@pytest.mark.release
+@pytest.mark.parametrize(("cells", "code"), [('"dc01', "MOM102"), ("nowhere,dc02,,std,,", "MOM104")])
+def test_spark_locates_a_mistake_in_the_last_row(spark, tmp_path, cells, code):
+    write_registry(tmp_path, "kafka-lists", 60, sites=5, teams=2)
+    table, files = tmp_path / "topics.csv", [str(tmp_path / "topology.yaml")]
+    lines = [*table.read_text().splitlines(), f"last,{cells}"]
+    table.write_text("\n".join(lines))
+    notes = []
+    report = check_files(files, OPTIONS, spark, is_eager=True, note=notes.append)
+    located = [(finding.code, finding.file, finding.span.start.line) for finding in report.findings]
+    assert (code, str(table), len(lines)) in located
+    assert rendered(report) == rendered(lint_files(files, OPTIONS))
+    assert notes == []  # The driver has not taken over.
+
+
 @pytest.fixture(params=["classic", "connect"])
 def session(request, spark):
     """Yield a session of its own, so that its settings do not reach other tests."""
