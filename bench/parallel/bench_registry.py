@@ -6,9 +6,10 @@
 `time` gives each topic its own random ends, so that most topics are a class of their own. It compares one process with
 a warm `local[2]`, and fails if the reports differ. Run it on an idle Linux machine.
 
-The time with 16 executors is computed, and not measured. For each stage, it replays the measured tasks on 2 and on 16
-cores, and subtracts the difference from the elapsed time. All other time remains: that of the Python driver, and that
-of Java, including its shuffles and its cache. The start of a worker is added once more.
+The time with 16 executors is computed, and not measured. Spark records the duration of each task, with its time in
+Python and in Java. The benchmark replays the tasks of each stage on 2 and on 16 cores, and subtracts the difference
+from the elapsed time. All time outside tasks remains: that of the Python driver, and Spark's planning and scheduling.
+The start of a worker is added once more. No time is added for a network.
 
 `memory` checks `--topics` and ten times as many, with 500 shared sets of ends. Each check is a new command on
 `local[2]`. The driver's memory is the sum of the peak resident sizes of the command and of the child that runs the
@@ -19,26 +20,27 @@ from __future__ import annotations
 
 import argparse
 import heapq
+import itertools
 import sys
 import tempfile
 import time
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
-from unittest.mock import patch
 
 from bench.parallel import bench_driver
-from bench.parallel.bench_divided import CORES, EXECUTORS, Cost, by_command, on_spark
+from bench.parallel.bench_divided import CORES, EXECUTORS, by_command, on_spark
 from bench.topologies.registries import SHAPES, TEAMS, write_registry
 
 if TYPE_CHECKING:
-    from momlint.run.workers.exchanges import Exchange, Exchanged
+    from pyspark import SparkContext
+
+_MAX_TASKS = 100_000
 
 
-class StepCost(NamedTuple):
-    """The elapsed seconds of each task of a step, in the order in which Spark starts them."""
+class StageTimes(NamedTuple):
+    """The elapsed seconds of each task of a Spark stage, in the order in which they started."""
 
-    name: str
     tasks: Sequence[float]
 
     def seconds_on(self, cores: int) -> float:
@@ -56,22 +58,19 @@ def registry(folder: Path, shape: str, topics: int, teams: int) -> Path:
     return folder / "topology.yaml"
 
 
-def with_steps(file: Path) -> tuple[Cost, list[StepCost]]:
-    """Check a file on the active session, and return the cost of each step."""
-    from momlint.run.workers.spark import OnSpark
-
-    steps, exchange = [], OnSpark.exchange
-
-    def recording(runner: OnSpark, request: Exchange) -> Exchanged:
-        earlier = len(runner.shard_runs)
-        exchanged = exchange(runner, request)
-        runs = sorted(runner.shard_runs[earlier:])
-        for step, stage in zip(request.steps, sorted({run.stage for run in runs}), strict=True):
-            steps.append(StepCost(step.name, [run.seconds for run in runs if run.stage == stage]))
-        return exchanged
-
-    with patch.object(OnSpark, "exchange", recording):
-        return on_spark(file)[0], steps
+def stages_since(context: SparkContext, since: float) -> list[StageTimes]:
+    """Return the stages whose tasks started after a `time.time`. Only Java's status store has their durations."""
+    store, stages = context._jsc.sc().statusStore(), []
+    for number in itertools.count():
+        if context.statusTracker().getStageInfo(number) is None:
+            break
+        records = store.taskList(number, 0, _MAX_TASKS)
+        tasks = []
+        for record in map(records.apply, range(records.size())):
+            tasks.append((record.launchTime().getTime() / 1000, record.duration().get() / 1000))
+        if tasks and min(tasks)[0] > since:
+            stages.append(StageTimes([seconds for _, seconds in sorted(tasks)]))
+    return stages
 
 
 def compare_times(folder: Path, shape: str, topics: int) -> bool:
@@ -85,17 +84,19 @@ def compare_times(folder: Path, shape: str, topics: int) -> bool:
         started = time.monotonic()
         session.places(CORES)
         worker_start = time.monotonic() - started
-        spark, steps = with_steps(file)
+        since = time.time()
+        spark, _ = on_spark(file)
+        stages = stages_since(session.session.spark.sparkContext, since)
     serial = by_command(file, 1)
     for runner, cost in (("one process", serial), ("Spark", spark)):
         ratios = f"{cost.elapsed / serial.elapsed:.2f} in elapsed time, {cost.cpu / serial.cpu:.2f} in CPU time"
         print(f"{runner:12} {cost.elapsed:6.1f} s elapsed {cost.cpu:6.1f} s of CPU {cost.megabytes:6,.0f} MB  {ratios}")
-    remainder = spark.elapsed - sum(step.seconds_on(CORES) for step in steps)
-    for step in steps:
-        times = f"{step.seconds_on(CORES):.1f} s on {CORES} cores, {step.seconds_on(EXECUTORS):.1f} s on {EXECUTORS}"
-        print(f"  {step.name}: {len(step.tasks)} tasks of {sum(step.tasks):.1f} s in all, {times}")
-    print(f"  the driver and Java: {remainder:.1f} s; the start of a worker: {worker_start:.1f} s")
-    computed = remainder + worker_start + sum(step.seconds_on(EXECUTORS) for step in steps)
+    remainder = spark.elapsed - sum(stage.seconds_on(CORES) for stage in stages)
+    for stage in stages:
+        times = f"{stage.seconds_on(CORES):.1f} s on {CORES} cores, {stage.seconds_on(EXECUTORS):.1f} s on {EXECUTORS}"
+        print(f"  {len(stage.tasks)} tasks of {sum(stage.tasks):.1f} s in all: {times}")
+    print(f"  outside tasks: {remainder:.1f} s; the start of a worker: {worker_start:.1f} s")
+    computed = remainder + worker_start + sum(stage.seconds_on(EXECUTORS) for stage in stages)
     print(f"  computed for {EXECUTORS} executors: {computed:.1f} s, a speed-up of {serial.elapsed / computed:.1f}")
     return spark.report == serial.report != ""
 
