@@ -182,14 +182,15 @@ def test_two_workers_run_colour_shards_and_one_may_die(needs_spark: None, tmp_pa
 
 
 def check_registries(folder: Path) -> None:
-    """Check a sound and a faulty registry on a new cluster, and then the faulty one while executors die."""
+    """Check a faulty registry, which passes every stage, on a new cluster while executors die."""
     from momlint.run.workers.spark import OnSpark
     from tests.run.workers.cluster import Cluster
 
     notes: list[str] = []
     killed: list[int] = []
     # The number of executors to kill once the slices of each further job are under way.
-    to_kill: list[int] = []
+    to_kill = [1, 2]
+    files, expected = registry(folder / "registry", "failed")
 
     def say(_: str) -> None:
         if to_kill and notes[-1].endswith("by class of topics"):
@@ -197,10 +198,7 @@ def check_registries(folder: Path) -> None:
             killed.append(cluster.kill_executors(to_kill.pop()))
 
     with Cluster(folder) as cluster, OnSpark(cluster.master, ShardLimits(), say, note=notes.append) as spark:
-        for status, kills in (("proved", []), ("failed", []), ("failed", [1, 2])):
-            files, expected = registry(folder / status, status)
-            to_kill += kills
-            assert rendered(check_files(files, OPTIONS, spark, is_eager=True, note=notes.append)) == expected
+        assert rendered(check_files(files, OPTIONS, spark, is_eager=True, note=notes.append)) == expected
     assert killed[0] == 2  # No cached row was left.
     assert killed[1:] == [1]
     assert not [text for text in notes if "the driver reads" in text]

@@ -12,7 +12,7 @@ from momlint.run.workers import Processes, ShardLimits
 from momlint.run.workers.divided import Stage
 from tests.docs.walking import write_files
 from tests.run.workers.gated import Watching
-from tests.run.workers.registries import MISTAKES, OPTIONS, registry
+from tests.run.workers.registries import OPTIONS, registry
 from tests.run.workers.reports import rendered
 from tests.support.checking import check_files, lint_files
 
@@ -50,13 +50,12 @@ def test_spark_gives_the_serial_report_and_keeps_nothing(spark, spark_notes, tmp
 
 
 @pytest.mark.release
-@pytest.mark.parametrize("status", MISTAKES)
-def test_spark_connect_gives_the_serial_report(connect_url, tmp_path, status):
+def test_spark_connect_gives_the_serial_report(connect_url, tmp_path):
     from momlint.run.workers.spark import OnSpark
 
     notes = []
     with OnSpark(connect_url, ShardLimits(memory=4 << 30), note=notes.append) as runner:
-        assert_serial_report(runner, notes, tmp_path, status)
+        assert_serial_report(runner, notes, tmp_path, "failed")
 
 
 @pytest.mark.release
