@@ -30,6 +30,8 @@ ROLES = "publishers", "subscribers"
 SHORT_FORMS = {"none": {}, "single-link": {"links": 1}, "single-broker": {"brokers": 1}}
 #: The reference tries every failure with each combination of addresses, and gives up beyond this many combinations.
 MAX_PLACES = 729
+#: The most messages, counted in each state, for which every order of arrival is tried. More take minutes.
+MAX_RACES = 10_000
 #: The kinds of fault that are warnings. All kinds withhold the proof.
 WARNINGS = frozenset({"duplicate", "partial-loss", "core-cut", "standby-leak", "standby-escape"})
 WARNINGS |= {"fragile-specification", "undeclared-loop", "unknown-durability"}
@@ -509,6 +511,9 @@ class Reference:
         failures = [*dict.fromkeys([frozenset(), *self.colours, *self.tolerated()])]
         # A link that stays at its standby does so for every entry, whichever of them tolerates the failure.
         places = self._places_after_repairs(frozenset().union(*failures))
+        races = len(places) * len(failures) * sum(map(len, self.messages.values()))
+        if races > MAX_RACES and any(link.get("deduplicated") for link in self.document["links"]):
+            raise TooLarge
         for placed, failed in product(places, failures):
             if failed or placed:
                 yield from Scenario(self, failed, placed=placed).faults()

@@ -322,3 +322,17 @@ def test_hops_within_limits_each_pick_of_a_message_that_need_not_arrive(at_most,
     }
     assert {fault.kind for fault in faults_of(document)} == faults
     assert disagreements(document, check(document)) == []
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(("product", "kinds"), [({}, set()), ({"product": "mosquitto"}, {"leak"})])
+def test_a_connection_name_joins_several_peers_only_without_a_product(product, kinds):
+    document = {
+        "momlint": 1,
+        "routing": {"protocol": "relay", "guard": {"split_horizon": "connection"}} | product,
+        "brokers": {"gate": {}, "main": {}, "backup": {}},
+        "links": [{"id": hub + "-link", "between": ["gate", hub], "connection": "up"} for hub in ("main", "backup")],
+        "topics": {"a": {"publishers": ["main"], "subscribers": ["gate"], "never": ["backup"]}},
+    }
+    assert {fault.kind for fault in Reference(document).faults()} == kinds
+    assert disagreements(document, check(document)) == []
