@@ -84,7 +84,7 @@ FAULTY_SECTIONS = {
 
 def test_the_reference_imports_nothing_of_momlint():
     modules = ["bridged", "bridged_flow", "bridged_topics", "bridged_rules", "bridged_specs"]
-    modules += ["bridged_copies", "bridged_networks", "bridged_generator", "bridged_levels"]
+    modules += ["bridged_connections", "bridged_copies", "bridged_networks", "bridged_generator", "bridged_levels"]
     modules += ["bridged_outages", "bridged_backlogs", "bridged_mixed", "bridged_fleets", "jetstream"]
     modules += ["clusters", "cluster_stores", "cluster_networks", "cluster_generator"]
     for module in modules:
