@@ -95,7 +95,7 @@ class NearMisses:
     ) -> None:
         self._switches = [*switches]
         self._required = required
-        self._texts = {file: [*mask_lines(lines)] for file, lines in texts.items()}
+        self._texts: dict[str, list[str]] = {file: [*mask_lines(lines)] for file, lines in texts.items()}
         #: The file, line number and offset of each use of a word.
         self._places: dict[str, list[tuple[str, int, int]]] = defaultdict(list)
         for file, lines in self._texts.items():

@@ -62,9 +62,9 @@ def _replace_requirements(
         for name, file, line in members.of(entries[state.topic, state.file, state.line]):
             by_file[file].append((mask(name), line))
         alike = state.alike
-        counts = {"routes": row.routes // alike, "forbidden": row.forbidden // alike, "exempt": row.exempt // alike}
+        share = replace(row, routes=row.routes // alike, forbidden=row.forbidden // alike, exempt=row.exempt // alike)
         for file, topics in by_file.items():
             names, lines = zip(*topics, strict=True)
-            of_one = replace(row, defined_in=file, **counts)
+            of_one = replace(share, defined_in=file)
             tables.alike_requirements.append(AlikeRequirements(of_one, levels.get(row.topic), names, lines))
     tables.requirements, tables.service_levels = [], []

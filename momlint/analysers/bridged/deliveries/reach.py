@@ -21,7 +21,7 @@ from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.base.phrasing import counted, joined, phrase
 from momlint.base.spelling import WORD, is_slip
 from momlint.findings import Affected, Draft, Place, RelatedDraft, Witness
-from momlint.findings.routes import RouteSet
+from momlint.findings.routes import RoutePart, RouteSet
 from momlint.model.facts.forwarding import takes_key
 
 #: The maximum number of related locations of one finding.
@@ -86,7 +86,7 @@ def _draft(outcomes: Outcomes, kind: str, cause: _Cause) -> Draft:
     changes = _all_changes(cause)
     related = _related(outcomes, cause, changes)
     topics = tuple(dict.fromkeys(message.need.entry for message in cause.missing if message.need.entry is not None))
-    faults = [*_routes_of(relay, cause.missing), *blocked_topics(relay, cause.missing)]
+    faults: list[RoutePart] = [*_routes_of(relay, cause.missing), *blocked_topics(relay, cause.missing)]
     affected = Affected(topics, _count_routes(cause.missing), faults)
     routes = tuple(
         (relay.names[lost.source] if lost.is_known else "", relay.names[lost.need.broker], lost.need.place)
