@@ -356,6 +356,8 @@ class Damage(NamedTuple):
     stopped_stores: tuple[StoppedStore, ...] = ()
     #: The brokers whose subscribers get nothing because of such a store, or because their publishers are stranded.
     waiting: tuple[int, ...] = ()
+    #: The keys of the requirements whose messages they wait for.
+    awaited: tuple[str, ...] = ()
     #: The failover targets that lack the earlier messages of their new subscribers. Only a finding has them.
     empty_standbys: tuple[int, ...] = ()
 

@@ -20,7 +20,7 @@ function markDesign() {
   const arrows = (test) => new Set([...failovers.keys()].filter((index) => test(taken.get(index))));
   mark(failovers, "forth", arrows((end) => end === "end"));
   mark(failovers, "back", arrows((end) => end === "start"));
-  mark(failovers, "idle", arrows((end) => !end && failed.brokers.length));
+  mark(failovers, "idle", arrows((end) => !end && (failed.brokers.length || failed.members?.length)));
   // The risks of other failures would distract from an error or a failure.
   const isQuiet = failed.failed?.length || data.findings[view.finding]?.severity === "error";
   for (const [shapes, elements, nodes] of [[sheet.connectors, estate.links, links], [sheet.boxes, estate.brokers, brokers]]) {

@@ -28,7 +28,7 @@ HARMS = {
     "no failover": "stranded",
     "stream unreachable": "store",
     "refuses writes": "store",
-    "empty standby": "empty-standby",
+    "lacks history": "empty-standby",
     "losing messages": "loss",
 }
 

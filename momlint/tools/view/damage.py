@@ -131,6 +131,7 @@ def joined_damage(damages: Sequence[tuple[int, Damage]]) -> Damage:
             store._replace(broker=first + store.broker) for first, damage in damages for store in damage.stopped_stores
         ),
         waiting=tuple(first + broker for first, damage in damages for broker in damage.waiting),
+        awaited=tuple({topic: None for _, damage in damages for topic in damage.awaited}),
         empty_standbys=tuple(first + broker for first, damage in damages for broker in damage.empty_standbys),
     )
 
@@ -145,7 +146,7 @@ def harms_of(picture: Picture, damage: Damage) -> list[Harm]:
             "no failover": damage.stranded,
             "stream unreachable": tuple({store.broker: None for store in stores if store.is_out_of_reach}),
             "refuses writes": tuple({store.broker: None for store in stores}),
-            "empty standby": damage.empty_standbys,
+            "lacks history": damage.empty_standbys,
             "losing messages": damage.losing,
             "over budget": damage.late,
         }
@@ -175,8 +176,11 @@ def described(picture: Picture, damage: Damage) -> str:
     if picture.is_design:
         if refusing := [store.broker for store in damage.stopped_stores if not store.is_out_of_reach]:
             sentences.append(f"Writes are refused at {names(refusing)}.")
+            if any(map(picture.failover.get, refusing)):
+                sentences.append("Clients do not fail over while their cluster is up.")
         if damage.waiting:
-            sentences.append(f"The subscribers at {names(damage.waiting)} are kept waiting.")
+            topics = listed([*map(mask, damage.awaited)], 3, plain=True)
+            sentences.append(f"Subscribers at {names(damage.waiting)} wait for the affected messages of {topics}.")
         if damage.stranded:
             sentences.append(f"The clients of {names(damage.stranded)} have nowhere to go.")
     return " ".join(sentences)

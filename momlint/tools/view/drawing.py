@@ -67,9 +67,10 @@ def drawn(loaded: LoadedTopology, kind: Literal["routed", "relayed"], places: So
         drawn_link = DrawnLink(
             id_, link.tail, link.head, link.one_way, _about_link(link, own), at, filters=filters, entry=entry_number
         )
-        drawn_link = drawn_link._replace(connection=connections[number])
+        connection = connections[number]
         if link.durable and has_streams:
-            drawn_link = drawn_link._replace(kind="source")
+            connection = f"{connection or 'link'} with stream source"
+        drawn_link = drawn_link._replace(connection=connection)
         if link.has_latency:
             forth, back = link.latency_ms, link.latency_ms_back
             latencies = (forth,) if back is None else (forth, back)

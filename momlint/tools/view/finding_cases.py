@@ -29,13 +29,13 @@ _MEANINGS: Final[dict[Sign, str]] = {
     "path": "path",
     "refused": "not taken",
     "used": "link in use",
-    "usual": "usual path",
+    "usual": "usual path, now broken",
     "failed": "failed",
     "stop": "stops here",
 }
 #: The meanings of amber and of a red link in a reference architecture, which do not depend on the case.
 RISK: Final = "warning or risk"
-BROKEN: Final = "on a route that fails"
+BROKEN: Final = "part of a failing route"
 
 
 class FindingCase(NamedTuple):
@@ -134,6 +134,8 @@ def case_of(finding: Finding, index: Index) -> FindingCase:
         sentences.append(_full_queue(finding, picture.brokers[queue].id))
     if sentences and ways and _affects_others(failure, alone):
         sentences[-1] = f"For example, {sentences[-1][0].lower()}{sentences[-1][1:]}"
+    if picture.is_design and queue is None and case.goal is not None and case.stop not in (None, case.start):
+        sentences.append(f"No link forwards it towards {picture.brokers[case.goal].id}.")
     return case._replace(says=mask(" ".join(sentences)), focus=focus)
 
 

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 Status: TypeAlias = Literal[
     "ok", "moved", "lost", "cut", "many", "endless", "exempt", "late", "blocked", "leaks", "open"
 ]
-LinkKind: TypeAlias = Literal["", "standby", "dead-letter", "source"]
+LinkKind: TypeAlias = Literal["", "standby", "dead-letter"]
 Shape: TypeAlias = Literal["broker", "member", "client", "topic", "queue", "exchange", "function", "resource"]
 #: The origin of a failure scenario: declared by name (``colour``), required by ``tolerate`` (``promised``), or
 #: simulated (``supposed``). Normal operation is ``supposed`` too, unless a declared scenario describes it.

@@ -78,6 +78,11 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
     width = max(sheet.width, _CAPTION_WIDTH if has_caption or picture.is_design else 0)
     caption = _caption(finding, case, failure, picture, width) if has_caption else []
     signs = _signs(case, strokes, has_amber=has_amber, has_badges=bool(marks.badges), is_design=picture.is_design)
+    idle_links = {*failure.idle, *case.idle}
+    idle_failovers = set(range(len(sheet.failovers)) if failure.brokers or failure.members else ())
+    idle_failovers.difference_update(arrow for arrow, _ in marks.failovers)
+    if picture.is_design and (idle_failovers or any(idle_links.issuperset(line.members) for line in sheet.connectors)):
+        signs.append(("idle", "not in use"))
     # The template needs only the names and the attributes of the elements.
     elements = Picture(picture.name, picture.file, picture.kind, picture.brokers, picture.links, noun=picture.noun)
     elements = replace(elements, parts=picture.parts, part_links=picture.part_links, clients=picture.clients)
@@ -93,7 +98,8 @@ def svg(picture: Picture, state: int | None = None, way: DrawnPath | None = None
         strokes=strokes,
         arrows=_arrows(picture, sheet, case),
         failed_links=set(failure.links),
-        idle_links={*failure.idle, *case.idle},
+        idle_links=idle_links,
+        idle_failovers=idle_failovers,
         active_links=set(failure.active),
         failed_parts=_failed_parts(picture, failure),
         failed_brokers=set(failure.brokers),
@@ -213,9 +219,9 @@ def _caption(
         homes[target, clients].append(picture.brokers[home].id)
     moves = []
     for (target, clients), names in homes.items():
-        moves.append(f"{picture.brokers[target].id} takes over the {clients} of {listed(names, 3, plain=True)}")
+        moves.append(f"the {clients} of {listed(names, 3, plain=True)} move to {picture.brokers[target].id}")
     if moves:
-        sentences.append(f"{listed(moves, 3, plain=True)}.")
+        sentences.append(f"Failover: {listed(moves, 3, plain=True)}.")
     sentences += (described(picture, failure.damage), case.says if finding else failure.says)
     details = " ".join(filter(None, sentences))
     lines = []

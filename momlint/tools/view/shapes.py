@@ -11,11 +11,7 @@ from momlint.tools.view.sheets import LegendEntry
 #: The width in pixels that a slanted or rounded end adds to a box.
 _END = 8.0
 _RECTANGLES: Final = ("broker", "client")
-_LINKS: Final[dict[LinkKind, str]] = {
-    "standby": "standby link",
-    "dead-letter": "dead letters",
-    "source": "link with a source of each stream",
-}
+_LINKS: Final[dict[LinkKind, str]] = {"standby": "standby link", "dead-letter": "dead letters"}
 #: The width and height of a sample in the legend.
 SAMPLE: Final = (34.0, 16.0)
 

@@ -144,6 +144,12 @@ def test_links_name_the_broker_that_they_replace_and_the_topics_that_they_rename
     assert texts == {"sales/#", "→ shops/…/sales/#", "prices/#", "instead of hub"}
 
 
+def test_a_link_with_a_source_differs_from_a_plain_one(draw):
+    plain, sourcing = draw("nats"), draw("nats", edit=("kind: leaf", "kind: leaf, durable: true"))
+    assert "leaf" in plain.names("legend")
+    assert "leaf with stream source" in sourcing.names("legend")
+
+
 def test_a_standby_has_a_box_of_its_own(draw):
     image = draw("fleet")
     assert {"server-main", "server-backup", "control-main", "control-backup"} < set(image.names("broker"))
@@ -157,13 +163,16 @@ def test_a_lost_zone_is_down_in_every_cluster_and_a_refused_write_is_no_loss(dra
     assert set(image.areas("member", "failed")) == {f"north-{tier}-a{n}" for tier in ("in", "out") for n in (1, 2)}
     assert image.names("broker", "fault") == ["north-in", "north-out"]
     assert image.names("tag") == ["refuses writes"] * 2
+    assert "Clients do not fail over while their cluster is up." in image.caption()
+    assert "Subscribers at north-out wait for the affected messages of fares." in image.caption()
+    assert "not in use" in image.names("legend")
 
 
 def test_a_wrong_standby_is_red_and_the_lost_site_is_down(draw):
     image = draw("regions", edit=("north-out: [south-out]", "north-out: [south-in]"))
     assert image.names("broker", "failed") == ["north-in", "north-out"]
     assert image.names("broker", "fault") == ["south-in"]
-    assert "empty standby" in image.names("tag")
+    assert "lacks history" in image.names("tag")
 
 
 def test_a_message_stops_at_the_standby_that_it_reaches(draw):
@@ -171,7 +180,7 @@ def test_a_message_stops_at_the_standby_that_it_reaches(draw):
     (badge,) = (node for node in image.root.iterfind(".//{*}use") if node.get("class") == "badge stop")
     _, top, right, _ = image.areas("broker")["server-backup"]
     assert (float(badge.get("x")), float(badge.get("y"))) == pytest.approx((right, top), abs=0.2)
-    assert "pump-1 → server-backup and stops there" in image.caption()
+    assert "pump-1 → server-backup and stops there. No link forwards it towards office." in image.caption()
 
 
 @pytest.mark.parametrize(

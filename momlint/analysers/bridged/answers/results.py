@@ -137,6 +137,7 @@ class ScenarioAnswers:
         violated: list[ViolatedRoutes] = []
         stores: set[StoppedStore] = set()
         waiting: set[int] = set()
+        awaited: set[str] = set()
         stranded = 0
         for group, status, publishers in self.statuses():
             routes = self._checker.sets[group]
@@ -157,15 +158,17 @@ class ScenarioAnswers:
                 if successor is None and stranded_subscribers >> dest & 1:
                     stranded |= 1 << dest
                     unsent = publishers
-            if unsent:
+            if unsent and dest not in self.scenario.down:
                 waiting.add(dest)
+                awaited.add(routes.requirement.topic.name)
             if publishers != unsent:
                 violated += ViolatedRoutes(status, publishers ^ unsent, dest).served(moved.publishers)
         arcs = ((arc.tail, arc.head) for arc in self.scenario.working.arcs) if violated else ()
         return damage_of(self.scenario.normal.topology, violated, arcs, self.scenario.down)._replace(
             stranded=tuple(members_of(stranded)),
             stopped_stores=tuple(sorted(stores)),
-            waiting=tuple(sorted(waiting.difference(self.scenario.down))),
+            waiting=tuple(sorted(waiting)),
+            awaited=tuple(sorted(awaited)),
         )
 
     def _without_target(self, targets: Mapping[int, int | None]) -> int:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
+from momlint.report.counts import PRODUCT_WORDS
 from momlint.tools.view.designs.lettering import starting_at, width_of, wrapped
 from momlint.tools.view.form import Location, Picture, Stack
 from momlint.tools.view.labels import shortened
@@ -35,6 +36,8 @@ _MAX_STORES, _MAX_SERVERS = 6, 4
 _MAX_TOPIC_NAMES = 72
 #: Longer names of servers lose the name of their cluster.
 _SHORT_NAME = 6
+#: Each product's word for one process, by its title.
+_SERVER_NOUNS = dict(PRODUCT_WORDS.values())
 
 
 class Band:
@@ -51,7 +54,8 @@ class Band:
         if not servers:
             self.cells[_drawn_in(Location(first.site, first.zone), stack)] = []
         self._name = shortened(stack.brokers.name if stack else mask(first.id))
-        noun = f"{first.product} {'cluster' if servers else 'broker'}".lstrip()
+        noun = "cluster" if servers else _SERVER_NOUNS.get(first.product, "broker")
+        noun = f"{first.product} {noun}".lstrip()
         self._note = counted(len(members), noun) if stack else noun
         if stack and stack.own_sites:
             self._note += f" in {counted(stack.own_sites, 'site')}"
@@ -182,5 +186,5 @@ def _box(members: list[int], area: Area) -> DrawnBox:
 
 def _part_box(members: list[int], text: str, icon: str, area: Area) -> DrawnBox:
     box, left = _box(members, area), area[0]
-    label = [starting_at(text, left + _SMALL_ICON + 3, box.y, "note")]
+    label = [starting_at(text, left + _SMALL_ICON + 5, box.y, "note")]
     return box._replace(label=label, icons=[Icon(icon, round(left + 12, 1), box.y)])

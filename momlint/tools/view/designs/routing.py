@@ -28,7 +28,7 @@ _BOX_CLEARANCE, _CAPTION_CLEARANCE = 17, 4
 #: A link joins a box at least this far from its corners.
 _CORNER = 14
 #: A bend, a crossing, and a step on another link cost as much as this many pixels of length.
-_BEND, _CROSSING, _SHARED = 45, 50, 300
+_BEND, _CROSSING, _SHARED = 45, 110, 300
 #: A step along the border of a frame, close to a box, or beside another link costs this much more.
 _ON_BORDER, _NEAR_BOX, _BESIDE_LINK = 30, 3, 5
 #: The cost of each pixel between the end of a link and the middle of its side of the box.

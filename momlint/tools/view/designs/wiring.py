@@ -68,9 +68,7 @@ class Wiring:
         common, labels = self._labels()
         kinds = [picture.links[line[0]].kind for line in lines]
         legend = [link_entry("", common or "link")] if "" in kinds else []
-        if common and "source" in kinds:
-            legend.append(link_entry("source", f"{common}, with a source of each stream"))
-        legend += link_entries(kind for kind in kinds if kind != "source" or not common)
+        legend += link_entries(kinds)
         if moves:
             legend.append(link_entry("failover", "client failover"))
         legend += self._add_connectors(labels)
@@ -83,8 +81,9 @@ class Wiring:
         return self._box_of[link.tail], self._box_of[link.head]
 
     def _distance(self, tail: int, head: int) -> float:
+        """Return how far apart two boxes are. Height counts double, because a link past a row can go around it."""
         first, second = self._picture.boxes[tail], self._picture.boxes[head]
-        return abs(first.x - second.x) + abs(first.y - second.y)
+        return abs(first.x - second.x) + 2 * abs(first.y - second.y)
 
     def _moves(self) -> dict[tuple[int, int], bool]:
         """Return the boxes between which clients fail over, and whether they do so in both directions."""
