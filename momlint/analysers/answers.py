@@ -332,7 +332,10 @@ class WorstFailure(NamedTuple):
 
 
 class StoppedStore(NamedTuple):
-    """A store at a broker that refuses writes, unless it `is_out_of_reach` because it is down or cut off."""
+    """A store at a broker that refuses writes, unless it `is_out_of_reach` because it is down or cut off.
+
+    If no path leads from a stream to its subscribers, `broker` is theirs.
+    """
 
     broker: int
     name: str

@@ -73,12 +73,18 @@ class Consequences(ClusterReference):
         down, in_lost_zones = set(), set()
         # A witness has the name that NATS gives to a connection, so take the link from the message.
         for ends in re.findall(r"connection between `(.+?)` and `(.+?)`", finding.message):
-            down.update(link["id"] for link in self.document["links"] if set(link.get("between", ())) == set(ends))
+            down.update(self._links_between(ends))
         for name in names:
+            if declared := self._links_between(name.split("--")):
+                down.update(declared)
+                continue
             in_zone, in_site = self.servers_in("zone", name), self.servers_in("site", name)
             in_lost_zones |= in_zone
             down |= in_zone or in_site or self._expanded([name] if not name.startswith("mesh of") else [])
         return Outage(frozenset(down), frozenset(in_lost_zones))
+
+    def _links_between(self, ends):
+        return [link["id"] for link in self.document["links"] if set(link.get("between", ())) == set(ends)]
 
     def servers_in(self, label, name):
         return {server for server, keys in self.servers.items() if keys.get(label) == name}

@@ -186,13 +186,15 @@ class ScenarioAnswers:
             unwritable += self._checker.unwritable(route, self.scenario)
             fault = self._checker.stream_fault(route, self.scenario)
             if fault is not None and not fault.is_accepted:
-                home = fault.route.publisher if fault.held is None else fault.held.broker
-                yield StoppedStore(home, fault.store.name, is_out_of_reach=True)
+                broker = fault.route.publisher if fault.held is None else fault.held.broker
+                if fault.kind == "cut" and fault.leg is not None:
+                    broker = fault.leg.goal
+                yield StoppedStore(broker, fault.store.name, is_out_of_reach=True)
         for held in unwritable:
             nodes = (held.store.node, *relay.topology.clusters[held.cluster].nodes)
             brokers = (relay.numbers[node] for node in nodes if node in relay.numbers)
-            if (broker := next(brokers, None)) is not None and broker not in self.scenario.down:
-                yield StoppedStore(broker, held.store.name or key)
+            if (home := next(brokers, None)) is not None and home not in self.scenario.down:
+                yield StoppedStore(home, held.store.name or key)
 
     def counts(self) -> dict[str | None, Counter[Status]]:
         """Count the routes of each entry of ``topics`` with each status. None stands for ``subscriptions``.
