@@ -196,14 +196,15 @@ def tags_of(boxes: Sequence[DrawnBox], harms: Sequence[Harm]) -> list[Tag]:
     return tags
 
 
-def tag_texts(boxes: Sequence[DrawnBox], harms: Sequence[Harm]) -> list[str]:
-    """Return the text for each box, which is empty if no harm concerns it."""
+def tag_texts(boxes: Sequence[DrawnBox], harms: Sequence[Harm], *, counts_all: bool = True) -> list[str]:
+    """Return the text for each box, if a harm concerns it. Without `counts_all`, that of a whole stack has no count."""
     affected = [(harm.words, set(harm.brokers)) for harm in harms]
     texts = []
     for box in boxes:
         parts = []
         for words, brokers in affected:
             if count := len(brokers.intersection(box.members)):
-                parts.append(f"{count:,} {words}" if box.members[1:] else words)
+                has_count = count < len(box.members) or (counts_all and count > 1)
+                parts.append(f"{count:,} {words}" if has_count else words)
         texts.append(", ".join(parts))
     return texts

@@ -35,7 +35,7 @@ _MEANINGS: Final[dict[Sign, str]] = {
 }
 #: The meanings of amber and of a red link in a reference architecture, which do not depend on the case.
 RISK: Final = "warning or risk"
-BROKEN: Final = "part of a failing route"
+BROKEN: Final = "link is up, but its route fails"
 
 
 class FindingCase(NamedTuple):

@@ -175,6 +175,11 @@ def test_a_wrong_standby_is_red_and_the_lost_site_is_down(draw):
     assert "lacks history" in image.names("tag")
 
 
+def test_the_tag_of_a_stack_has_a_count_unless_all_its_brokers_are_affected(draw):
+    assert draw("mosquitto", has_mistake=True).names("tag") == ["down", "cut off", "cut off"]
+    assert "1 down" in draw("mosquitto", "--fail", "shop-2").names("tag")
+
+
 def test_a_message_stops_at_the_standby_that_it_reaches(draw):
     image = draw("fleet", has_mistake=True)
     (badge,) = (node for node in image.root.iterfind(".//{*}use") if node.get("class") == "badge stop")

@@ -64,7 +64,7 @@ def _box_tags(picture: Picture, scenario: DrawnScenario) -> Iterator[Tag]:
         ("waiting", [Harm("kept waiting", scenario.damage.waiting)]),
         ("target", [Harm("takes over", tuple(target for _, target, _ in scenario.takeover))]),
     ]
-    texts = [(kind, tag_texts(picture.boxes, own)) for kind, own in candidates]
+    texts = [(kind, tag_texts(picture.boxes, own, counts_all=False)) for kind, own in candidates]
     for number, box in enumerate(picture.boxes):
         name, right = box.label[0], box.x + box.width / 2 - _TAG_MARGIN
         for kind, of_boxes in texts:
