@@ -223,7 +223,8 @@ class Placement:
         return top - _ROW_GAP
 
     def _add_frame(self, columns: Sequence[_Column], area: Area, *, is_site: bool) -> None:
-        brokers, servers = [], []
+        brokers: list[int] = []
+        servers: list[int] = []
         for band, own in zip(self._bands, self._columns, strict=True):
             for column in own:
                 if column in columns:

@@ -56,7 +56,7 @@ class Router:
         for caption in captions:
             self._blocked.update(self._within(grown(caption, _CAPTION_CLEARANCE)))
         for left, top, width, height in frames:
-            sides = [(left, top, width, 0), (left, top + height, width, 0)]
+            sides: list[Area] = [(left, top, width, 0), (left, top + height, width, 0)]
             sides += [(left, top, 0, height), (left + width, top, 0, height)]
             for side in sides:
                 for column, row in self._within(grown(side, 6), may_be_empty=True):

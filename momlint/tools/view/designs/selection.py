@@ -96,7 +96,8 @@ def _outer_sets(picture: Picture) -> Iterator[BrokerSet]:
 
 def _without_standby_pairs(picture: Picture, members: Sequence[int]) -> list[int]:
     """Return the members that neither fail over to another member nor take over from one."""
-    in_set, paired = set(members), set()
+    in_set = set(members)
+    paired: set[int] = set()
     for member in members:
         if targets := in_set.intersection(picture.failover.get(member, ())):
             paired.update(targets, [member])
