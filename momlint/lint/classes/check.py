@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.table_limit import Dependent
-from momlint.findings import Finding, Proof, Severity
+from momlint.findings import CheckedRequirement, Finding, Proof, Severity
 from momlint.lint.classes.catalogue import EDITED_CATALOGUES, Catalogue
 from momlint.lint.classes.combining import CheckedSlice, combined, input_error_of
 from momlint.lint.classes.conditions import require_plain_run
@@ -58,17 +58,18 @@ def check_classes(catalogue: ClassIndex, options: Options, services: FleetServic
             yield CheckedSlice(outcome, weights, lines, catalogue, is_repeat)
 
     slices = [*checked_slices([*sizes], None, is_repeat=False)]
-    faulty = {unit for checked in slices for unit in _faulty_units(catalogue, checked)} - catalogue.anchors
-    # After an input error, no requirement counts as checked.
-    if input_error_of(slices) is None:
-        units = catalogue.expanded(faulty)
-        has_findings = any(_is_fault(finding) for checked in slices for finding in checked.result.findings)
-        with_causes = has_findings and len(units) <= MAX_UNITS_WITH_CAUSES
-        if units or (with_causes and options.finds_root_causes):
-            # The comparison of `--base` leaves the search for causes to the slice.
-            searching = replace(options, edited_topologies=frozenset())
-            slices = [checked.without(faulty) for checked in slices]
-            slices += checked_slices(units, searching if with_causes else None, is_repeat=True)
+    # After an input error, a requirement is unchecked unless it is violated.
+    has_input_error = input_error_of(slices) is not None
+    units_of = _violated_units if has_input_error else _faulty_units
+    faulty = {unit for checked in slices for unit in units_of(checked)} - catalogue.anchors
+    units = catalogue.expanded(faulty)
+    has_findings = any(_is_fault(finding) for checked in slices for finding in checked.result.findings)
+    with_causes = has_findings and not has_input_error and len(units) <= MAX_UNITS_WITH_CAUSES
+    if units or (with_causes and options.finds_root_causes):
+        # The comparison of `--base` leaves the search for causes to the slice.
+        searching = replace(options, edited_topologies=frozenset())
+        slices = [checked.without(faulty) for checked in slices]
+        slices += checked_slices(units, searching if with_causes else None, is_repeat=True)
     result = combined(catalogue, slices)
     result.rows_by_class = catalogue.most_rows
     result.sources |= catalogue.sources(_located_units(slices, result.findings) if result.findings else None)
@@ -97,15 +98,24 @@ def _divided(units: Sequence[int], options: Options) -> list[Sequence[int]]:
     return [units[len(units) * number // count : len(units) * (number + 1) // count] for number in range(count)]
 
 
-def _faulty_units(catalogue: ClassIndex, checked: CheckedSlice) -> Iterator[int]:
+def _faulty_units(checked: CheckedSlice) -> Iterator[int]:
     """Yield the units of a slice that have a finding, or a requirement that is violated or undecided."""
     for finding in checked.result.findings:
         if finding.concerns or not finding.is_hidden:
             yield from checked.units_of(finding)
-    for requirement in checked.result.proof.requirements:
-        unit = catalogue.unit_of(requirement.stated_filter or requirement.topic)
-        if unit in checked.weights and (requirement.violated or requirement.undecided):
-            assert unit is not None
+    requirements = checked.result.proof.requirements
+    yield from _units_with(checked, (entry for entry in requirements if entry.violated or entry.undecided))
+
+
+def _violated_units(checked: CheckedSlice) -> Iterator[int]:
+    return _units_with(checked, (entry for entry in checked.result.proof.requirements if entry.violated))
+
+
+def _units_with(checked: CheckedSlice, requirements: Iterable[CheckedRequirement]) -> Iterator[int]:
+    """Yield those of the slice's own units that have one of some requirements."""
+    for requirement in requirements:
+        unit = checked.catalogue.unit_of(requirement.stated_filter or requirement.topic)
+        if unit is not None and unit in checked.weights:
             yield unit
 
 

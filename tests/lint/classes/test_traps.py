@@ -157,6 +157,13 @@ def test_each_topic_of_a_failing_class_gets_its_own_finding():
     assert located(report) == located(check_file())
 
 
+def test_each_leaking_topic_is_named_beside_an_input_error():
+    names = [f"t{number}" for number in range(3)]
+    write_estate([*(f"{name},a,a,b,std" for name in names), "typo,a,bb,,std"], [f"a,b,{name}" for name in names])
+    report = by_class("failed", 100)
+    assert [entry.line for entry in report.verdict.requirements if entry.state == "fails"] == [6, 7, 8]
+
+
 def test_a_written_wildcard_entry_binds_the_listed_names():
     write_estate(allow=["a,b,pii.one", "a,c,first", "a,c,pii.two"], more='  "pii.*": {publishers: [a], never: [c]}\n')
     assert "MOM819" in codes(by_class("failed"))
