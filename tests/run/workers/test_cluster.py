@@ -193,7 +193,7 @@ def check_registries(folder: Path) -> None:
     files, expected = registry(folder / "registry", "failed")
 
     def say(_: str) -> None:
-        if to_kill and notes[-1].endswith("by class of topics"):
+        if to_kill and notes and notes[-1].endswith("by class of topics"):
             notes.append("killing")
             killed.append(cluster.kill_executors(to_kill.pop()))
 
