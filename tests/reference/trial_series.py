@@ -126,8 +126,19 @@ def versions(edit, seed):
     return (after, before) if rng.random() < 0.3 else (before, after)
 
 
-def _opened(document):
-    return open_bytes(text_of(document).encode(), "topology.yaml", Access.of("topology.yaml"))
+def _opened(text):
+    return open_bytes(text.encode(), "topology.yaml", Access.of("topology.yaml"))
+
+
+def _check(opened):
+    return Trials("topology.yaml", trial_options(Options()), Budget()).check(opened)
+
+
+def narrowed_trial(text, edited_text):
+    """Return the outcome of a narrowed trial, or None if the trial must check the whole file."""
+    run = _check(_opened(text))
+    with forced_reductions():
+        return Narrowing(run).outcome(_opened(edited_text), _check)
 
 
 def _summary(outcome):
@@ -139,11 +150,7 @@ def _summary(outcome):
 def differences(edit, seed):
     """Return what the narrowed trial of an edit gets wrong. A trial that checks the whole file gets nothing wrong."""
     before, after = versions(edit, seed)
-    check = Trials("topology.yaml", trial_options(Options()), Budget()).check
-    edited = _opened(after)
-    run = check(_opened(before))
-    with forced_reductions():
-        narrowed = Narrowing(run).outcome(edited, check)
+    narrowed = narrowed_trial(text_of(before), text_of(after))
     if narrowed is None:
         return []
     lines = []
@@ -158,7 +165,7 @@ def differences(edit, seed):
         lines.append(f"{sorted(violated)} fail, but the reference says {sorted(failing)}")
     if narrowed.holds and faults:
         lines.append(f"the trial holds despite {faults[0].kind}")
-    whole = check(edited)
+    whole = _check(_opened(text_of(after)))
     if _summary(narrowed) != _summary(whole):
         lines.append(f"the trial gives {_summary(narrowed)}, but the whole check gives {_summary(whole)}")
     return lines

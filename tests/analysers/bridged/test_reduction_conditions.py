@@ -5,17 +5,24 @@ from itertools import product
 
 import pytest
 
+from momlint.analysers.bridged.failure_search import listing
+from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
+from momlint.analysers.bridged.fault_tolerance.sampling import Sampler
 from momlint.analysers.bridged.matching.patterns import Language
 from momlint.analysers.bridged.model.form import relay_of
 from momlint.analysers.bridged.model.leaves import may_pass_on
 from momlint.analysers.bridged.model.requirements import requirements_of
+from momlint.analysers.bridged.model.scenarios import Scenario
 from momlint.analysers.bridged.propagation import outlines
+from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.bridged.propagation.pruning import Pruner
 from momlint.findings.verdict import Trusted
 from tests.analysers.bridged.engines import topology_of
 from tests.reference.bridged import faults_of
 from tests.reference.bridged_comparison import check, disagreements, text_of
 from tests.reference.bridged_topics import matches
 from tests.reference.reduction_series import differences
+from tests.reference.trial_series import narrowed_trial
 
 EDGES = ["edge1", "edge2", "edge3"]
 
@@ -237,3 +244,60 @@ def test_a_colour_exempts_the_routes_whose_chain_passes_its_failed_leaf():
     colours = {"first": ["edge1"], "second": ["edge1", "edge2"]}
     sections = {"topics": {"a/x": {"publishers": ["cloud"], "subscribers": ["hub"]}}, "failures": {"colours": colours}}
     assert differences(topology(["cloud", "hub", *EDGES[:2]], links, **sections)) == []
+
+
+def test_a_failure_loses_no_renamed_topic_that_only_a_standby_link_would_bring():
+    renaming = {"topics": [{"filter": "b/#", "strip": "b/", "add": "a/"}], "alternatives": {"lab": ["cloud"]}}
+    links = [link("edge", "hub", "a/#"), link("hub", "cloud", "a/#"), link("edge", "lab") | renaming]
+    publications = [{"at": "edge", "filter": topic} for topic in ("a/x", "b/y")]
+    clients = {"publications": publications, "subscriptions": [{"at": "cloud", "filter": "a/#"}]}
+    links.append(link("edge", "cloud", "c/#"))
+    assert differences(topology(["edge", "hub", "lab", "cloud"], links, **clients)) == []
+
+
+@pytest.mark.parametrize("rewrite", [{"add": "p/"}, {"strip": "a/"}])
+def test_the_picks_towards_a_subscriber_of_a_renamed_topic_matter_for_never(rewrite):
+    """Its demand may draw the topic through the forbidden broker."""
+    links = [link("cloud", "hub", demand_hops=2) | {"topics": [{"filter": "a/#", **rewrite}]}]
+    links.append(link("hub", "edge", demand_hops=2))
+    entry = {"publishers": ["cloud"], "never": ["hub"]}
+    subscriptions = [{"at": "edge", "filter": "p/#"}]
+    relay = relay_in(topology(["cloud", "hub", "edge"], links, topics={"a/#": entry}, subscriptions=subscriptions))
+    sampler = Sampler(relay, Pruner(relay), requirements_of(relay))
+    assert relay.numbers["edge"] in sampler.traffic(0, Scenario(relay, ())).targets
+
+
+def test_each_leaf_of_a_large_fleet_has_its_hub_as_its_neighbour():
+    edges = [f"edge{number}" for number in range(300)]
+    relay = relay_in(topology(["hub", *edges], [{"between": [edge, "hub"]} for edge in edges]))
+    pruner, hub = Pruner(relay), relay.numbers["hub"]
+    assert {pruner.changes(leaf, Scenario(relay, ())) for leaf in pruner.leaves} == {(hub, hub)}
+
+
+@pytest.mark.parametrize(("failing_links", "is_listed"), [(1, True), (2, False)])
+def test_only_single_failures_of_leaves_are_listed_beyond_the_limit(failing_links, is_listed, monkeypatch):
+    monkeypatch.setattr(listing, "LIST_FROM", 0)
+    monkeypatch.setattr(listing, "MAX_FAILURES", 1)
+    failures = {"tolerate": {"links": failing_links}, "unprotected": EDGES[:1]}
+    entries = {"a/x": {"publishers": EDGES, "subscribers": ["hub"]}}
+    relay = relay_in(
+        topology(["hub", *EDGES], [link(edge, "hub") for edge in EDGES], topics=entries, failures=failures)
+    )
+    listed = listing.listed_failures(Outcomes(relay), SuspectCriteria(requirements_of(relay)))
+    assert (listed is not None) == is_listed
+
+
+def broadcasts(first_subscribers):
+    """Return four topics from a hub. The only colour exempts the routes to the second and third edge."""
+    entries = {f"t{number}": {"publishers": ["hub"], "subscribers": EDGES[:2]} for number in range(4)}
+    entries["t0"]["subscribers"] = first_subscribers
+    links = [link("hub", edge) for edge in EDGES]
+    return text_of(topology(["hub", *EDGES], links, topics=entries, failures={"colours": {"red": EDGES[1:]}}))
+
+
+def test_a_narrowed_trial_counts_the_exempt_routes_of_all_topics():
+    assert narrowed_trial(broadcasts(EDGES[:2]), broadcasts(EDGES)).exempt_routes == 5
+
+
+def test_an_edit_that_breaks_the_syntax_gets_no_narrowed_trial():
+    assert narrowed_trial(broadcasts(EDGES), "topics: [") is None

@@ -19,6 +19,7 @@ from momlint.analysers.bridged.search.copy_counts import CopyCounts
 from momlint.analysers.bridged.search.orders import Orders
 from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
+from momlint.analysers.solving.limits import GaveUp
 from momlint.findings import Report
 from momlint.findings.verdict import Property, Trusted
 
@@ -181,6 +182,17 @@ def test_z3_confirms_all_of_a_small_fleet(text):
     verdict = check(text).verdict
     assert verdict.status == "proved"
     assert {(entry.solver, entry.trusted) for entry in verdict.properties} == {("search", ())}
+
+
+def test_z3_gets_no_credit_for_the_failures_at_which_it_gave_up(monkeypatch):
+    def give_up(*_):
+        raise GaveUp("it ran out of steps")
+
+    monkeypatch.setattr(CrossCheck, "open_search", give_up)
+    verdict = check(SHARED_SITE.replace("site: town-17", "site: yard")).verdict
+    assert verdict.status == "proved"
+    (tolerance,) = (entry for entry in verdict.properties if entry.name == Property.FAULT_TOLERANCE)
+    assert Trusted.SELECTED_FAILURES in tolerance.trusted
 
 
 def test_only_the_queries_that_z3_answered_count(monkeypatch):
