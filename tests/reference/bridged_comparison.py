@@ -138,6 +138,11 @@ def is_undecided(report):
     return any(finding.code == UNDECIDED for finding in report.findings)
 
 
+def omits_undeclared_loops(report):
+    """Return whether the verdict says that the search among undeclared topics has reached its limit."""
+    return any(limit.name == "undeclared-loops" for limit in report.verdict.limits)
+
+
 def entry_states(document, report):
     """Return the states of each entry of ``topics``. An entry has a further state for each overlap."""
     if not document.get("topics"):
@@ -155,6 +160,8 @@ def disagreements(document, report):
     """Return one line for each way in which a report differs from the reference. Equal causes give equal lines."""
     faults = [*all_faults(document)]
     expected, reported = {fault.kind for fault in faults}, reported_kinds(report)
+    if omits_undeclared_loops(report):
+        faults = [fault for fault in faults if fault.kind != "undeclared-loop"]
     lines = [f"failure: {failure}" for failure in report.failures]
     has_advice = bool(advice_of(report))
     # The warning about a standby that leads a declared message into a loop also covers that loop's other topics.
@@ -170,7 +177,8 @@ def disagreements(document, report):
     if is_proved and faults:
         return [f"false proof: {' and '.join(sorted(expected))}"]
     if not is_undecided(report):
-        lines += [f"missed {kind}" for kind in sorted(expected - reported) if not HIDDEN_BY.get(kind, set()) & reported]
+        missed = {fault.kind for fault in faults} - reported
+        lines += [f"missed {kind}" for kind in sorted(missed) if not HIDDEN_BY.get(kind, set()) & reported]
         if not (is_proved or faults or has_advice or lines):
             lines.append(f"sound file is {report.verdict.status.value}")
     # MOM503 reports a colour that cuts every route, and only puts the entries in doubt.

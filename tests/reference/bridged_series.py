@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from momlint.base.errors import UsageError
-from tests.reference.bridged_comparison import check, disagreements, is_undecided, text_of
+from tests.reference.bridged_comparison import check, disagreements, is_undecided, omits_undeclared_loops, text_of
 from tests.reference.bridged_flow import TooLarge
 from tests.reference.bridged_generator import combined, features_of, is_reduced
 from tests.reference.bridged_levels import with_levels
@@ -99,7 +99,7 @@ def _results(arguments, compare):
             continue
         document = _document_of(arguments, seed)
         report = check(document, reduced=is_reduced(seed), engine=arguments.engine)
-        status = "undecided" if is_undecided(report) else report.verdict.status.value
+        status = "undecided" if is_undecided(report) or omits_undeclared_loops(report) else report.verdict.status.value
         confirmation = confirmation_of(report) if status == "proved" else ""
         result = _Result(status, confirmation, sorted(features_of(document)), compare(document, seed, report))
         if arguments.log is not None:
