@@ -6,6 +6,7 @@ import pytest
 
 import momlint
 from momlint.analysers.bridged.failure_search import screening
+from momlint.analysers.bridged.failure_search.smt_failures import FailureModel
 from momlint.analysers.bridged.fault_tolerance import failures
 from momlint.analysers.bridged.fault_tolerance.branches import TreeBranches
 from momlint.analysers.bridged.fault_tolerance.outages import Outages
@@ -184,11 +185,17 @@ def test_z3_confirms_all_of_a_small_fleet(text):
     assert {(entry.solver, entry.trusted) for entry in verdict.properties} == {("search", ())}
 
 
-def test_z3_gets_no_credit_for_the_failures_at_which_it_gave_up(monkeypatch):
-    def give_up(*_):
-        raise GaveUp("it ran out of steps")
+def give_up(*_):
+    raise GaveUp("it ran out of steps")
 
-    monkeypatch.setattr(CrossCheck, "open_search", give_up)
+
+@pytest.mark.parametrize(
+    "obstacle",
+    [(CrossCheck, "open_search", give_up), (FailureModel, "covers", lambda *_: False)],
+    ids=["gives up", "no encoding"],
+)
+def test_z3_gets_no_credit_for_the_failures_that_it_has_not_searched(monkeypatch, obstacle):
+    monkeypatch.setattr(*obstacle)
     verdict = check(SHARED_SITE.replace("site: town-17", "site: yard")).verdict
     assert verdict.status == "proved"
     (tolerance,) = (entry for entry in verdict.properties if entry.name == Property.FAULT_TOLERANCE)
