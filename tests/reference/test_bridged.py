@@ -336,3 +336,19 @@ def test_a_connection_name_joins_several_peers_only_without_a_product(product, k
     }
     assert {fault.kind for fault in Reference(document).faults()} == kinds
     assert disagreements(document, check(document)) == []
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(("syntax", "prefix"), [("amqp", ""), ("amqp", "p."), ("mqtt", "p/")])
+def test_a_subscription_to_the_forbidden_filter_is_an_exception_behind_a_prefix(syntax, prefix):
+    document = {
+        "momlint": 1,
+        "routing": {"protocol": "relay", "syntax": syntax},
+        "brokers": {name: {"prefix": prefix} if prefix else {} for name in ("hq", "audit", "shop")},
+        "links": [{"id": "feed", "from": "hq", "to": "audit"}],
+        "publications": [{"at": "hq", "filter": "prices"}],
+        "topics": {"#": {"subscribers": ["audit"]}, "own": {"topic": "#", "publishers": ["shop"], "never": ["audit"]}},
+    }
+    report = check(document)
+    assert "MOM819" not in {finding.code for finding in report.findings}
+    assert disagreements(document, report) == []

@@ -46,7 +46,13 @@ class Prohibitions:
                 continue
             bound = entry._replace(publishers=publishers, subscribers=(), writers=())
             bound = bound.within(relay, self._sets, source.need)
-            yield from self._with_exceptions(bound, source, entry.published(relay, first))
+            yield from self._with_exceptions(bound, source, self._as_subscribed(entry, first))
+
+    def _as_subscribed(self, entry: Requirement, broker: int) -> Pattern:
+        """Return an entry's filter as a subscriber has it. Behind a prefix, ``#`` then also matches the parent."""
+        if not entry.topic.is_filter:
+            return entry.published(self._relay, broker)
+        return self._relay.language.filter(self._relay.topology.brokers[broker].prefix + entry.topic.filter)
 
     @cached_property
     def _publishers(self) -> dict[str, frozenset[int]]:
