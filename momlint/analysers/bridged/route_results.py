@@ -361,7 +361,7 @@ class RouteResults(StalledRouteSearch):
             # A machine, a zone or a drain may take any number of members.
             largest = max(len(cluster.members) for cluster in self._relay.topology.clusters)
             situations.append(Situation(Outage(brokers=largest)))
-        stoppers = Stoppers(self._relay, self._judge, situations)
+        stoppers = Stoppers(self._relay, self._judge, situations, with_ends=True)
         stoppers.collect(self.requirements, self._required)
         return stoppers
 

@@ -243,3 +243,10 @@ def test_the_marks_of_random_designs_agree_with_the_reference(product):
     for seed in seeds(6, first=26):
         assert disagreements(edited_design(product, seed), seen) == [], seed
     assert seen["pictures"]
+
+
+def test_a_subscribing_cluster_that_refuses_writes_stops_the_routes_through_it():
+    seen = Counter()
+    # This design is a chain of three clusters, of which the last two subscribe.
+    assert disagreements(edited_design("kafka", 2023), seen) == []
+    assert seen["failing routes"]

@@ -51,10 +51,16 @@ class RelayingClusters:
         if not may_rename or relay.topology.product == "kafka":
             self._relaying = {broker for broker in self._relaying if len(self._heads[broker] | self._tails[broker]) > 1}
 
-    def of(self, requirement: Requirement) -> list[int]:
-        """Return the clusters between the ends of a requirement. Those of its own clients count as ends."""
+    def of(self, requirement: Requirement, *, with_ends: bool = False) -> list[int]:
+        """Return the clusters between the ends of a requirement. Those of its own clients count as ends.
+
+        `with_ends` adds an end that may lie on the route of another publisher or subscriber.
+        """
         subscribers = [subscriber.broker for subscriber in requirement.subscribers]
-        between = self._relaying.difference(requirement.publishers, subscribers)
+        between = set(self._relaying)
+        for ends in (set(requirement.publishers), set(subscribers)):
+            if len(ends) == 1 or not with_ends:
+                between -= ends
         if between:
             between &= self._reachable(requirement.publishers, "publishers")
             between &= self._reachable(subscribers, "subscribers")

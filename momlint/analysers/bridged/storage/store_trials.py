@@ -58,9 +58,16 @@ class StoreTrial(NamedTuple):
 
 
 class Stoppers:
-    """The stores of one topology that some declared failure can stop."""
+    """The stores of one topology that some declared failure can stop.
 
-    def __init__(self, relay: Relay, judge: StoreAvailability, situations: Sequence[Situation]) -> None:
+    A check reports the stores at the ends of a requirement anyway. The result of a single route also depends on those
+    at the ends of other routes, which `with_ends` adds.
+    """
+
+    def __init__(
+        self, relay: Relay, judge: StoreAvailability, situations: Sequence[Situation], *, with_ends: bool = False
+    ) -> None:
+        self._with_ends = with_ends
         #: The conditions that the clusters assume whose topics are on the way.
         self.assumed: set[str] = set()
         #: One store of each kind that may lie on the way at a declared cluster.
@@ -112,7 +119,7 @@ class Stoppers:
     def _collect_designed(self, requirements: Sequence[Requirement], required: RequiredStores) -> None:
         relaying = RelayingClusters(self._relay)
         for requirement in requirements:
-            for broker in relaying.of(requirement):
+            for broker in relaying.of(requirement, with_ends=self._with_ends):
                 stores = [*required.of_entry(requirement, broker)]
                 if not stores:
                     continue
