@@ -191,7 +191,7 @@ def test_the_picture_has_the_members_in_their_zones(run):
     write({"topology.yaml": LISTED})
     assert run("view", "topology.yaml", "--svg", "-o", "picture.svg").code == 0
     picture = Path("picture.svg").read_text()
-    for caption in (">zone a<", ">n1<", ">(zone d)<"):
+    for caption in (">zone a<", ">n1<", ">zone d<"):
         assert caption in picture
 
 
