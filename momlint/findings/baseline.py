@@ -129,8 +129,9 @@ def _examples(finding: Draft | Finding, shown: ShownFaults, are_routes_listed: b
     """Return the keys of a finding's data that only give an example of its faults."""
     examples = {"topic", "filter"} if shown.topics else set()
     if are_routes_listed:
+        # A broker between the ends is no example. Another one on the same routes is a new fault.
         witness = finding.witness or Witness()
-        ends = {witness.source, witness.destination, *witness.walk}
+        ends = {witness.source, witness.destination}
         examples.update(key for key, value in finding.data.items() if value in ends)
     return examples
 
