@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 from momlint.analysers.broker_losses import BrokerLosses
 from momlint.findings.verdict import Limit, Property
 from momlint.model.facts.designed_stores import stored_subject
-from momlint.model.topology.covering import TopicIndex
 
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topic, Topology
@@ -83,6 +82,8 @@ def _forbids_stored_subject(topology: Topology) -> bool:
         return False
     if any(cluster.stores and not cluster.is_designed for cluster in topology.clusters):
         return True
+    from momlint.model.topology.covering import TopicIndex
+
     subjects = set()
     for stores in topology.entry_stores.values():
         if (stored := stored_subject(stores)) is not None:
