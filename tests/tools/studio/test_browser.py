@@ -262,7 +262,7 @@ def write(browser: Browser, words: str, links: int) -> None:
         "area.dispatchEvent(new Event('input', {bubbles: true}))",
         words,
     )
-    until(lambda: len(find(browser, ".cable")) == links and "(changed)" in text(browser, "#file"))
+    until(lambda: len(find(browser, "#drawing .cable[data-link]")) == links and "(changed)" in text(browser, "#file"))
     find(browser, "#text summary")[0].click()
 
 
