@@ -8,6 +8,7 @@ from pathlib import Path
 INTERRUPTIBLE = (
     "import signal, sys\n"
     "signal.signal(signal.SIGINT, signal.default_int_handler)\n"
+    "if hasattr(signal, 'SIGHUP'): signal.signal(signal.SIGHUP, signal.SIG_DFL)\n"
     "from momlint.cli import main\n"
     "sys.exit(main(sys.argv[1:]))\n"
 )
