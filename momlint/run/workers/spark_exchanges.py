@@ -99,10 +99,9 @@ class ExchangeFrames:
     def _regrouped(self, frame: Any, groups: int) -> Any:
         version = tuple(int(number) for number in self._spark.version.split(".")[:2])
         if version >= _BY_ID_FROM and hasattr(type(frame), "repartitionById"):
-            from pyspark.sql.functions import lit, pmod
-
             # The pieces for the driver have negative groups, and may pass through any task.
-            return frame.repartitionById(groups, pmod("group", lit(groups)).cast("int"))
+            # `functions.pmod` would need a classic context, which a team's Spark Connect session lacks.
+            return frame.repartitionById(groups, ((frame["group"] % groups + groups) % groups).cast("int"))
         return frame.repartition(groups, "group")
 
 
