@@ -82,7 +82,7 @@ function markParts(failed) {
   const isUsed = (part) => (part.shape === "topic" && part.id === route.label && [route.tail, route.head].includes(part.broker))
     || (part.shape === "queue" && part.id === queue && part.broker === route.head);
   // A stack is down only with its last member.
-  mark(parts, "failed", chosen((part) => isFailed(part) && (part.members || []).every((one) => isFailed(estate.parts[one]))));
+  mark(parts, "failed", chosen((part) => isFailed(part) && (part.members || []).every((member) => isFailed(estate.parts[member]))));
   (sheet.zones || []).forEach(({ members }, index) => zones[index].classList.toggle("failed", members.every((part) => isFailed(estate.parts[part]))));
   mark(parts, "on", route ? chosen(isUsed) : new Set());
   mark(parts, "chosen", new Set(view.part === null ? [] : [view.part]));

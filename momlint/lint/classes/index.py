@@ -236,7 +236,8 @@ class ClassIndex(ABC):
     def expanded(self, units: Iterable[int]) -> list[int]:
         """Return the sorted units of the classes for which some `units` stand, so that slices can check them."""
         expanded: list[int] = []
-        for stems in self.members(unit for unit in units if unit in self.sizes).values():
+        representatives = [unit for unit in units if unit in self.sizes]
+        for stems in self.members(representatives).values():
             self._learn(stems)
             expanded += stems
         return sorted(expanded)

@@ -146,7 +146,10 @@ def _red(case: FindingCase, picture: Picture, failure: DrawnScenario) -> tuple[t
         # Normal operation has the routes of all other errors too.
         others = faults_in(picture, case.state)[0] if case.state else set()
         return tuple(sorted(links | others)), ()
-    brokers = {stop for way in case.ways for stop in way.stops[: -1 if way.refused else None]}
+    brokers: set[int] = set()
+    for way in case.ways:
+        reached = way.stops[:-1] if way.refused else way.stops
+        brokers.update(reached)
     return tuple(sorted(links)), tuple(sorted(brokers if case.goal is None else {*brokers, case.goal}))
 
 

@@ -38,7 +38,8 @@ class LocalExecutors:
             # Spark promises no order.
             for group in sorted({piece.group for piece in pieces} - {STOP}, reverse=True):
                 assert 0 <= group < step.groups
-                first, *others = self.run_group(RunGroup(step, group, [one for one in pieces if one.group == group]))
+                of_group = [piece for piece in pieces if piece.group == group]
+                first, *others = self.run_group(RunGroup(step, group, of_group))
                 if first.group == ANSWER:
                     answers[group] = first.data
                     sent += others

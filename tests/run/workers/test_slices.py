@@ -118,12 +118,17 @@ def test_a_session_reads_tables_at_a_url(session, request):
     report = momlint.check(["topology.yaml"], spark=session, engine="graph")
 
     def located(report):
-        return {(one.code, one.file.removeprefix(f"viewfs://{name}/"), one.span.start.line) for one in report.findings}
+        return {
+            (finding.code, finding.file.removeprefix(f"viewfs://{name}/"), finding.span.start.line)
+            for finding in report.findings
+        }
 
     assert (report.verdict.status, report.summary.topics) == ("failed", expected.summary.topics)
     assert located(report) == located(expected)
     Path("export/allow.csv").unlink()
-    (missing,) = {one.help for one in momlint.check(["topology.yaml"], spark=session).findings if one.code == "MOM102"}
+    (missing,) = {
+        finding.help for finding in momlint.check(["topology.yaml"], spark=session).findings if finding.code == "MOM102"
+    }
     assert f"because Spark cannot read `viewfs://{name}/export/allow.csv`" in missing
 
 

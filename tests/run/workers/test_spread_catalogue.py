@@ -66,7 +66,9 @@ def test_a_mistake_in_a_later_block_is_reported_at_its_line(row, code, encoding,
     write_tables(with_row(row), encoding=encoding, newline=newline)
     executors = LocalExecutors()
     report = on_executors(executors)
-    assert (code, 15) in [(one.code, one.span.start.line) for one in report.findings if one.file == "topics.csv"]
+    assert (code, 15) in [
+        (finding.code, finding.span.start.line) for finding in report.findings if finding.file == "topics.csv"
+    ]
     assert rendered(report) == rendered(in_one_process())
     assert "private" not in rendered(report, ["text"])["text"]
     assert executors.notes == []
@@ -82,7 +84,10 @@ def test_both_tables_report_their_malformed_rows():
     write_tables(with_row("late,east"))
     Path("allow.csv").write_text("\n".join([*ROWS, "last"]))
     report = on_executors(LocalExecutors())
-    assert [(one.file, one.span.start.line) for one in report.findings] == [("allow.csv", 22), ("topics.csv", 15)]
+    assert [(finding.file, finding.span.start.line) for finding in report.findings] == [
+        ("allow.csv", 22),
+        ("topics.csv", 15),
+    ]
 
 
 class OutdatedCopy(LocalExecutors):
@@ -155,7 +160,9 @@ def test_a_failed_slice_is_undecided():
 
 def test_a_finding_names_the_url_and_shows_its_row():
     report = at_url(LocalExecutors, with_row("late,east,wset,private"))
-    assert [(one.code, one.span.start.line) for one in report.findings if one.file == URL] == [("MOM104", 15)]
+    assert [(finding.code, finding.span.start.line) for finding in report.findings if finding.file == URL] == [
+        ("MOM104", 15)
+    ]
     assert report.sources[URL][14].startswith("late,east,wset")
 
 

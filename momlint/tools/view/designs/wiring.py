@@ -145,8 +145,9 @@ class Wiring:
             texts = tuple(labels[position].lines)
             return max(map(len, texts)) if uses[texts] == 1 else 0
 
+        labelled = [position for position, label in enumerate(labels) if label.lines]
         # Small labels come first, so that a large one does not take the place of several.
-        for position in sorted((position for position, label in enumerate(labels) if label.lines), key=room):
+        for position in sorted(labelled, key=room):
             connector, texts = picture.connectors[position], tuple(labels[position].lines)
             if uses[texts] == 1:
                 connector = self._with_text(connector, position, _broken_at_arrows(labels[position]))
