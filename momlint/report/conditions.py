@@ -140,6 +140,19 @@ _OF_LINKS: Final = {
     "leaf-release": Wording(
         "Each NATS leaf node with denied imports runs 2.15.3 or later", "The proof uses the filters of that release"
     ),
+    "hub-release": Wording(
+        "Each NATS cluster that is the hub of a leaf cluster runs 2.10.23 or later",
+        "An older hub can miss messages from a leaf cluster that also subscribes to their subject",
+    ),
+    "leaf-cluster-subscriptions": Wording(
+        "No client of a NATS leaf cluster subscribes to a subject that this cluster must send to its hub",
+        "A hub cluster before 2.10.23 can then miss those messages",
+    ),
+    "links-move": Wording(
+        "Each RabbitMQ cluster that runs a shovel or a federation link has release 4.3.3 or later, or you restart a "
+        "link that stays down after a node has failed",
+        "Older releases do not always move a link to a working node",
+    ),
     "learnt-addresses": Wording(
         "Each NATS leaf node has connected before a failure, and can reach every address that its cluster advertises",
         "It fails over to one of those addresses",

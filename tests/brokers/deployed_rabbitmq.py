@@ -6,6 +6,7 @@ An entry is a topic exchange with all its keys, as in ``orders.#``. A link carri
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -21,6 +22,8 @@ from tests.support.timing import stretched
 
 #: How long a working queue may take to answer.
 _ANSWER_SECONDS = 3
+#: How long a cluster may take to move a link. A release that looks for orphaned links does so every 30 seconds.
+_TAKEOVER_SECONDS = 40
 _QUEUE_LIMITS = "max-length", "message-ttl", "expires"
 _LINK_TIMEOUTS = {"reconnect-delay": 1}
 
@@ -170,6 +173,22 @@ class RabbitSite:
 
         wait_until(has_arrived, f"{topic} from {source}")
         return {text for text in self._received[target, _exchange(topic)] if not text.startswith("probe-")}
+
+    def is_shovelled(self, cluster: str, topic: str) -> bool:
+        """Return whether a node runs the shovel of an entry, or takes it over in time."""
+        deadline = time.monotonic() + stretched(_TAKEOVER_SECONDS)
+        while self.is_unread(cluster, topic):
+            if time.monotonic() > deadline:
+                return False
+            time.sleep(0.3)
+        return True
+
+    def restart_shovel(self, cluster: str, topic: str, target: str) -> None:
+        """Change a value of a shovel, as the manual advises. RabbitMQ ignores a declaration that changes nothing."""
+        path = f"parameters/shovel/%2f/{_exchange(topic)}-to-{target}"
+        shovel = self.node(cluster).ask("GET", path)["value"]
+        shovel["reconnect-delay"] += 1
+        self.node(cluster).ask("PUT", path, {"value": shovel})
 
     def _uris(self, cluster: str) -> list[str]:
         return [f"amqp://guest:guest@127.0.0.1:{self._amqp_ports[name]}" for name in self.design.clusters[cluster]]

@@ -20,17 +20,21 @@ from tests.support.timing import stretched
 
 #: The time in which a request must succeed. An election takes up to nine seconds, and may be repeated.
 PATIENCE_SECONDS = 90
+#: The oldest server that fulfils the assumption ``hub-release``.
+HUB_PROGRAM = "nats-server-2.10.23"
 
 
 class Servers:
     """A cluster, or one server by itself. `tags` holds the tags of each server by its name."""
 
-    def __init__(self, folder: Path, tags: Mapping[str, Sequence[str]], unique_tag: str = "") -> None:
+    def __init__(
+        self, folder: Path, tags: Mapping[str, Sequence[str]], unique_tag: str = "", command: str = "nats-server"
+    ) -> None:
         self.names = [*tags]
         self._placement = f', unique_tag: "{unique_tag}"' if unique_tag else ""
         #: How long to wait for what takes a second on an idle machine.
         self.second = stretched(1)
-        self.folder, self._tags, self._program = folder, tags, program("nats-server")
+        self.folder, self._tags, self._program = folder, tags, program(command)
         ports = iter(free_ports(2 * len(tags)))
         self._client_ports = {name: next(ports) for name in tags}
         self._route_ports = {name: next(ports) for name in tags}

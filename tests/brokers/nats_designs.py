@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from momlint.findings.settings import Setting
-from tests.brokers.nats_cluster import PATIENCE_SECONDS, Servers
+from tests.brokers.nats_cluster import HUB_PROGRAM, PATIENCE_SECONDS, Servers
 from tests.reference.cluster_stores import MAX_STREAM_COPIES, supercluster_of
 from tests.reference.jetstream import contains, overlaps
 from tests.support.ports import free_ports
@@ -50,11 +50,17 @@ def _name_of(link: dict) -> str:
     return "--".join(sorted(link["between"]))
 
 
+def _has_leaf_link_between_clusters(design: dict) -> bool:
+    clusters = {server["cluster"] for server in design["brokers"].values() if "cluster" in server}
+    return any(link["kind"] == "leaf" and clusters.issuperset(link["between"]) for link in design.get("links", ()))
+
+
 class DeployedDesign(Servers):
     """The servers of a design. A *broker* is a cluster or a plain server, as in the design's links and topics."""
 
     def __init__(self, folder: Path, design: dict, settings: Sequence[Setting], doomed: Collection[str] = ()) -> None:
-        super().__init__(folder, dict.fromkeys(design["brokers"], ()))
+        command = HUB_PROGRAM if _has_leaf_link_between_clusters(design) else "nats-server"
+        super().__init__(folder, dict.fromkeys(design["brokers"], ()), command=command)
         self._design, self._settings, self._doomed = design, settings, doomed
         self._links = design.get("links", [])
         self._gateway_ports = dict(zip(self.names, free_ports(len(self.names)), strict=True))

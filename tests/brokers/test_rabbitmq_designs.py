@@ -5,12 +5,15 @@ The entry ``orders.#`` always has all its settings. Where other entries lack one
 
 from __future__ import annotations
 
+import time
 from pathlib import Path
 
 import pytest
 
+from momlint.base.versions import parse_version
 from tests.brokers.deployed_rabbitmq import deployed
 from tests.brokers.proved_designs import ProvedDesign
+from tests.support.timing import stretched
 
 pytestmark = pytest.mark.slow
 
@@ -80,7 +83,28 @@ def test_the_links_of_five_nodes(tmp_path: Path) -> None:
         site.kill(*design.servers_with("zone", "a"))
         for topic in design.topics:
             site.publish("main", topic, "after")
+        # The verdict assumes this step (`links-move`). The next test shows why.
+        if not site.is_shovelled("main", "stock.#"):
+            site.restart_shovel("main", "stock.#", "office")
+        for topic in design.topics:
             site.require("office", topic, {"before", "after"})
+
+
+@pytest.mark.release
+def test_an_older_cluster_can_leave_a_shovel_down(tmp_path: Path) -> None:
+    design = cluster_design("aabbc", ["stock.#"], link("shovel", ["stock.#"]))
+    with deployed(design, tmp_path) as site:
+        version = parse_version(site.node("main").ask("GET", "overview")["rabbitmq_version"], "")
+        # The other nodes leave the shovel of the first node to the second, whose failure they notice later.
+        site.nodes.pause("node2")
+        site.kill("node1")
+        time.sleep(stretched(3))
+        site.kill("node2")
+        site.publish("main", "stock.#", "after")
+
+        assert site.is_shovelled("main", "stock.#") == version.at_least(4, 3, 3)
+        site.restart_shovel("main", "stock.#", "office")
+        site.require("office", "stock.#", {"after"})
 
 
 @pytest.mark.release

@@ -31,6 +31,8 @@ class Clustering(NamedTuple):
     #: The conditions of a proof about any cluster, and about one with links.
     assumes: tuple[str, ...] = ()
     links_assume: tuple[str, ...] = ()
+    #: See `Cluster.moving_links_assume`.
+    moving_links_assume: tuple[str, ...] = ()
 
 
 CLUSTERING: Final[Mapping[str, Clustering]] = {
@@ -60,6 +62,7 @@ CLUSTERING: Final[Mapping[str, Clustering]] = {
         refuses_excess=False,
         assumes=("nodes-joined",),
         links_assume=("queues-as-designed",),
+        moving_links_assume=("links-move",),
     ),
 }
 

@@ -177,6 +177,11 @@ class Tolerate:
         """Return whether the requirement covers a failure scenario. A restart is not one."""
         return bool(self.links or self.brokers or self.groups)
 
+    @property
+    def stops_servers(self) -> bool:
+        """Return whether it covers anything that stops a server, also for a restart."""
+        return bool(self.brokers or self.groups or self.restarts or self.domain_counts)
+
 
 def subsets(items: int, most: int) -> int:
     """Count the subsets of at most `most` items. There are none if either number is negative."""

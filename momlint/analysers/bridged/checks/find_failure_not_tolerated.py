@@ -26,11 +26,12 @@ def _failures(context: BridgedContext) -> list[Draft]:
     """Return the findings that exist only after a failure or a failover, or under other picks of addresses."""
     if not (context.has_scenarios or any(link.alternatives for link in context.topology.links)):
         return []
+    from momlint.analysers.bridged.fault_tolerance.moving_links import assumed_of_moving_links
     from momlint.analysers.bridged.fault_tolerance.screened_levels import ScreenedLevels
 
     screened = ScreenedLevels(context.outcomes, context.verdict, context.request.spread)
     drafts = context.in_levels(partial(_in_level, context, screened))
-    context.assumed.update(context.topology.assumed_returns)
+    context.assumed.update(context.topology.assumed_returns, assumed_of_moving_links(context.topology))
     context.undecided[:] = dict.fromkeys(context.undecided)
     if has_service_levels(context.topology):  # The verdict gives the tolerated failures of each level.
         context.scenarios = sum(colour.has_failures and not colour.incomplete for colour in context.topology.colours)

@@ -38,7 +38,7 @@ def declared_clusters(context: ResolutionContext, locate: Locate) -> list[Cluste
     for joined in connected(members_of, [*_gateways(context)]):
         voters = [member for name in joined for member in members_of[name] if member.votes]
         quorums.update(dict.fromkeys(joined, quorum_of(product, voters)))
-    assumes = CLUSTERING[product].assumes
+    rules = CLUSTERING[product]
     unprotected: set[str] = set()
     for _, model in context.models:
         if model.failures:
@@ -46,11 +46,12 @@ def declared_clusters(context: ResolutionContext, locate: Locate) -> list[Cluste
     return [
         cluster._replace(
             product=product,
-            server_noun="broker" if "roles" in CLUSTERING[product].keys else CLUSTERING[product].voter_noun,
+            server_noun="broker" if "roles" in rules.keys else rules.voter_noun,
             is_unprotected=cluster.name in unprotected,
             own_stores=(quorums[cluster.name],),
             has_shared_address=True,
-            assumes=assumes,
+            assumes=rules.assumes,
+            moving_links_assume=rules.moving_links_assume,
         )
         for cluster in clusters
     ]

@@ -8,6 +8,9 @@ With ``hub: true``, the server that accepts the connection is the leaf node.
 ``deny_imports`` and the ``subscribe.deny`` of the hub's user block subjects from the hub. Once a client of the leaf
 subscribes to a wildcard that covers one of the denied subjects, the server blocks all of them in both directions.
 Releases 2.14.10 and 2.15.3 correct that, in ``loadMsgDenyFilterIfNeeded``.
+
+Before 2.10.23, a hub server tells its cluster only about the first subscription to a subject. If that one comes from a
+leaf cluster, the other hub servers do not ask this cluster for the subject, although it has subscribers elsewhere.
 """
 
 from __future__ import annotations
@@ -342,6 +345,12 @@ class _Leaves:
             yield LEARNT
         if outward and not server_of(remote.broker).version.numbers and self.covers_denied_import(remote):
             yield "leaf-release"
+        if outward and remote.hub and self.mesh.has_many(remote.broker) and self.mesh.has_many(remote.hub):
+            hub_version = server_of(remote.hub).version
+            if not hub_version.numbers:
+                yield "hub-release"
+            elif not hub_version.at_least(2, 10, 23):
+                yield "leaf-cluster-subscriptions"
 
     def subscriptions(self, remote: _Remote, seen: set[tuple[str, str]]) -> list[str]:
         """Return the subscriptions at a remote's server and at the leaf nodes below it, except at the `seen` ones."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from momlint.model.facts.stores import Cluster, Location, Store, StoreSetting
 from momlint.model.network.broker import Broker
@@ -17,6 +18,10 @@ from momlint.readers.products.rabbitmq.clustering.membership import RabbitMember
 from momlint.readers.products.rabbitmq.clustering.replication import Replicator
 from momlint.readers.products.rabbitmq.model import DependentLink, QueueUse, rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import RabbitQueue, Vhost
+
+#: Before this release, one chosen node takes over the links of a failed one, and tries only once. If that node fails
+#: too, or the metadata store is electing a leader, the links stay down.
+_RECLAIMS_LINKS_FROM: Final = 4, 3, 3
 
 
 def clusters(brokers: Sequence[Broker], network: Network) -> Iterator[Cluster]:
@@ -60,7 +65,18 @@ class _ClusterFacts:
             is_size_known=membership.is_size_known,
             has_shared_address=any(facts.has_shared_address and facts.replicas for facts in membership.facts),
             assumes=("persistent-messages", *sorted(self._replicator.assumes)),
+            moving_links_assume=("links-move",) if self._may_orphan_links() else (),
         )
+
+    def _may_orphan_links(self) -> bool:
+        """Return whether it runs a link that moves between its nodes, on a release that is old or unknown."""
+        version = self._server.definitions.version
+        if version.numbers and version.at_least(*_RECLAIMS_LINKS_FROM):
+            return False
+        for server in map(rabbit, self._membership.nodes):
+            if server.federations or any(not shovel.static_name for shovel in server.shovels):
+                return True
+        return False
 
     def _queues(self) -> Iterator[Store]:
         """Yield the declared queues, and those that only links name."""
