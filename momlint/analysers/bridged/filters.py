@@ -30,11 +30,13 @@ def dead_filters(
     outcomes: Outcomes,
     locate: Callable[[Place], object] = lambda place: place,
     is_above: Callable[[Place, Place], bool] = lambda _first, _second: False,
+    may_serve_unread: Callable[[str], bool] = lambda _filter: False,
 ) -> Iterator[Draft]:
     """Yield MOM805 for each filter that an earlier entry shadows or that matches no published topic.
 
     `locate` maps a place to its source location. A line that expands to several entries of an arc counts as used if any
-    of them is used. `is_above` tells whether one place is written before another.
+    of them is used. `is_above` tells whether one place is written before another. `may_serve_unread` tells whether a
+    filter may match a topic that a mistake in the input has dropped.
     """
     relay, usage = outcomes.relay, FilterUsage(outcomes)
     fed_otherwise, after_takeover = _fed_otherwise(relay), _TakeoverUsage(outcomes)
@@ -92,26 +94,29 @@ def dead_filters(
                 continue  # the hop limit blocks the messages, not the filter
             elif _is_used_backwards(relay, usage, number, position):
                 continue  # a `between` link needs the filter for its other direction
+            elif may_serve_unread(entry.given.filter):
+                continue  # the mistake has its own finding, and the filter is needed once that is repaired
             elif relay.declared and not relay.publishes_anything and not after_takeover.may_use(number, position):
                 reported.add(entry.place)
-                tail, help_ = relay.names[arc.tail], "correct the filter, or remove it"
-                message = phrase("unmatched-filter", filter=entry.given.filter, broker=tail)
-                related = []
-                if (earlier := _taking_first(outcomes, usage, number, position)) is not None:
-                    message = phrase("filter-comes-second", filter=entry.given.filter, broker=tail)
-                    related.append(RelatedDraft(earlier.place, "this entry matches first"))
-                    help_ = "remove the filter, or narrow the earlier entry"
-                if relay.topology.is_expanded and locate(entry.place) in used_lines():
-                    help_ = "other links of this entry use the filter, so keep it for them and split the entry"
-                yield Draft(
-                    "MOM805",
-                    entry.place,
-                    message,
-                    help=help_,
-                    related=related,
-                    label="never used",
-                    data={"filter": entry.given.filter},
-                )
+                is_used_elsewhere = relay.topology.is_expanded and locate(entry.place) in used_lines()
+                yield _unmatched(outcomes, usage, number, position, is_used_elsewhere=is_used_elsewhere)
+
+
+def _unmatched(outcomes: Outcomes, usage: FilterUsage, number: int, position: int, *, is_used_elsewhere: bool) -> Draft:
+    """Return the finding for a filter that no published topic passes. Its line may serve other links."""
+    arc = outcomes.relay.arcs[number]
+    entry, tail = arc.entries[position], outcomes.relay.names[arc.tail]
+    assert entry.given is not None
+    message = phrase("unmatched-filter", filter=entry.given.filter, broker=tail)
+    help_, related = "correct the filter, or remove it", []
+    if (earlier := _taking_first(outcomes, usage, number, position)) is not None:
+        message = phrase("filter-comes-second", filter=entry.given.filter, broker=tail)
+        related.append(RelatedDraft(earlier.place, "this entry matches first"))
+        help_ = "remove the filter, or narrow the earlier entry"
+    if is_used_elsewhere:
+        help_ = "other links of this entry use the filter, so keep it for them and split the entry"
+    data = {"filter": entry.given.filter}
+    return Draft("MOM805", entry.place, message, help=help_, related=related, label="never used", data=data)
 
 
 def _taking_first(outcomes: Outcomes, usage: FilterUsage, number: int, position: int) -> ArcFilter | None:

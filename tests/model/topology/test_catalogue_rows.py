@@ -25,6 +25,8 @@ topics:
          duplicates: allow, tolerate: {brokers: 1, among: ["hub-*"]}}
 """
 TOPICS = 'name,source,targets,level,never,owner\norders,dc01,"dc02, dc03",gold,,sales\nclicks,dc01,dc02,std,,web\n'
+#: A further standard topic, which needs no link.
+LOCAL_ROW = "audit,dc01,dc01,std,,web\n"
 ALLOW = (
     "from,to,name\ndc01,hub-a,orders\nhub-a,dc02,orders\nhub-a,dc03,orders\ndc01,hub-b,orders\nhub-b,dc02,orders\n"
     "hub-b,dc03,orders\ndc01,hub-a,clicks\nhub-a,dc02,clicks\n"
@@ -116,6 +118,21 @@ def test_a_slip_in_a_tested_cell_is_doubted(cell: str) -> None:
     write_registry(topics=TOPICS + f"refunds,dc01,dc03,{cell},,\n")
     assert [line.split(" ")[:2] for line in concise()] == [["topics.csv:4:19:", "MOM113"]]
     assert report()["verdict"]["status"] == "not-proved"
+
+
+@pytest.mark.parametrize(
+    ("row", "expected"),
+    [("clicks,dc1,dc02,std", ["topics.csv:3:8:", "MOM104"]), ("clicks,dc01,dc02,Std", ["topics.csv:3:18:", "MOM113"])],
+)
+def test_the_filters_of_a_mistyped_row_are_not_called_unused(row: str, expected: list[str]) -> None:
+    write_registry(topics=TOPICS.replace("clicks,dc01,dc02,std", row) + LOCAL_ROW)
+    assert [line.split(" ")[:2] for line in concise()] == [expected]
+
+
+def test_a_missed_row_does_not_hide_another_unused_filter() -> None:
+    write_registry(topics=TOPICS.replace("std", "Std") + LOCAL_ROW, allow=ALLOW + "dc01,hub-a,refunds\n")
+    expected = [["allow.csv:10:12:", "MOM805"], ["topics.csv:3:18:", "MOM113"]]
+    assert [line.split(" ")[:2] for line in concise()] == expected
 
 
 def test_where_selects_brokers_and_values_of_a_range() -> None:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 
 from momlint.analysers.bridged import filters
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
+from momlint.base.spelling import WORD
 from momlint.findings import Draft, Place
 
 
@@ -20,4 +21,18 @@ def _dead_filters(context: BridgedContext) -> Iterable[Draft]:
     def is_above(first: Place, second: Place) -> bool:
         return context.loaded.locate(first)[:2] < context.loaded.locate(second)[:2]
 
-    return filters.dead_filters(context.outcomes, context.where, is_above)
+    return filters.dead_filters(context.outcomes, context.where, is_above, _unread_topics(context))
+
+
+def _unread_topics(context: BridgedContext) -> Callable[[str], bool]:
+    """Return a test of whether a filter may serve a topic that a mistake in the input has dropped.
+
+    Links rename topics, so a filter counts for a missed row if they share a word.
+    """
+    if not context.topology.incomplete.isdisjoint(("topics", "publications")):
+        return lambda _filter: True
+    missed_words: set[str] = set()
+    for checked in context.loaded.checked:
+        for cell in checked.missed_topic_cells:
+            missed_words.update(WORD.findall(cell))
+    return lambda filter_: not missed_words.isdisjoint(WORD.findall(filter_))

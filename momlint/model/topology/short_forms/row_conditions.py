@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator, Sequence
+from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import differ_in_number, is_near, is_slip, nearest
@@ -62,8 +63,16 @@ def count_unselected(entries: Sequence[RowEntry]) -> dict[str, int]:
     return counts
 
 
-def missed_cells(entries: Sequence[tuple[WrittenEntry, RowEntry]]) -> Iterator[tuple[WrittenEntry, Draft]]:
-    """Yield a warning for each value with which rows miss a ``where`` only by a slip. No ``where`` names that value."""
+class MissedRows(NamedTuple):
+    """The `warning` about some rows that an entry misses, and their `cells` that would have been parts of topics."""
+
+    written: WrittenEntry
+    warning: Draft
+    cells: set[str]
+
+
+def missed_rows(entries: Sequence[tuple[WrittenEntry, RowEntry]]) -> Iterator[MissedRows]:
+    """Yield the rows of each value that misses a ``where`` only by a slip. No ``where`` names that value."""
     by_table = _by_table([entry for _, entry in entries])
     reported: set[tuple[Table, int, str]] = set()
     for written, entry in entries:
@@ -90,7 +99,17 @@ def missed_cells(entries: Sequence[tuple[WrittenEntry, RowEntry]]) -> Iterator[t
                 help_ = f"correct the cell; if `{cell}` is right, name it in the `where` of some entry"
                 location = place._replace(setting=table.locate(missed[0], column))
                 related = [RelatedDraft(place, "this condition misses the row")]
-                yield written, Draft("MOM113", location, for_all_places(message, len(missed)), help_, related=related)
+                warning = Draft("MOM113", location, for_all_places(message, len(missed)), help_, related=related)
+                yield MissedRows(written, warning, _topic_cells(entry, missed))
+
+
+def _topic_cells(entry: RowEntry, numbers: Sequence[int]) -> set[str]:
+    cells: set[str] = set()
+    for use in entry.uses:
+        if use.variable in entry.columns and use.is_in_topic(entry.place):
+            for number in numbers:
+                cells.update(values_of(entry.table.rows[number][entry.columns[use.variable]]))
+    return cells
 
 
 def _by_table(entries: Sequence[RowEntry]) -> dict[Table, list[RowEntry]]:

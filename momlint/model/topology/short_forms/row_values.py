@@ -41,7 +41,7 @@ from momlint.model.topology.short_forms.ranges import count_of, values_of
 from momlint.model.topology.short_forms.row_columns import ColumnFinder
 from momlint.model.topology.short_forms.row_conditions import (
     count_unselected,
-    missed_cells,
+    missed_rows,
     selects,
     ungrouped_use,
     without_rows,
@@ -112,8 +112,9 @@ def read_rows(tables: Sequence[tuple[WrittenEntry, Table | None]]) -> dict[str, 
     faulty: set[tuple[Table, int]] = set()
     for reader in readers:
         reader.read(faulty)
-    for written, draft in missed_cells(bound):
-        written.checked.drafts.append(draft)
+    for missed in missed_rows(bound):
+        missed.written.checked.drafts.append(missed.warning)
+        missed.written.checked.missed_topic_cells.update(missed.cells)
     return count_unselected([entry for _, entry in bound])
 
 

@@ -112,6 +112,7 @@ class ValidatedDocument:
     - `is_too_large`: whether the expansion exceeds a limit. The topology is then not checked.
     - `typed_variables`: the values that only a row can validate, by the path of their entry. The model lacks them.
     - `rows`: the rows of each entry whose ``for_each`` is a table. The loader reads them.
+    - `missed_topic_cells`: the parts of topics in the rows that a ``where`` misses by a slip.
     - `unknown_keys`: what may stand in place of each unknown key. The loader words the help.
     - `order`: the position of each section in the source.
     """
@@ -130,6 +131,7 @@ class ValidatedDocument:
     is_too_large: bool = False
     typed_variables: dict[Path, list[TypedVariable]] = field(default_factory=dict)
     rows: dict[Path, list[Row]] = field(default_factory=dict)
+    missed_topic_cells: set[str] = field(default_factory=set)
 
     @property
     def has_rows(self) -> bool:
