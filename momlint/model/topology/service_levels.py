@@ -68,7 +68,7 @@ def with_tolerate(topology: Topology, tolerate: Tolerate | None) -> Topology:
 
 def counted_tolerate(topology: Topology, links: int, brokers: int, groups: int) -> Tolerate:
     """Return the level of a custom rule. Its `groups` omit the sites that a ``tolerate`` has added to the groups."""
-    tolerate = Tolerate(links, brokers, groups)
+    tolerate = Tolerate(links, brokers, groups, is_of_rule=True)
     declared = frozenset(number for number, group in enumerate(topology.groups) if group.noun == "group")
     if not groups or len(declared) == len(topology.groups):
         return tolerate

@@ -148,6 +148,8 @@ class Tolerate:
     unprotected: frozenset[int] = frozenset()
     #: The brokers that each item of ``failures.unprotected`` selects.
     unprotected_entries: Mapping[Place, Sequence[int]] = field(default_factory=dict, compare=False)
+    #: Whether a custom rule demands it.
+    is_of_rule: bool = field(default=False, compare=False)
 
     @property
     def cases(self) -> tuple[ToleratedCase, ...]:

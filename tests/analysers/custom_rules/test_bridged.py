@@ -131,6 +131,23 @@ def test_survives_ignores_the_exemptions_of_the_file() -> None:
     assert len(survival_findings(lenient, links_fail=1)) == 1
 
 
+@pytest.mark.parametrize("failing", [{"links_fail": 1}, {"groups_fail": 1}])
+def test_survives_does_not_advise_an_exemption_for_a_stream(failing: dict[str, int]) -> None:
+    text = """momlint: 1
+routing: {product: nats}
+brokers:
+  "{name}-{number}": {for_each: {name: [east, west], number: 1..3}, cluster: "{name}"}
+links: [{between: [east, west], kind: gateway}]
+topics:
+  sales: {publishers: [west], subscribers: [east, west], replicas: 3, placement: east}
+groups: {hall: [east-1, east-2, east-3]}
+"""
+    rule = policy("survives", **failing)
+    helps = [finding.help for finding in checked(text, rule).findings if finding.code == rule.code]
+    assert [help_ for help_ in helps if "to accept the" in help_ and help_.endswith("relax the rule")]
+    assert not [help_ for help_ in helps if "unprotected" in help_]
+
+
 def test_survives_checks_a_link_that_stays_at_its_standby() -> None:
     text = """momlint: 1
 routing: {protocol: relay}

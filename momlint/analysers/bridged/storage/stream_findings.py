@@ -201,7 +201,7 @@ class StreamFindings:
 
     def _lost(self, fault: StreamFault) -> Draft:
         route, scenario, held = fault.route, fault.scenario, fault.held
-        failed = {"failed": _failed(scenario), "verb": "fails" if len(scenario.failed) == 1 else "fail"}
+        failed = _failed(scenario)
         if held is None:
             publisher = self._names[route.publisher]
             message = phrase(
@@ -244,8 +244,9 @@ class StreamFindings:
         return named(draft, fault.scenario) if fault.scenario.failed else draft
 
 
-def _failed(scenario: Scenario) -> str:
-    """Name what has failed. A colour lists the servers of a cluster, whose name says more."""
+def _failed(scenario: Scenario) -> dict[str, str]:
+    """Name what has failed, and give its verb. A colour lists the servers of a cluster, whose name says more."""
     if scenario.colour is None or not scenario.down:
-        return scenario.words
-    return joined([f"`{unit.name}`" for unit in scenario.failed])
+        return {"failed": scenario.words, "verb": scenario.verb}
+    names = [f"`{unit.name}`" for unit in scenario.failed]
+    return {"failed": joined(names), "verb": "fails" if len(names) == 1 else "fail"}

@@ -33,6 +33,7 @@ class StreamRemedies:
         accepting = f"list `{name}` under `failures.unprotected`"
         if len(held.origin.brokers) > 1:
             accepting = "give each region its own subject, and list its cluster under `failures.unprotected`"
+        accepting = self._exemption(accepting)
         moving = self._safe_placement(route, held) or self._new_cluster(route, held, scenario)
         return f"{moving}; to accept the loss, {accepting}" if moving else f"to accept the loss, {accepting}"
 
@@ -54,7 +55,13 @@ class StreamRemedies:
         if {*topic.publishers, *topic.subscribers} == {route.publisher} and self._cluster(route.publisher):
             return f"set `placement: {broker}`, so that its clients need no link"
         dividing = "give each region its own subject, with the stream in the cluster of its clients"
-        return f"{dividing}; to accept the cut, list `{broker}` under `failures.unprotected`"
+        accepting = self._exemption(f"list `{broker}` under `failures.unprotected`")
+        return f"{dividing}; to accept the cut, {accepting}"
+
+    def _exemption(self, in_file: str) -> str:
+        """Return the way to accept a failure. No key of the file exempts anything from a custom rule."""
+        tolerate = self._topology.tolerate
+        return "relax the rule" if tolerate is not None and tolerate.is_of_rule else in_file
 
     def _safe_placement(self, route: StoredRoute, held: HeldStream) -> str:
         """Return the advice to use a cluster of the same supercluster in which the stream survives, if there is one."""
