@@ -142,16 +142,16 @@ _OF_LINKS: Final = {
     ),
     "hub-release": Wording(
         "Each NATS cluster that is the hub of a leaf cluster runs 2.10.23 or later",
-        "An older hub can miss messages from a leaf cluster that also subscribes to their subject",
+        "An older hub can miss a leaf cluster's messages if a client of that cluster subscribes to the same subject",
     ),
     "leaf-cluster-subscriptions": Wording(
         "No client of a NATS leaf cluster subscribes to a subject that this cluster must send to its hub",
-        "A hub cluster before 2.10.23 can then miss those messages",
+        "Otherwise a hub cluster older than 2.10.23 can miss the messages of that subject",
     ),
     "links-move": Wording(
-        "Each RabbitMQ cluster that runs a shovel or a federation link has release 4.3.3 or later, or you restart a "
-        "link that stays down after a node has failed",
-        "Older releases do not always move a link to a working node",
+        "Each RabbitMQ cluster with a dynamic shovel or a federation link runs 4.3.3 or later. On an older release, "
+        "you restart any of those that stays down after a node fails",
+        "Older releases do not always move them to a working node",
     ),
     "learnt-addresses": Wording(
         "Each NATS leaf node has connected before a failure, and can reach every address that its cluster advertises",

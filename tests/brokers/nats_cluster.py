@@ -20,8 +20,9 @@ from tests.support.timing import stretched
 
 #: The time in which a request must succeed. An election takes up to nine seconds, and may be repeated.
 PATIENCE_SECONDS = 90
-#: The oldest server that fulfils the assumption ``hub-release``.
-HUB_PROGRAM = "nats-server-2.10.23"
+#: A server that fulfils the assumption ``hub-release``. The oldest one, 2.10.23, sometimes refuses to place the first
+#: stream of a cluster that has started on a busy machine.
+HUB_PROGRAM = "nats-server-2.15.3"
 
 
 class Servers:

@@ -92,19 +92,23 @@ def test_the_links_of_five_nodes(tmp_path: Path) -> None:
 
 @pytest.mark.release
 def test_an_older_cluster_can_leave_a_shovel_down(tmp_path: Path) -> None:
-    design = cluster_design("aabbc", ["stock.#"], link("shovel", ["stock.#"]))
+    design = cluster_design("aabbc", ["orders.#", "stock.#"], link("shovel", ["orders.#", "stock.#"]))
     with deployed(design, tmp_path) as site:
         version = parse_version(site.node("main").ask("GET", "overview")["rabbitmq_version"], "")
-        # The other nodes leave the shovel of the first node to the second, whose failure they notice later.
+        # The other nodes leave the shovels of the first node to the second, whose failure they notice later.
         site.nodes.pause("node2")
         site.kill("node1")
         time.sleep(stretched(3))
         site.kill("node2")
-        site.publish("main", "stock.#", "after")
+        for topic in design.topics:
+            site.publish("main", topic, "after")
 
         assert site.is_shovelled("main", "stock.#") == version.at_least(4, 3, 3)
         site.restart_shovel("main", "stock.#", "office")
         site.require("office", "stock.#", {"after"})
+        assert site.is_unread("main", "orders.#") != version.at_least(4, 3, 3)
+        site.start("node1")
+        site.require("office", "orders.#", {"after"})
 
 
 @pytest.mark.release

@@ -48,9 +48,9 @@ const texts = all("text").map((node) => measured(node, node.textContent));
 const labels = all(".filters rect, .cable rect").map((node) => measured(node, node.nextSibling.textContent));
 const flaws = new Set();
 for (const group of [[...boxes, ...labels], parts, texts]) {
-  group.forEach((one, number) => {
+  group.forEach((shape, number) => {
     for (const other of group.slice(0, number)) {
-      if (overlap(one.area, other.area)) flaws.add(`${one.name} overlaps ${other.name}`);
+      if (overlap(shape.area, other.area)) flaws.add(`${shape.name} overlaps ${other.name}`);
     }
   });
 }
