@@ -188,7 +188,8 @@ class DeployedDesign(Servers):
             where = setting.where
             if setting.condition == condition and stream.subject in where.names and stream.broker in where.at:
                 replicas = int(setting.value)
-        config: dict = {"name": stream.name, "num_replicas": replicas}
+        # A publisher repeats its message, and a source may fetch one again. Neither is a copy that the links make.
+        config: dict = {"name": stream.name, "num_replicas": replicas, "duplicate_window": HANG_SECONDS * 10**9}
         first = {name: self._design["brokers"][name] for name in self.servers_of(stream.broker)[:replicas]}
         if stream.broker not in first:
             shares_rack = len({server.get("rack", name) for name, server in first.items()}) < replicas
@@ -196,7 +197,7 @@ class DeployedDesign(Servers):
             tags = [] if is_forbidden else [f"first{replicas}"]
             config["placement"] = {"cluster": stream.broker, "tags": tags}
         if stream.upstream is None:
-            return config | {"subjects": [stream.subject], "duplicate_window": HANG_SECONDS * 10**9}
+            return config | {"subjects": [stream.subject]}
         source: dict = {"name": stream.name_at(stream.upstream)}
         offered = self._values("stream", "external.api", stream.subject, stream.broker)
         for api in (f"$JS.{domain}.API" for domain in self._domain_of(stream.upstream)):
