@@ -31,6 +31,7 @@ from momlint.tools.compose.folder import Folder, digest
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.printing import printed, project_name
 from momlint.tools.compose.project import Project, Refused
+from momlint.tools.compose.secret_files import secrets_update, write_secrets
 
 
 def render_compose(path: str, name: str | None, output: str | None, reading: ReadingOptions) -> int:
@@ -74,16 +75,24 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
         return exits.FINDINGS
     contents = {file: project.files[file].encode() for file in sorted(project.files)}
     update = folder.update_for(contents)
+    new_owner_files = {
+        file: text.encode() for file, text in project.owner_files.items() if folder.own_content(file) is None
+    }
+    secrets = secrets_update(folder, project)
 
     progress("checking the files")
-    confirmation = check_files(design.loaded, project.files, progress, run.arguments.max_file_mb)
+    confirmation = check_files(design.loaded, project.files | project.owner_files, progress, run.arguments.max_file_mb)
     if _has_failed(confirmation):
         raise compose_output.own_fault(confirmation)
 
     progress("writing the files")
     new_list = _list_of(design, project, contents, numbers, compose_name, folder)
     has_stale_volumes = folder.list.stored not in ("", new_list.stored)
-    folder.write(contents, update, new_list)
+    folder.add_line(".gitattributes", "* text=auto eol=lf")
+    write_secrets(folder, secrets)
+    update.written |= dict.fromkeys(new_owner_files)
+    folder.write(contents | new_owner_files, update, new_list)
+    folder.open_to_containers([*contents, *project.owner_files])
     written = compose_output.Written(design, project, output, update, has_stale_volumes)
     write(compose_output.summary(written, report, confirmation))
     return exits.OK

@@ -65,7 +65,12 @@ def _sentences(written: Written, confirmation: Report) -> Iterator[str]:
     if update.abandoned:
         yield f"Kept your edits in {listed(update.abandoned)}, which the design no longer needs."
     yield from project.notes
-    yield f"The brokers have no TLS and only placeholder logins. Start them with `docker compose up` in `{folder}`."
+    if project.clients:
+        yield f"Start the brokers with `docker compose up --detach --wait --remove-orphans` in `{folder}`."
+        yield f"Clients log in with the certificates in `{folder}/secrets`, which Git ignores. To try one, run there:"
+        yield f"  {project.publish_command}"
+    else:
+        yield f"The brokers have no TLS and only placeholder logins. Start them with `docker compose up` in `{folder}`."
     if written.has_stale_volumes:
         yield "The topics, queues or streams have changed, and existing volumes keep the old ones."
     loaded = written.design.loaded

@@ -10,11 +10,12 @@ It writes in three steps, so that it can be interrupted at any time and then rep
 
 from __future__ import annotations
 
+import codecs
 import contextlib
 import hashlib
 import os
 import stat
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
 
@@ -22,6 +23,7 @@ from momlint.base.errors import InternalError, UsageError
 from momlint.base.phrasing import listed
 from momlint.base.writing import Rewrite, current_content, require_unchanged, rewrite_files
 from momlint.model.written_files import LIST_FILE, FileList, InvalidList, is_inside, read_list
+from momlint.tools.compose.project import SECRETS_FOLDER
 
 _ADVICE: Final = "write to another folder with `-o`, and compare the two"
 
@@ -47,12 +49,12 @@ class Folder:
         if os.path.lexists(path) and not os.path.isdir(path):
             raise UsageError(f"--output: {path} is not a folder")
         if self._is_foreign(LIST_FILE):
-            raise UsageError(f"{self._located(LIST_FILE)} is not a regular file; {_ADVICE}")
-        self._list_content = current_content(self._located(LIST_FILE))
+            raise UsageError(f"{self.located(LIST_FILE)} is not a regular file; {_ADVICE}")
+        self._list_content = current_content(self.located(LIST_FILE))
         try:
             self.list = FileList() if self._list_content is None else read_list(self._list_content)
         except InvalidList as error:
-            raise UsageError(f"{self._located(LIST_FILE)} cannot be used, because {error}; {_ADVICE}") from error
+            raise UsageError(f"{self.located(LIST_FILE)} cannot be used, because {error}; {_ADVICE}") from error
 
     def update_for(self, files: Mapping[str, bytes]) -> Update:
         """Compare the folder with new files. Raise `UsageError` if one would replace what momlint did not write."""
@@ -62,7 +64,7 @@ class Folder:
             if not is_inside(path):
                 raise InternalError(f"the file {path!r} would lie outside the folder; please report this")
             is_foreign = self._is_foreign(path)
-            present = None if is_foreign else current_content(self._located(path))
+            present = None if is_foreign else current_content(self.located(path))
             if present == content:
                 continue
             if not is_foreign and (present is None or self.list.has(path, digest(present))):
@@ -70,7 +72,7 @@ class Folder:
             elif self.list.files.get(path) == digest(content) and path not in self.list.earlier_files:
                 update.kept.append(path)
             else:
-                conflicts.append(self._located(path))
+                conflicts.append(self.located(path))
         if conflicts:
             raise UsageError(
                 f"nothing was written, because that would replace {listed(conflicts)}",
@@ -79,7 +81,7 @@ class Folder:
         for path in sorted({*self.list.files, *self.list.earlier_files}.difference(files)):
             if self._is_foreign(path):
                 update.abandoned.append(path)
-            elif (present := current_content(self._located(path))) is None:
+            elif (present := current_content(self.located(path))) is None:
                 continue
             elif self.list.has(path, digest(present)):
                 update.removed[path] = present
@@ -92,43 +94,77 @@ class Folder:
         if update.written or update.removed:
             earlier = {path: digest(old) for path, old in (update.written | update.removed).items() if old is not None}
             self._write_list(replace(final_list, earlier_files=earlier, stored=self.list.stored))
-        rewrites = [Rewrite(self._located(path), old, files[path]) for path, old in update.written.items()]
+        rewrites = [Rewrite(self.located(path), old, files[path]) for path, old in update.written.items()]
         try:
             for parent in {os.path.dirname(rewrite.path) for rewrite in rewrites}:
                 os.makedirs(parent, exist_ok=True)
             rewrite_files(rewrites)
             for path, old in update.removed.items():
-                require_unchanged(self._located(path), old)
-                os.unlink(self._located(path))
+                require_unchanged(self.located(path), old)
+                os.unlink(self.located(path))
         finally:
             self._remove_empty_folders((*update.written, *update.removed))
         self._write_list(final_list)
+
+    def own_content(self, path: str) -> bytes | None:
+        """Return the content of a file that a run may create, or None if it is missing."""
+        if self._is_foreign(path):
+            raise UsageError(
+                f"nothing was written, because {self.located(path)} is not a regular file in a regular folder",
+                "momlint follows no symbolic link; copy the file there instead",
+            )
+        return current_content(self.located(path))
+
+    def add_line(self, path: str, line: str) -> None:
+        """Let a file of Git's rules have a line. It comes first, so the owner's lines stay and take precedence."""
+        present = self.own_content(path)
+        if line.encode() not in (present or b"").splitlines():
+            os.makedirs(self.path, exist_ok=True)
+            rest = (present or b"").removeprefix(codecs.BOM_UTF8)
+            rewrite_files([Rewrite(self.located(path), present, f"{line}\n".encode() + rest)])
+
+    def open_to_containers(self, paths: Collection[str]) -> None:
+        """Let every user read some files and their folders, whatever the umask. ``secrets/`` itself stays closed.
+
+        A bind mount keeps a file's owner and mode, and most images run as another user.
+        """
+        parents = {parent for path in paths for parent in _parents(path)}
+        for path in {*paths, *parents} - {SECRETS_FOLDER}:
+            try:
+                mode = os.lstat(self.located(path)).st_mode
+            except FileNotFoundError:
+                continue
+            needed = 0o055 if stat.S_ISDIR(mode) else 0o044
+            if mode & needed != needed and not self._is_foreign(path, may_be_folder=True):
+                os.chmod(self.located(path), stat.S_IMODE(mode) | needed)
 
     def _write_list(self, new_list: FileList) -> None:
         content = new_list.encoded()
         if content != self._list_content:
             os.makedirs(self.path, exist_ok=True)
-            rewrite_files([Rewrite(self._located(LIST_FILE), self._list_content, content)])
+            rewrite_files([Rewrite(self.located(LIST_FILE), self._list_content, content)])
             self._list_content = content
 
     def _remove_empty_folders(self, paths: Iterable[str]) -> None:
         parents = {parent for path in paths for parent in _parents(path)}
         for parent in sorted(parents, reverse=True):
             with contextlib.suppress(OSError):  # The folder still has files.
-                os.rmdir(self._located(parent))
+                os.rmdir(self.located(parent))
 
-    def _is_foreign(self, path: str) -> bool:
+    def _is_foreign(self, path: str, *, may_be_folder: bool = False) -> bool:
         """Return whether a path leads through a symbolic link or a file, or to something other than a file."""
         for step in (*_parents(path), path):
             try:
-                mode = os.lstat(self._located(step)).st_mode
+                mode = os.lstat(self.located(step)).st_mode
             except FileNotFoundError:
                 return False
-            if not (stat.S_ISREG(mode) if step == path else stat.S_ISDIR(mode)):
+            is_file = stat.S_ISREG(mode) and step == path
+            if not (is_file or (stat.S_ISDIR(mode) and (step != path or may_be_folder))):
                 return True
         return False
 
-    def _located(self, path: str) -> str:
+    def located(self, path: str) -> str:
+        """Return the path on disk of a relative path."""
         return os.path.join(self.path, *path.split("/"))
 
 

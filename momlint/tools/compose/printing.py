@@ -5,19 +5,32 @@ from __future__ import annotations
 import hashlib
 import importlib
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from itertools import chain, count
 from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
+from momlint.analysers.bridged.plan.logins import Login
 from momlint.analysers.bridged.plan.servers import all_servers, host_refusals
 from momlint.findings.masking import mask
 from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
 from momlint.tools.compose.numbers import Numbers
-from momlint.tools.compose.project import Project, Refused
+from momlint.tools.compose.project import (
+    MOUNTED_SECRETS,
+    OVERRIDE_FILE,
+    OWNER_FOLDER,
+    SECRETS_FOLDER,
+    Certificate,
+    Condition,
+    Project,
+    Refused,
+    Service,
+)
 from momlint.tools.compose.text import literal, rendered, yaml_text
 
 #: A file with the usual name gives its topology this one, which tells no two designs apart.
 _USUAL_NAME: Final = "topology"
+_WAITING_IMAGE: Final = "busybox:1.37.0"
 
 
 def printed(design: Design, numbers: Numbers, name: str) -> Project:
@@ -26,12 +39,40 @@ def printed(design: Design, numbers: Numbers, name: str) -> Project:
         raise Refused(refusals)
     module = importlib.import_module(f"momlint.tools.compose.{design.topology.product}")
     project: Project = module.project(design, numbers)
-    if refusals := _name_clashes(design, project):
+    if refusals := _name_clashes(design, project) or [*_login_clashes(design, project)]:
         raise Refused(refusals)
+    if project.clients:
+        project.services += _waiting_service(project.services)
     project.files[COMPOSE_FILE] = rendered(
-        "compose.yaml.j2", name=name, services=project.services, text=yaml_text, literal=literal
+        "compose.yaml.j2",
+        name=name,
+        services=project.services,
+        has_logins=bool(project.clients),
+        owner_files=dict.fromkeys([OVERRIDE_FILE, project.settings_file]),
+        mounted_secrets=MOUNTED_SECRETS,
+        text=yaml_text,
+        literal=literal,
     )
     return project
+
+
+def _waiting_service(services: Sequence[Service]) -> Iterator[Service]:
+    """Yield a lasting service that depends on the jobs, if there are any.
+
+    ``docker compose up --wait`` waits for the end of a job only if a service depends on it.
+    """
+    jobs: dict[str, Condition] = {job.name: "service_completed_successfully" for job in services if job.runs_once}
+    if jobs:
+        taken = {name.lower() for service in services for name in (service.name, *service.aliases)}
+        names = chain(["ready"], (f"ready-{number}" for number in count(2)))
+        yield Service(
+            next(name for name in names if name not in taken),
+            _WAITING_IMAGE,
+            comment="Starts once all jobs have succeeded, so that `up --wait` waits for them.",
+            # The first process of a container ignores SIGTERM unless it has a handler.
+            command=["sh", "-c", "trap exit TERM; sleep 2147483647 & wait"],
+            depends_on=jobs,
+        )
 
 
 def project_name(design: Design) -> str:
@@ -73,7 +114,9 @@ def _name_clashes(design: Design, project: Project) -> list[Refusal]:
             clashes.append(service.name)
         taken.add(service.name.lower())
     top_files = {path for path in (*project.files, COMPOSE_FILE, LIST_FILE) if "/" not in path}
-    clashes += sorted(top_files & {path.partition("/")[0] for path in project.files if "/" in path})
+    reserved = {*top_files, OVERRIDE_FILE, SECRETS_FOLDER, OWNER_FOLDER}
+    folders = {path.partition("/")[0] for path in project.files if "/" in path}
+    clashes += sorted(folder for folder in folders if folder.lower() in reserved)
     if not clashes:
         return []
     places = {server.host.lower(): server.place.key for server in all_servers(design)}
@@ -82,3 +125,14 @@ def _name_clashes(design: Design, project: Project) -> list[Refusal]:
         Refusal(places.get(name.lower(), design.topology.place), reason.format(name), "rename a broker or a link")
         for name in clashes
     ]
+
+
+def _login_clashes(design: Design, project: Project) -> Iterator[Refusal]:
+    """Yield a refusal for each name that two logins have. Some file systems ignore the case of their files."""
+    secrets = [secret for service in project.services for secret in service.secrets]
+    secrets += (client.certificate for client in project.clients)
+    owners: dict[str, Login] = {}
+    for login in dict.fromkeys(secret.login for secret in secrets if isinstance(secret, Certificate)):
+        if owners.setdefault(login.name.lower(), login) != login:
+            reason = f"the files need the login `{login.name}` twice"
+            yield Refusal(design.topology.place, reason, "rename a broker or a link")

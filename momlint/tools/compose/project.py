@@ -7,11 +7,21 @@ from dataclasses import dataclass, field
 from typing import Final, Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.plan.design import Refusal
+from momlint.analysers.bridged.plan.logins import Login
 
 #: What a service waits for in another one.
 Condition: TypeAlias = Literal["service_started", "service_healthy", "service_completed_successfully"]
 #: The password of every written login, until the user replaces it.
 PLACEHOLDER_PASSWORD: Final = "change-me"
+#: The folder that Git ignores, and the folder of the files that the owner edits.
+SECRETS_FOLDER: Final = "secrets"
+OWNER_FOLDER: Final = "overrides"
+#: Compose applies this file of the owner to ``compose.yaml``.
+OVERRIDE_FILE: Final = "compose.override.yaml"
+#: A container finds its own secrets in this folder, and the certificate of the authority at that path.
+MOUNTED_SECRETS: Final = "/run/secrets"
+AUTHORITY_FILE: Final = "ca.crt"
+AUTHORITY_PATH: Final = f"{MOUNTED_SECRETS}/{AUTHORITY_FILE}"
 
 
 class Refused(Exception):
@@ -36,6 +46,63 @@ class Port(NamedTuple):
     target: int
 
 
+class Certificate(NamedTuple):
+    """One file with the key and the certificate of a login.
+
+    With `hosts`, it is a server's, and also serves clients on 127.0.0.1. A self-signed one is valid only where a
+    `Trusted` file lists it.
+    """
+
+    login: Login
+    hosts: Sequence[str] = ()
+    is_self_signed: bool = False
+
+    @property
+    def file(self) -> str:
+        """Return the name of the file."""
+        return f"{self.login.name}.pem"
+
+    @property
+    def path(self) -> str:
+        """Return the path in a container."""
+        return f"{MOUNTED_SECRETS}/{self.file}"
+
+
+class Trusted(NamedTuple):
+    """A file with some certificates, and without their keys. Each must also belong to a service or a client."""
+
+    file: str
+    certificates: Sequence[Certificate]
+
+    @property
+    def path(self) -> str:
+        """Return the path in a container."""
+        return f"{MOUNTED_SECRETS}/{self.file}"
+
+
+@dataclass(frozen=True, slots=True)
+class Client:
+    """A peer outside the project. `settings` has the text of the files that the product's usual client reads."""
+
+    certificate: Certificate
+    settings: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def folder(self) -> str:
+        """Return the folder with its files. Like the following paths, it is relative to the project."""
+        return f"{SECRETS_FOLDER}/clients/{self.certificate.login.name}"
+
+    @property
+    def certificate_file(self) -> str:
+        """Return the path of its key and certificate."""
+        return f"{self.folder}/{self.certificate.file}"
+
+    @property
+    def authority_file(self) -> str:
+        """Return the path of the certificate with which it verifies the servers."""
+        return f"{self.folder}/{AUTHORITY_FILE}"
+
+
 @dataclass(frozen=True, slots=True)
 class Service:
     """A service of ``compose.yaml``. Its `name` is its host name for the others, and so is each of its `aliases`.
@@ -50,8 +117,16 @@ class Service:
     hostname: str | None = None
     aliases: Sequence[str] = ()
     working_dir: str | None = None
+    user: str | None = None
+    entrypoint: Sequence[str] = ()
     command: Sequence[str] = ()
     environment: Mapping[str, str] = field(default_factory=dict)
+    #: Files of the project with further variables. A later file wins, and `environment` wins over all.
+    env_files: Sequence[str] = ()
+    #: The files that it gets in `MOUNTED_SECRETS`, beside the certificate of the authority.
+    secrets: Sequence[Certificate | Trusted] = ()
+    #: The group of each variable with a random value, such as a cluster. The services of a group share the value.
+    random_variables: Mapping[str, str] = field(default_factory=dict)
     ports: Sequence[Port] = ()
     mounts: Sequence[Mount] = ()
     #: The folder of the container that a named volume keeps.
@@ -59,8 +134,18 @@ class Service:
     #: A command that succeeds once the service is ready. It runs without a shell.
     health_check: Sequence[str] = ()
     depends_on: Mapping[str, Condition] = field(default_factory=dict)
-    #: Whether it ends after its work. Compose then restarts it only after a failure.
+    #: Whether it is a job, which ends after its work. It needs its own deadline, because Compose has none.
     runs_once: bool = False
+
+    @property
+    def secrets_folder(self) -> str | None:
+        """Return the folder of the project that it mounts at `MOUNTED_SECRETS`."""
+        return f"{SECRETS_FOLDER}/services/{self.name}" if self.secrets else None
+
+    @property
+    def secret_variables_file(self) -> str | None:
+        """Return the file with its random variables, and with a digest that restarts it after a change of secrets."""
+        return f"{SECRETS_FOLDER}/variables/{self.name}.env" if self.secrets or self.random_variables else None
 
 
 @dataclass(slots=True)
@@ -75,3 +160,11 @@ class Project:
     stored: list[str] = field(default_factory=list)
     #: Sentences for the user, such as the links that were left out.
     notes: list[str] = field(default_factory=list)
+    #: The applications, the operator, and the external brokers that dial in.
+    clients: list[Client] = field(default_factory=list)
+    #: A line for a shell in the project's folder. It publishes a message with the product's usual client.
+    publish_command: str = ""
+    #: The first text of each file in `OWNER_FOLDER`. A run creates a missing one, and never changes one.
+    owner_files: dict[str, str] = field(default_factory=dict)
+    #: The owner's file for the settings of the brokers.
+    settings_file: str = OVERRIDE_FILE

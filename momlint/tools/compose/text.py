@@ -7,16 +7,26 @@ import re
 import shlex
 from typing import Final
 
+from momlint.base.phrasing import joined
 from momlint.base.rendering import template
 
-_PLAIN_YAML: Final = re.compile(r"[A-Za-z/.][A-Za-z0-9_/.:-]*[A-Za-z0-9_/]")
+_PLAIN_YAML: Final = re.compile(r"[A-Za-z/.][A-Za-z0-9_/.:-]*[A-Za-z0-9_/](?:,z)?")
 #: Plain text that some parser of YAML reads as another type.
 _YAML_WORDS: Final = re.compile(r"true|false|yes|no|on|off|null|\.inf|\.nan|\.[0-9].*", re.IGNORECASE)
 
 
 def rendered(name: str, /, **values: object) -> str:
-    """Return the text of a template in ``templates/compose/``. It can call `comment`, `shell` and `quoted`."""
-    return template(f"compose/{name}").render(comment=comment, shell=shlex.quote, quoted=quoted, **values)
+    """Return the text of a template in ``templates/compose/``.
+
+    It can call `header`, `comment`, `shell` and `quoted`.
+    """
+    functions = {"header": header, "comment": comment, "shell": shlex.quote, "quoted": quoted}
+    return template(f"compose/{name}").render(**functions, **values)
+
+
+def header(*owner_files: str) -> str:
+    """Return the comment that starts a written file, and names the files for the owner's settings."""
+    return f"# Written by `momlint render`. Put your own settings in {joined(owner_files, 'or')}."
 
 
 def comment(text: str) -> str:

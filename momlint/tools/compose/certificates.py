@@ -1,0 +1,164 @@
+"""Makes the keys and certificates of a project. Each pair is one PEM file: a PKCS #8 key, and then its certificate."""
+
+from __future__ import annotations
+
+import ipaddress
+import secrets
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from cryptography import x509
+from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+
+from momlint.tools.compose.project import Certificate
+
+_LIFETIME: Final = timedelta(days=3653)
+#: The clock of a virtual machine, such as Docker Desktop's, can be behind after a sleep.
+_CLOCK_TOLERANCE: Final = timedelta(days=1)
+_LOCAL_HOSTS: Final = ("localhost", "127.0.0.1")
+
+
+class InvalidPem(Exception):
+    """A file cannot be used. The argument is a clause that says why."""
+
+
+class Authority:
+    """Signs certificates. `pem` is the content of its file. Raises `InvalidPem`."""
+
+    def __init__(self, pem: bytes) -> None:
+        self._certificate = _certificate_in(pem)
+        try:
+            key = serialization.load_pem_private_key(pem, password=None)
+        except (ValueError, TypeError, UnsupportedAlgorithm):
+            raise InvalidPem("it has no key without a password") from None
+        if not isinstance(key, ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey):
+            raise InvalidPem("its key is neither an RSA nor an elliptic-curve key")
+        if key.public_key() != self._certificate.public_key():
+            raise InvalidPem("its key does not belong to its first certificate")
+        self._key = key
+        #: What its peers trust.
+        self.certificates = public_part(pem)
+        self._key_id = x509.AuthorityKeyIdentifier.from_issuer_public_key(key.public_key())
+        for extension in self._certificate.extensions:
+            if isinstance(extension.value, x509.SubjectKeyIdentifier):
+                self._key_id = x509.AuthorityKeyIdentifier.from_issuer_subject_key_identifier(extension.value)
+
+    def issue(self, wanted: Certificate) -> bytes:
+        """Return a new key with its certificate."""
+        key = _new_key()
+        builder = _peer_builder(wanted, key).issuer_name(self._certificate.subject)
+        builder = builder.add_extension(self._key_id, critical=False)
+        builder = builder.add_extension(_key_usage(is_authority=False), critical=True)
+        return _pem(key, builder.sign(self._key, hashes.SHA256()))
+
+    def has_issued(self, pem: bytes) -> bool:
+        """Return whether it has signed the certificate in a file."""
+        try:
+            _certificate_in(pem).verify_directly_issued_by(self._certificate)
+        except (ValueError, TypeError, InvalidSignature):
+            return False
+        return True
+
+
+def new_authority() -> bytes:
+    """Return the key and the certificate of a new authority. Its name is unique, so a client may trust several."""
+    key, name = _new_key(), _name(f"momlint authority {secrets.token_hex(4)}")
+    builder = _builder(name, key).issuer_name(name)
+    builder = builder.add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
+    builder = builder.add_extension(_key_usage(is_authority=True), critical=True)
+    builder = builder.add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
+    return _pem(key, builder.sign(key, hashes.SHA256()))
+
+
+def self_signed(wanted: Certificate) -> bytes:
+    """Return a new key with a certificate that can sign no other."""
+    key = _new_key()
+    return _pem(key, _peer_builder(wanted, key).issuer_name(_name(wanted.login.name)).sign(key, hashes.SHA256()))
+
+
+def public_part(pem: bytes) -> bytes:
+    """Return the certificates of a file without its key. Raises `InvalidPem`."""
+    return b"".join(each.public_bytes(serialization.Encoding.PEM) for each in _certificates_in(pem))
+
+
+def missing_hosts(pem: bytes, hosts: Sequence[str]) -> list[str]:
+    """Return those of `hosts` that the certificate in a file does not list. Raises `InvalidPem`."""
+    listed: set[str] = set()
+    for extension in _certificate_in(pem).extensions:
+        if isinstance(extension.value, x509.SubjectAlternativeName):
+            listed = {str(name.value).lower() for name in extension.value}
+    return [host for host in hosts if host.lower() not in listed]
+
+
+def _certificate_in(pem: bytes) -> x509.Certificate:
+    return _certificates_in(pem)[0]
+
+
+def _certificates_in(pem: bytes) -> list[x509.Certificate]:
+    try:
+        return x509.load_pem_x509_certificates(pem)
+    except ValueError:
+        raise InvalidPem("it has no certificate in PEM format") from None
+
+
+def _new_key() -> ec.EllipticCurvePrivateKey:
+    """Return a key that Java, Erlang, Go and OpenSSL accept. It is far quicker to make than an RSA key."""
+    return ec.generate_private_key(ec.SECP256R1())
+
+
+def _name(common_name: str) -> x509.Name:
+    return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, common_name)])
+
+
+def _builder(subject: x509.Name, key: ec.EllipticCurvePrivateKey) -> x509.CertificateBuilder:
+    now = datetime.now(UTC)
+    return x509.CertificateBuilder(
+        subject_name=subject,
+        public_key=key.public_key(),
+        serial_number=x509.random_serial_number(),
+        not_valid_before=now - _CLOCK_TOLERANCE,
+        not_valid_after=now + _LIFETIME,
+    )
+
+
+def _peer_builder(wanted: Certificate, key: ec.EllipticCurvePrivateKey) -> x509.CertificateBuilder:
+    """Start the certificate of a login. Only a server's names a host, so no client can pose as a server."""
+    builder = _builder(_name(wanted.login.name), key)
+    builder = builder.add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
+    usages = [ExtendedKeyUsageOID.CLIENT_AUTH]
+    if wanted.hosts:
+        usages.append(ExtendedKeyUsageOID.SERVER_AUTH)
+        names = [*map(_host_name, dict.fromkeys([*wanted.hosts, *_LOCAL_HOSTS]))]
+        builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
+    return builder.add_extension(x509.ExtendedKeyUsage(usages), critical=False)
+
+
+def _host_name(host: str) -> x509.GeneralName:
+    try:
+        return x509.IPAddress(ipaddress.ip_address(host))
+    except ValueError:
+        return x509.DNSName(host)
+
+
+def _key_usage(*, is_authority: bool) -> x509.KeyUsage:
+    return x509.KeyUsage(
+        digital_signature=True,
+        key_cert_sign=is_authority,
+        crl_sign=is_authority,
+        content_commitment=False,
+        key_encipherment=False,
+        data_encipherment=False,
+        key_agreement=False,
+        encipher_only=False,
+        decipher_only=False,
+    )
+
+
+def _pem(key: ec.EllipticCurvePrivateKey, certificate: x509.Certificate) -> bytes:
+    encoding = serialization.Encoding.PEM
+    private = key.private_bytes(encoding, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    return private + certificate.public_bytes(encoding)

@@ -1,0 +1,233 @@
+"""Finds the files that ``secrets/`` lacks, and writes them. No other file of the project depends on their content.
+
+    secrets/                   mode 0700, so only its owner gets to anything below it
+      authority/ca.pem         the key and the certificate of the authority, which no container mounts
+      services/hub/            what the service `hub` mounts: its certificates, and ca.crt
+      variables/hub.env        its random variables, and the digest of that folder
+      clients/app-hub/         a client's certificate, ca.crt, and the settings of the product's usual client
+      random/                  the value of each random variable
+      settings.json            the digests of the clients' settings, to tell which of them were edited
+
+No key is ever removed, because it may be the owner's, and a running broker may still need it.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import secrets
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Final
+
+from momlint.base.errors import UsageError
+from momlint.base.phrasing import listed
+from momlint.base.writing import atomic_replacement
+from momlint.tools.compose import certificates
+from momlint.tools.compose.certificates import Authority, InvalidPem
+from momlint.tools.compose.folder import Folder, digest
+from momlint.tools.compose.project import AUTHORITY_FILE, SECRETS_FOLDER, Certificate, Project, Service, Trusted
+
+_AUTHORITY: Final = f"{SECRETS_FOLDER}/authority/ca.pem"
+_SETTINGS_LIST: Final = f"{SECRETS_FOLDER}/settings.json"
+#: These get the usual modes under any umask. The mode of ``secrets/`` itself keeps other users out.
+_ENTRIES: Final = (".gitignore", "settings.json", "authority", "variables", "random")
+_DIGEST_VARIABLE: Final = "MOMLINT_SECRETS_DIGEST"
+#: A container's user is not the owner, so it can read only what everybody may read.
+_MOUNTABLE: Final = (f"{SECRETS_FOLDER}/services/", f"{SECRETS_FOLDER}/clients/")
+
+
+@dataclass(slots=True)
+class SecretsUpdate:
+    """What a run does to ``secrets/``. Each path is relative to the project."""
+
+    #: The new content of each file, in the order of writing.
+    written: dict[str, bytes] = field(default_factory=dict)
+    #: All the files that a container may mount.
+    mountable: list[str] = field(default_factory=list)
+    has_new_authority: bool = False
+    #: Sentences about the owner's own files.
+    notes: list[str] = field(default_factory=list)
+
+
+def secrets_update(folder: Folder, project: Project) -> SecretsUpdate:
+    """Make the missing secrets of a project, and write nothing. Raises `OSError` and `UsageError`."""
+    return _Maker(folder, project).update
+
+
+def write_secrets(folder: Folder, update: SecretsUpdate) -> None:
+    """Apply an update. Each file appears whole, and the authority first, so an interrupted run can be repeated."""
+    if not (update.written or update.mountable):
+        return
+    folder.add_line(".gitignore", f"/{SECRETS_FOLDER}/")
+    top = folder.located(SECRETS_FOLDER)
+    os.makedirs(top, mode=0o700, exist_ok=True)
+    os.chmod(top, 0o700)
+    # No rule in a folder above can undo this one.
+    folder.add_line(f"{SECRETS_FOLDER}/.gitignore", "*")
+    for parent in dict.fromkeys(map(os.path.dirname, update.written)):
+        os.makedirs(folder.located(parent), exist_ok=True)
+    for path, content in update.written.items():
+        with atomic_replacement(folder.located(path)) as temporary, open(temporary, "wb") as stream:
+            if path.count("/") > 1 and not path.startswith(_MOUNTABLE):
+                os.chmod(temporary, 0o600)
+            stream.write(content)
+    folder.open_to_containers([*(f"{SECRETS_FOLDER}/{name}" for name in _ENTRIES), *update.mountable])
+
+
+class _Maker:
+    """Fills `update`."""
+
+    def __init__(self, folder: Folder, project: Project) -> None:
+        self.update = SecretsUpdate()
+        self._folder = folder
+        #: The content that each file has or will have. None is a missing file.
+        self._contents: dict[str, bytes | None] = {}
+        #: The folders that get each login's certificate.
+        holders: dict[str, tuple[Certificate, list[str]]] = {}
+        for holder, wanted in _certificates(project):
+            known, paths = holders.get(wanted.login.name, (wanted, []))
+            paths.append(f"{holder}/{wanted.file}")
+            if not set(wanted.hosts) <= set(known.hosts):
+                known = known._replace(hosts=[*dict.fromkeys([*known.hosts, *wanted.hosts])])
+            holders[wanted.login.name] = known, paths
+        self._paths = {name: paths for name, (_, paths) in holders.items()}
+        self._folders = [*dict.fromkeys(holder for holder, _ in _certificates(project))]
+        self._folders += (service.secrets_folder for service in project.services if service.secrets_folder)
+        for wanted, paths in holders.values():
+            self._add_certificate(wanted, paths)
+        for holder in self._folders:
+            if self._content(f"{holder}/{AUTHORITY_FILE}") is None:
+                self._put(f"{holder}/{AUTHORITY_FILE}", self._authority.certificates)
+        for service in project.services:
+            self._add_service(service)
+        self._add_settings(project)
+        self.update.mountable += (
+            path for path, content in self._contents.items() if content is not None and path.startswith(_MOUNTABLE)
+        )
+
+    def _content(self, path: str) -> bytes | None:
+        if path not in self._contents:
+            self._contents[path] = self._folder.own_content(path)
+        return self._contents[path]
+
+    def _put(self, path: str, content: bytes) -> None:
+        if self._content(path) != content:
+            self.update.written[path] = self._contents[path] = content
+
+    def _unusable(self, path: str, error: InvalidPem) -> UsageError:
+        problem = f"nothing was written, because {self._folder.located(path)} cannot be used: {error}"
+        return UsageError(problem, "correct that file, or remove it so that momlint makes a new one")
+
+    # The authority
+
+    @cached_property
+    def _authority(self) -> Authority:
+        pem = self._content(_AUTHORITY)
+        if pem is None:
+            if any(self._folder.own_content(f"{holder}/{AUTHORITY_FILE}") for holder in self._folders):
+                raise UsageError(
+                    f"nothing was written, because a new certificate needs {self._folder.located(_AUTHORITY)}",
+                    f"restore that file; or remove `{SECRETS_FOLDER}`, and give all brokers and clients the new files",
+                )
+            pem = certificates.new_authority()
+            self._contents[_AUTHORITY] = pem
+            self.update.written = {_AUTHORITY: pem, **self.update.written}
+            self.update.has_new_authority = True
+        try:
+            return Authority(pem)
+        except InvalidPem as error:
+            raise self._unusable(_AUTHORITY, error) from None
+
+    # Certificates
+
+    def _add_certificate(self, wanted: Certificate, paths: list[str]) -> None:
+        """Give each folder the login's certificate. A missing one is a copy of another folder's, if there is any."""
+        usable = [path for path in paths if self._is_usable(wanted, path)]
+        if len(usable) == len(paths):
+            return
+        if usable:
+            pem = self._content(usable[0]) or b""
+        else:
+            pem = certificates.self_signed(wanted) if wanted.is_self_signed else self._authority.issue(wanted)
+        for path in set(paths).difference(usable):
+            self._put(path, pem)
+
+    def _is_usable(self, wanted: Certificate, path: str) -> bool:
+        """Return whether a file stays. Only a certificate of the project's authority is replaced, for a new host."""
+        pem = self._content(path)
+        if pem is None:
+            return False
+        try:
+            missing = certificates.missing_hosts(pem, wanted.hosts)
+        except InvalidPem as error:
+            raise self._unusable(path, error) from None
+        if not missing:
+            return True
+        if self._content(_AUTHORITY) is not None and self._authority.has_issued(pem):
+            return False
+        self.update.notes.append(f"Kept your certificate `{path}`. It must be valid for {listed(missing)}.")
+        return True
+
+    def _trusted_content(self, trusted: Trusted) -> bytes:
+        paths = (path for each in trusted.certificates for path in self._paths[each.login.name])
+        pems = dict.fromkeys(self._content(path) or b"" for path in paths)
+        return b"".join(map(certificates.public_part, pems))
+
+    # Other files
+
+    def _add_service(self, service: Service) -> None:
+        if service.secret_variables_file is None:
+            return
+        holder = service.secrets_folder
+        for secret in service.secrets:
+            if isinstance(secret, Trusted):
+                self._put(f"{holder}/{secret.file}", self._trusted_content(secret))
+        variables = {name: self._random_value(name, group) for name, group in service.random_variables.items()}
+        if holder is not None:
+            files = sorted({AUTHORITY_FILE, *(secret.file for secret in service.secrets)})
+            variables[_DIGEST_VARIABLE] = digest(b"".join(self._content(f"{holder}/{file}") or b"" for file in files))
+        lines = (f"{name}={value}\n" for name, value in variables.items())
+        self._put(service.secret_variables_file, "".join(lines).encode())
+
+    def _random_value(self, variable: str, group: str) -> str:
+        path = f"{SECRETS_FOLDER}/random/{variable}-{hashlib.sha256(group.encode()).hexdigest()[:12]}"
+        if not self._content(path):
+            self._put(path, secrets.token_hex(32).encode())
+        return (self._content(path) or b"").decode(errors="replace").strip()
+
+    def _add_settings(self, project: Project) -> None:
+        """Write the settings of the clients. An edited file stays."""
+        settings = {
+            f"{client.folder}/{name}": text.encode()
+            for client in project.clients
+            for name, text in client.settings.items()
+        }
+        if not settings:
+            return
+        # A search for a digest needs no parser, so a damaged list can only keep a file.
+        earlier = set((self._content(_SETTINGS_LIST) or b"").decode(errors="replace").split('"'))
+        digests, kept = {}, []
+        for path, content in settings.items():
+            present = self._content(path)
+            digests[path] = digest(content)
+            if present is None or digest(present) in earlier:
+                self._put(path, content)
+            elif present != content and digests[path] not in earlier:
+                kept.append(path)
+        if kept:
+            advice = "Remove such a file to get its new settings."
+            self.update.notes.append(f"Kept your edits in {listed(kept)}, although the design has changed. {advice}")
+        self._put(_SETTINGS_LIST, json.dumps(digests, indent=2).encode() + b"\n")
+
+
+def _certificates(project: Project) -> Iterator[tuple[str, Certificate]]:
+    """Yield each certificate with the folder that gets it."""
+    for client in project.clients:
+        yield client.folder, client.certificate
+    for service in project.services:
+        for secret in service.secrets:
+            if isinstance(secret, Certificate) and service.secrets_folder:
+                yield service.secrets_folder, secret
