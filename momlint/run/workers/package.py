@@ -23,6 +23,7 @@ _TIMESTAMP = (1980, 1, 1, 0, 0, 0)
 #: The modules that a check may import on a worker, with their requirements as in ``pyproject.toml``.
 REQUIREMENTS = {
     "bcrypt": "bcrypt>=4.1.1",
+    "cryptography": "cryptography>=42",
     "dotenv": "python-dotenv>=1.0",
     "jinja2": "jinja2>=3.1",
     "numpy": "numpy>=1.26",

@@ -35,6 +35,30 @@ while test.recv(1):
     with socket.socket() as created:
         socket.send_fds(test, [b"s"], [created.fileno()])
 """
+#: Passes the connections to some ports of 127.0.0.1 on. Each argument has the form ``PORT=ADDRESS:PORT``.
+_FORWARDER = """
+import contextlib, select, socket, sys, threading
+
+def relay(client, target):
+    with contextlib.suppress(OSError), client, socket.create_connection(target) as server:
+        peers = {client: server, server: client}
+        for side in peers:
+            side.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        while True:
+            for side in select.select(peers, [], [])[0]:
+                if not (data := side.recv(65536)):
+                    return
+                peers[side].sendall(data)
+
+targets = {}
+for argument in sys.argv[1:]:
+    port, _, target = argument.partition("=")
+    targets[socket.create_server(("127.0.0.1", int(port)))] = tuple(target.split(":"))
+print("ready", flush=True)
+while True:
+    for listener in select.select(targets, [], [])[0]:
+        threading.Thread(target=relay, args=(listener.accept()[0], targets[listener]), daemon=True).start()
+"""
 
 
 class Sandbox:
@@ -53,6 +77,7 @@ class Sandbox:
         self._volumes = folder / "volumes"
         self._volumes.mkdir()
         self._socket_servers: dict[str, socket.socket] = {}
+        self._nameless: frozenset[str] = frozenset()
         self._outer = self._hold(outer_namespace(), [])
         bridges = range(len(self._networks))
         self._configure(self._outer, [f"link add name bridge{number} up type bridge" for number in bridges])
@@ -99,6 +124,27 @@ class Sandbox:
             access = "rw" if source is None else "ro"
             commands.append(["mount", "--bind", "-o", access, str(mounted), f"{self._root}{target}"])
         self._run(service.name, commands)
+
+    def replace_shell(self, service: str, shell: str) -> None:
+        """Let a program of the host be a container's ``sh``, until the next `recreate`."""
+        name = Path("/bin/sh").resolve().name
+        folders = ("/bin", "/usr/bin")
+        self._run(service, [["mount", "--bind", shell, f"{self._root}{folder}/{name}"] for folder in folders])
+
+    def hide_names(self, services: Collection[str]) -> None:
+        """Let no other container resolve the names of exactly these. Docker resolves only those that run."""
+        if self._nameless != frozenset(services):
+            self._nameless = frozenset(services)
+            for service in self._services:
+                self.write(service.name, {"/etc/hosts.new": self._hosts(service)})
+                self.path(service.name, "/etc/hosts.new").replace(self.path(service.name, "/etc/hosts"))
+
+    def publish(self, host: str, ports: Mapping[int, tuple[str, int]]) -> None:
+        """Lead some ports of 127.0.0.1 in the container `host` to a port of a service each."""
+        routes = [f"{port}={self._addresses([name])[0]}:{target}" for port, (name, target) in ports.items()]
+        command = [*enter_namespace(self._holders[host]), program("setpriv"), "--pdeathsig", "KILL"]
+        forwarder = self._spawn([*command, sys.executable, "-IS", "-c", _FORWARDER, *routes], stdout=subprocess.PIPE)
+        assert forwarder.stdout.readline() == "ready\n"
 
     def connect(self, client: str, server: str, port: int, seconds: float) -> socket.socket:
         """Return a TCP connection from one container to another, with a timeout. Raise `OSError` if it fails."""
@@ -198,6 +244,8 @@ class Sandbox:
         """Return a hosts file with the names that Docker resolves for a container."""
         lines = ["127.0.0.1 localhost"]
         for other in sorted(self._services, key=lambda candidate: candidate is not service):
+            if other.name in self._nameless and other.name != service.name:
+                continue
             names = " ".join([_host_name(other), *sorted(other.host_names)])
             common_networks = sorted(service.networks & other.networks)
             lines += [f"{self._address(other, network)} {names}" for network in common_networks]

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-import select
 import socket
+import ssl
 from abc import ABC, abstractmethod
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import closing
+from functools import partial
 from typing import NamedTuple, Protocol
 
+from momlint.analysers.bridged.plan.logins import application_login
+from tests.brokers.trials.credentials import Credentials
 from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import Promises
 
@@ -41,6 +45,14 @@ class Batch(NamedTuple):
     filter: str
     topic: str
     texts: Sequence[str]
+
+
+class Attempt(NamedTuple):
+    """Something that a peer tries, such as "app-hub deletes the stream ORDERS". An `OSError` means that it fails."""
+
+    description: str
+    succeeds: Callable[[], bool]
+    is_allowed: bool = False
 
 
 class Clients(ABC):
@@ -78,6 +90,14 @@ class Clients(ABC):
         peers = {peer for name in self.services_of(first) for peer in self.project.sandbox.peers(name)}
         return not peers.isdisjoint(self.services_of(second))
 
+    def application(self, broker: str) -> Credentials:
+        """Return the written files of the applications at a broker or a cluster."""
+        return self.project.credentials(application_login(broker).name)
+
+    def attempts(self) -> Iterator[Attempt]:
+        """Yield what the brokers must refuse, and what they must still allow."""
+        return iter(())
+
     @abstractmethod
     def subscribe(self, readers: Collection[Reader]) -> bool:
         """Let exactly these readers run, and return whether all of them have subscribed."""
@@ -100,19 +120,35 @@ class Clients(ABC):
 
 
 class Stream:
-    """The bytes from a socket. Each method raises `OSError` once the connection has ended."""
+    """The bytes from a socket. Each method raises `OSError` once the connection has ended.
 
-    def __init__(self, connection: socket.socket) -> None:
+    `host` is the service at its other end, and `credentials` are those that its client is to show.
+    """
+
+    def __init__(self, connection: socket.socket, host: str = "", credentials: Credentials | None = None) -> None:
         self.socket = connection
+        self.host = host
+        self.credentials = credentials
         self._buffer = bytearray()
+
+    def start_tls(self, context: ssl.SSLContext, host: str) -> None:
+        """Shake hands. With TLS 1.3, a client learns only at its next read that its certificate was refused."""
+        self.socket = context.wrap_socket(self.socket, server_hostname=host)
 
     def has_data(self) -> bool:
         """Return whether a read can begin without waiting."""
         if self._buffer:
             return True
-        poller = select.poll()
-        poller.register(self.socket, select.POLLIN)
-        return bool(poller.poll(0))
+        # A poll would also report a record of TLS that has no data.
+        timeout = self.socket.gettimeout()
+        self.socket.setblocking(False)
+        try:
+            self._fill()
+        except (BlockingIOError, ssl.SSLWantReadError):
+            return False
+        finally:
+            self.socket.settimeout(timeout)
+        return True
 
     def read(self, size: int) -> bytes:
         """Return exactly `size` bytes."""
@@ -155,6 +191,8 @@ class SocketClients(Clients):
     """Clients in the test's own process. Each connects to any running server of its broker, and again if that fails."""
 
     port: int
+    #: Whether TLS starts before the first byte of the protocol.
+    uses_tls = False
 
     def __init__(self, promises: Promises, project: Project) -> None:
         super().__init__(promises, project)
@@ -165,6 +203,31 @@ class SocketClients(Clients):
     @abstractmethod
     def log_in(self, stream: Stream, broker: str, settings: dict[str, str], reader: Reader | None) -> Connection:
         """Start a client on a new socket. Without `reader`, it is a publisher."""
+
+    def dial(self, service: str, credentials: Credentials | None, port: int | None = None) -> Stream:
+        """Connect to a service, by default at the port for applications. Raises `OSError`."""
+        stream = Stream(self.project.connect(service, port or self.port, ANSWER_SECONDS), service, credentials)
+        if self.uses_tls and credentials is not None:
+            stream.start_tls(credentials.context(), service)
+        return stream
+
+    def logs_in(self, service: str, broker: str, credentials: Credentials, port: int | None = None) -> bool:
+        """Log in and leave. Raise `OSError` if the broker refuses."""
+        with closing(self.dial(service, credentials, port)) as stream:
+            self.log_in(stream, broker, {}, None)
+        return True
+
+    def attempts(self) -> Iterator[Attempt]:
+        """Yield the attempts to log in at each server's port for applications. A product adds its own to them."""
+        for broker in self.promises.brokers:
+            login = application_login(broker).name
+            own, stranger = self.application(broker), self.project.stranger(login)
+            for service in self.services_of(broker):
+                log_in = partial(self.logs_in, service, broker)
+                yield Attempt(f"{login} logs in at {service}", partial(log_in, own), is_allowed=True)
+                yield Attempt(f"another project's {login} logs in at {service}", partial(log_in, stranger))
+                anonymous = partial(log_in, self.project.anonymous())
+                yield Attempt(f"a client without a certificate logs in at {service}", anonymous)
 
     def subscribe(self, readers: Collection[Reader]) -> bool:
         for reader in set(self._readers).difference(readers):
@@ -226,7 +289,8 @@ class SocketClients(Clients):
         if not running:
             raise ConnectionRefusedError(f"no server of {broker} runs")
         self._attempts += 1
-        stream = Stream(self.project.connect(running[self._attempts % len(running)], self.port, ANSWER_SECONDS))
+        credentials = self.application(broker) if self.project.has_logins() else None
+        stream = self.dial(running[self._attempts % len(running)], credentials)
         try:
             connection = self.log_in(stream, broker, settings, key if isinstance(key, Reader) else None)
         except OSError:

@@ -1,16 +1,18 @@
 """Says what stands in for each official image: the host's program, with the image's entry point, paths and user.
 
-Only memory, timeouts and folders differ from the image. The shell and its tools are the host's.
+Only memory, timeouts and folders differ from the image. An Alpine image gets BusyBox, and another the host's shell.
 """
 
 from __future__ import annotations
 
 import re
 import shlex
+import subprocess
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
+from typing import Literal
 
 from tests.brokers import rabbitmq
 from tests.brokers.java import JavaProgram, java
@@ -85,6 +87,10 @@ class Image:
     #: The host's folders that the programs need.
     shared: tuple[Path, ...] = ()
     path: str = _PATH
+    #: The image's ``sh``. BusyBox brings its own tools. An image without a shell can run only its own files.
+    shell: Literal["busybox", "dash"] | None = "busybox"
+    #: The folders in which a user who has installed the product finds its usual client.
+    client_path: str = ""
 
 
 @cache
@@ -96,8 +102,17 @@ def image_of(reference: str) -> Image:
         "natsio/nats-box": _nats_box,
         "rabbitmq": _rabbitmq,
         "apache/kafka": _kafka,
+        "busybox": Image,
     }
-    return images[reference.partition(":")[0]]()
+    image = images[reference.partition(":")[0]]()
+    return replace(image, shell="busybox") if reference.endswith("alpine") else image
+
+
+@cache
+def busybox_tools() -> list[str]:
+    """Return the path that each tool of BusyBox has in a container."""
+    listing = subprocess.run([program("busybox"), "--list"], capture_output=True, text=True, check=True)
+    return [f"{_PROGRAMS}/{name}" for name in listing.stdout.split()]
 
 
 def with_test_timeouts(name: str, text: str) -> str:
@@ -125,6 +140,7 @@ def _mosquitto() -> Image:
         command=(str(server), "-c", "/mosquitto/config/mosquitto.conf"),
         # Mosquitto changes from root to this user when it starts.
         user=1883,
+        client_path=str(server.parents[1] / "bin"),
         shared=(server.parents[1],),
         files=dict.fromkeys(["/mosquitto/config", "/mosquitto/data", "/mosquitto/log"]),
     )
@@ -138,6 +154,8 @@ def _nats() -> Image:
         environment={"GOMAXPROCS": "1"},
         files={"/nats-server": _script(str(server))},
         shared=(server.parent,),
+        shell=None,
+        client_path=str(Path(program("nats")).parent),
     )
 
 
@@ -180,7 +198,13 @@ def _rabbitmq() -> Image:
     }
     path = f"{rabbitmq.programs()}:{installation}/bin:{_PATH}"
     return Image(
-        command=("rabbitmq-server",), user=999, environment=environment, files=files, shared=(installation,), path=path
+        command=("rabbitmq-server",),
+        user=999,
+        environment=environment,
+        files=files,
+        shared=(installation,),
+        path=path,
+        shell="dash",
     )
 
 
@@ -212,4 +236,6 @@ def _kafka() -> Image:
     }
     # Debian keeps the JVM's configuration in /etc.
     shared = (jar_folder("kafka-4").parent, java().parents[1], *Path("/etc").glob("java*"))
-    return Image(command=("/etc/kafka/docker/run",), user=1000, files=files, shared=shared)
+    return Image(
+        command=("/etc/kafka/docker/run",), user=1000, files=files, shared=shared, client_path="/opt/kafka/bin"
+    )

@@ -11,25 +11,32 @@ import os
 import shutil
 import signal
 import socket
+import stat
 import subprocess
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
+from momlint.analysers.bridged.plan.logins import Login
+from momlint.tools.compose.certificates import Authority, new_authority
+from momlint.tools.compose.project import Certificate
 from tests.brokers.edits.compose import Service
 from tests.brokers.edits.namespaces import Sandbox
 from tests.brokers.edits.unloaded_clock import UnloadedClock
 from tests.brokers.processes import program
-from tests.brokers.trials.images import image_of, with_test_timeouts
+from tests.brokers.trials.credentials import Credentials
+from tests.brokers.trials.images import busybox_tools, image_of, with_test_timeouts
 from tests.support.timing import HANG_SECONDS
 
-#: The container of the test's clients.
+#: The container of the test's clients. It stands for the Docker host too, and has the written folder at `FOLDER`.
 CLIENTS = "trial-clients"
+FOLDER = "/project"
 _HONOURED_KEYS = {"image", "command", "entrypoint", "environment", "hostname", "networks", "volumes", "working_dir"}
-_HONOURED_KEYS |= {"depends_on", "healthcheck", "restart"}
-_KEYS_WITHOUT_EFFECT = {"labels", "ports", "stop_grace_period"}
+_HONOURED_KEYS |= {"depends_on", "healthcheck", "restart", "ports", "user"}
+_KEYS_WITHOUT_EFFECT = {"labels", "stop_grace_period"}
 #: The pause before a health check or a restart.
 _PAUSE_SECONDS = 1.0
 _POLL_SECONDS = 0.2
@@ -78,14 +85,20 @@ class Project:
         self._folder = folder.resolve()
         self._files = Path(shutil.copytree(written, self._folder / "project"))
         for path in self._files.rglob("*"):
-            if path.is_file():
+            if path.is_file() and not path.is_relative_to(self._files / "secrets"):
                 path.write_text(with_test_timeouts(path.name, path.read_text()))
         self._keys = resolved_services(self._files)
         self.services = {name: _service(name, keys, self._files) for name, keys in self._keys.items()}
         networks = frozenset().union(*(service.networks for service in self.services.values()))
-        clients = Service(CLIENTS, "", (), {}, {}, frozenset([CLIENTS]), networks, "/")
-        shared = {path for service in self.services.values() for path in image_of(service.image).shared}
+        clients = Service(CLIENTS, "", (), {}, {FOLDER: "."}, frozenset([CLIENTS]), networks, FOLDER)
+        self._images = [image_of(name) for name in sorted({service.image for service in self.services.values()})]
+        shared = {path for image in self._images for path in image.shared}
+        shared.update(filter(Path.is_dir, (Path(image.client_path) for image in self._images if image.client_path)))
         self.sandbox = Sandbox([*self.services.values(), clients], sorted(shared), self._folder, stack)
+        self._create(clients, {path: text for image in self._images for path, text in image.files.items()})
+        if ports := self.published_ports():
+            self.sandbox.publish(CLIENTS, ports)
+        self._restarts: Counter[str] = Counter()
         self._clock = UnloadedClock()
         self._processes: dict[str, subprocess.Popen[str]] = {}
         self._health_checks: dict[str, subprocess.Popen[str]] = {}
@@ -104,6 +117,32 @@ class Project:
                 return False
             assert time.monotonic() < hung_at, f"the project hangs: {self.last_lines()}"
             time.sleep(_POLL_SECONDS)
+
+    def up(self, seconds: float) -> bool:
+        """Run the project until ``docker compose up --wait`` would return, and return whether that succeeds.
+
+        Compose waits for the end of a service only if another depends on that. All others must run, and be healthy.
+        """
+        awaited = {
+            other
+            for keys in self._keys.values()
+            for other, needs in keys.get("depends_on", {}).items()
+            if needs["condition"] == "service_completed_successfully"
+        }
+        awaited.update(name for name in self.jobs() if self._keys[name]["restart"] == "on-failure")
+
+        def is_ready(name: str) -> bool:
+            if name in awaited:
+                return self.has_completed(name)
+            return self.is_running(name) and ("healthcheck" not in self._keys[name] or self._is_healthy(name))
+
+        def has_failed(name: str) -> bool:
+            return self._has_ended_for_good(name) and not (name in awaited and self.has_completed(name))
+
+        def is_up() -> bool:
+            return self.has_started() and not [name for name in self.services if not is_ready(name)]
+
+        return self.wait(lambda: is_up() or any(map(has_failed, self.services)), seconds) and is_up()
 
     def pause(self, seconds: float, is_done: Callable[[], object] = lambda: False) -> None:
         """Run the project for some elapsed seconds, or until a condition holds. No fault may depend on its end."""
@@ -139,25 +178,72 @@ class Project:
                 os.kill(main, signal_number)
         for name in names:
             self._processes[name].wait(HANG_SECONDS)
+        self._update_names()
 
     def start(self, names: Iterable[str]) -> None:
         """Start some services in new containers. They keep only their volumes."""
         for name in names:
             service = self.services[name]
             image = image_of(service.image)
-            self.sandbox.recreate(service, {**image.files, service.working_dir: None}, self._files)
-            for path, text in image.files.items():
-                if text and text.startswith("#!"):
-                    self.sandbox.path(name, path).chmod(0o755)
+            self._create(service, image.files)
+            if image.shell == "busybox":
+                self._add_busybox(name)
+            if self._user(name):
+                self._deny_closed_files(name)
             self._stopped.discard(name)
             self._launch(name)
 
     def run(self, name: str, command: Sequence[str], **streams: Any) -> subprocess.Popen[str]:
         """Start a command in the container of a service, with its user and its variables."""
         service = self.services[name]
-        user = image_of(service.image).user
+        image = image_of(service.image)
+        assert image.shell or command[0] in image.files, f"{service.image} has no program {command[0]}"
         options = {"stdin": subprocess.DEVNULL, "env": service.environment, **streams}
-        return self.sandbox.start_as(name, user, service.working_dir, command, **options)
+        return self.sandbox.start_as(name, self._user(name), service.working_dir, command, **options)
+
+    def run_on_host(self, line: str) -> subprocess.CompletedProcess[str]:
+        """Run a line of a shell in the written folder, on a host with the usual clients. `stdout` has all output."""
+        folders = [folder for image in self._images for folder in (image.client_path, image.path) if folder]
+        environment = {"PATH": ":".join(folders), "HOME": "/tmp", "USER": "root", "LANG": "C.UTF-8"}
+        log = self.log_path("host")
+        with log.open("w") as output:
+            streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
+            process = self.sandbox.start_as(CLIENTS, 0, FOLDER, ["/bin/sh", "-c", line], env=environment, **streams)
+        self.wait(lambda: process.poll() is not None, HANG_SECONDS)
+        return subprocess.CompletedProcess(line, process.wait(0), log.read_text(errors="replace"))
+
+    def published_ports(self) -> dict[int, tuple[str, int]]:
+        """Return the service and its port behind each port of the host."""
+        ports = ((name, port) for name, keys in self._keys.items() for port in keys.get("ports", ()))
+        return {int(port["published"]): (name, port["target"]) for name, port in ports}
+
+    def has_logins(self) -> bool:
+        """Return whether the folder has certificates."""
+        return (self._files / "secrets").is_dir()
+
+    def credentials(self, login: str) -> Credentials:
+        """Return the written files of the login of a client, a link or a server."""
+        certificates = sorted(self._files.glob(f"secrets/*/*/{login}.pem"))
+        assert certificates, f"the project has no login {login}"
+        return Credentials(certificates[0], certificates[0].with_name("ca.crt"), certificates[0].parent)
+
+    def stranger(self, login: str) -> Credentials:
+        """Return a certificate with the name of a login, from the authority of another project."""
+        own, folder = self.credentials(login), self._files / "strangers" / login
+        if not folder.exists():
+            shutil.copytree(own.folder, folder)
+            pem = Authority(new_authority()).issue(Certificate(Login(login, "application")))
+            (folder / f"{login}.pem").write_bytes(pem)
+        return Credentials(folder / f"{login}.pem", own.authority, folder)
+
+    def anonymous(self) -> Credentials:
+        """Return the files of a client that trusts the brokers, and has no certificate."""
+        authority = min(self._files.glob("secrets/*/*/ca.crt"))
+        return Credentials(None, authority, authority.parent)
+
+    def on_host(self, path: Path) -> str:
+        """Return the path that a file of the written folder has in the clients' container."""
+        return f"{FOLDER}/{path.relative_to(self._files)}"
 
     def connect(self, name: str, port: int, seconds: float) -> socket.socket:
         """Connect the clients' container to a service, or raise `OSError`."""
@@ -177,6 +263,43 @@ class Project:
         exited = [name for name in self._processes if not self.is_running(name)]
         return {name: self.log_path(name).read_text(errors="replace").splitlines()[-4:] for name in exited}
 
+    def _create(self, service: Service, files: Mapping[str, str | None]) -> None:
+        self.sandbox.recreate(service, {**files, service.working_dir: None}, self._files)
+        for path, text in files.items():
+            if text and text.startswith("#!"):
+                self.sandbox.path(service.name, path).chmod(0o755)
+
+    def _add_busybox(self, name: str) -> None:
+        self.sandbox.replace_shell(name, program("busybox"))
+        for tool in (self.sandbox.path(name, path) for path in busybox_tools()):
+            tool.parent.mkdir(parents=True, exist_ok=True)
+            if not os.path.lexists(tool):
+                tool.symlink_to(program("busybox"))
+
+    def _user(self, name: str) -> int:
+        """Return the user of a service. A name other than ``root`` can only be the image's own user."""
+        stated = self._keys[name].get("user", "").partition(":")[0]
+        return int(stated) if stated.isdigit() else 0 if stated == "root" else image_of(self.services[name].image).user
+
+    def _deny_closed_files(self, name: str) -> None:
+        """Let a service read only what every user may. In the sandbox it owns its mounts, and in Docker it does not."""
+        for source in (self._files / source for source in self.services[name].mounts.values() if source):
+            for path in (*source.rglob("*"), source):
+                if path.exists() and not path.stat().st_mode & stat.S_IROTH:
+                    path.chmod(0)
+
+    def _update_names(self, starting: str = "") -> None:
+        self.sandbox.hide_names([name for name in self.services if name != starting and not self.is_running(name)])
+
+    def _has_ended_for_good(self, name: str) -> bool:
+        """Return whether a service has exited, and its policy does not restart it."""
+        if name not in self._processes or self.is_running(name):
+            return False
+        policy, _, most = self._keys[name].get("restart", "no").partition(":")
+        if policy == "on-failure":
+            return self.has_completed(name) or (bool(most) and self._restarts[name] >= int(most))
+        return policy == "no"
+
     def _process_ids(self) -> Iterator[int]:
         yield os.getpid()
         for name in self._processes:
@@ -191,6 +314,7 @@ class Project:
 
     def _launch(self, name: str) -> None:
         self._healthy.discard(name)
+        self._update_names(starting=name)
         with self.log_path(name).open("a") as log:
             self._processes[name] = self.run(name, self.services[name].command, stdout=log, stderr=log)
 
@@ -201,10 +325,10 @@ class Project:
             if name not in self._processes:
                 if all(self._meets(other, needs["condition"]) for other, needs in keys.get("depends_on", {}).items()):
                     self.start([name])
-            elif name not in self._stopped and not self.is_running(name):
-                policy = keys.get("restart", "no")
-                if policy in ("always", "unless-stopped") or (name in self.jobs() and not self.has_completed(name)):
-                    self._launch(name)
+            elif not (name in self._stopped or self.is_running(name) or self._has_ended_for_good(name)):
+                self._restarts[name] += 1
+                self._launch(name)
+        self._update_names()
         self._supervised_at = time.monotonic()
 
     def _meets(self, name: str, condition: str) -> bool:

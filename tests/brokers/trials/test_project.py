@@ -84,8 +84,51 @@ def test_a_cut_breaks_the_connections_until_it_is_repaired(project_of):
 
 
 def test_a_key_that_the_sandbox_cannot_honour_fails_the_test(project_of):
-    with pytest.raises(AssertionError, match="cannot honour \\['user'\\]"):
-        project_of({"job": shell("true", user="nobody")})
+    with pytest.raises(AssertionError, match="cannot honour \\['privileged'\\]"):
+        project_of({"job": shell("true", privileged=True)})
+
+
+def test_a_stopped_service_loses_its_name(project_of):
+    project = project_of({"server": shell("sleep infinity"), "client": shell("sleep infinity")})
+
+    def resolves():
+        return project.run("client", ["getent", "hosts", "server"], stdout=subprocess.DEVNULL).wait() == 0
+
+    assert project.up(HANG_SECONDS)
+    assert resolves()
+    project.kill(["server"])
+    assert not resolves()
+    project.start(["server"])
+    assert resolves()
+
+
+def test_a_service_has_the_shell_and_the_user_of_its_image(project_of, tmp_path):
+    script = "id -u; cat /open; cat /closed; /bin/sh --help 2>&1 | head -c 7"
+    job = {"image": "eclipse-mosquitto", "entrypoint": ["/bin/sh", "-c", script]}
+    project = project_of({"job": {**job, "volumes": ["./open:/open", "./closed:/closed"]}}, open="read\n", closed="")
+    for path in project.mounted_files("job"):
+        path.chmod(0o644 if path.name == "open" else 0o600)
+    assert project.wait(lambda: project.has_completed("job"), HANG_SECONDS)
+    assert project.log_path("job").read_text() == "1883\nread\ncat: can't open '/closed': Permission denied\nBusyBox"
+
+
+@pytest.mark.parametrize(
+    ("script", "is_awaited", "succeeds"), [("true", True, True), ("false", True, False), ("true", False, False)]
+)
+def test_the_start_succeeds_only_with_a_successful_job_that_a_service_awaits(project_of, script, is_awaited, succeeds):
+    needs = {"job": {"condition": "service_completed_successfully"}} if is_awaited else {}
+    lasting = shell("sleep infinity", depends_on=needs, healthcheck={"test": "sleep 2"})
+    project = project_of({"job": shell(script, restart="on-failure:1"), "lasting": lasting})
+    assert project.up(HANG_SECONDS) == succeeds
+
+
+def test_the_host_reaches_a_published_port(project_of):
+    project = project_of(
+        {"server": {"image": "nats", "command": ["--port", "4222"], "ports": ["127.0.0.1:19000:4222"]}}
+    )
+    line = "test -e compose.yaml && nats --server 127.0.0.1:19000 publish greeting hello"
+    assert project.wait(lambda: "Server is ready" in project.log_path("server").read_text(), HANG_SECONDS)
+    assert "Published 5 bytes" in project.run_on_host(line).stdout
 
 
 def test_the_clock_ignores_a_process_that_has_ended(monkeypatch):

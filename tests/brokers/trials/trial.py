@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from momlint.cli import main
-from tests.brokers.trials.clients import ANSWER_SECONDS, Batch, Clients, Reader
+from tests.brokers.trials.clients import ANSWER_SECONDS, Attempt, Batch, Clients, Reader
 from tests.brokers.trials.kafka_clients import KafkaClients
 from tests.brokers.trials.mosquitto_clients import MosquittoClients
 from tests.brokers.trials.nats_clients import NatsClients
@@ -57,7 +57,7 @@ _log = logging.getLogger(__name__)
 
 
 class Fault(NamedTuple):
-    """A broken promise. Its kinds are no start, undelivered, lossy, duplicated, leaked and not durable."""
+    """A broken promise: no start, undelivered, lossy, duplicated, leaked, not durable, admitted or refused."""
 
     stage: str
     kind: str
@@ -105,17 +105,30 @@ class Trial:
         """Start the project, and try normal operation with early and with late subscribers."""
         self._begin("start")
         project = self._project
-        is_started = project.wait(
-            lambda: project.has_started() and all(map(project.has_completed, project.jobs())),
-            2 * self._clients.patience_seconds,
-        )
-        if not is_started:
+        if not project.up(2 * self._clients.patience_seconds):
             raise _BrokenPromiseError("no start", str(project.last_lines()))
+        if project.has_logins():
+            # The promises begin now, so no probe may come before these messages.
+            self._subscribe()
+            self._owed += self._publish(self._durable_routes(), _MESSAGES)
         self._try_routes()
+        self._collect_owed()
         self._settle()
         self._begin("late subscribers")
         self._generation += 1
         self._try_routes()
+
+    def try_refusals(self) -> None:
+        """Make each attempt of the product's clients. None may leave a route broken."""
+        self._begin("refusals")
+        for attempt in self._clients.attempts():
+            _log.info("%s", attempt.description)
+            if not attempt.is_allowed and _succeeds(attempt):
+                raise _BrokenPromiseError("admitted", attempt.description)
+            if attempt.is_allowed and not self._wait(partial(_succeeds, attempt)):
+                raise _BrokenPromiseError("refused", attempt.description)
+        self._subscribe()
+        self._probe(self._routes())
 
     def try_failure(self, failure: Failure) -> None:
         """Kill servers and cut links, move the clients, deliver, and repair the failure."""
@@ -408,6 +421,14 @@ class Trial:
         return "; ".join(f"{flow.topic} from {flow.publisher} to {subscriber}" for flow, subscriber in flows)
 
 
+def _succeeds(attempt: Attempt) -> bool:
+    try:
+        return attempt.succeeds()
+    except OSError as error:
+        _log.info("%r", error)
+        return False
+
+
 def write_files(design: Path, folder: Path) -> None:
     """Run ``momlint render --to compose``. Raise `NotProvedError` if it refuses."""
     output = io.StringIO()
@@ -449,6 +470,8 @@ def run_trial(
         trial = Trial(promises, clients)
         try:
             trial.start()
+            if clients.project.has_logins():
+                trial.try_refusals()
             for failure in failures[:most]:
                 trial.try_failure(failure)
             for link in list(held.values())[:most]:
