@@ -177,15 +177,29 @@ def is_ignored(path: str) -> bool:
     return _of_parents(folder).with_own(folder, [".gitignore"]).matches(name, is_folder=False)
 
 
-def _of_parents(folder: str) -> Ignores:
-    parent, names = os.path.realpath(folder), []
+def is_left_out_of_clone(file: str, top: str | None = None) -> bool:
+    """Return whether a file is ignored and not tracked. Outside a repository, the rules below `top` count."""
+    folder, name = os.path.split(os.path.realpath(file))
+    rules = _of_parents(folder, top and os.path.realpath(top))
+    return rules.with_own(folder, [".gitignore"]).skips(name, is_folder=False)
+
+
+def _of_parents(folder: str, top: str | None = None) -> Ignores:
+    real = os.path.realpath(folder)
+    parent, names = real, []
     while not os.path.lexists(os.path.join(parent, ".git")):
         parent, name = os.path.split(parent)
         if not name:
+            if top and real.startswith(top + os.sep):
+                return _rules_down(Ignores(), top, os.path.relpath(real, top).split(os.sep))
             return Ignores()
         names.append(name)
-    ignores = Ignores(GitWorkTree(parent))
-    for name in reversed(names):
+    return _rules_down(Ignores(GitWorkTree(parent)), parent, names[::-1])
+
+
+def _rules_down(ignores: Ignores, parent: str, names: list[str]) -> Ignores:
+    """Return the rules that a folder inherits. `names` lead to it from `parent`, which inherits `ignores`."""
+    for name in names:
         ignores = ignores.with_own(parent, [".gitignore"]).below(name)
         parent = os.path.join(parent, name)
     return ignores

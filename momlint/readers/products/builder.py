@@ -61,6 +61,7 @@ class BrokerBuilder(BrokerView):
     self_routes: list[Route] = field(default_factory=list)
     placed: PlacedPods | None = None
     separate_replicas: SeparateReplicas | None = None
+    assumed: set[str] = field(default_factory=set)
 
     def __post_init__(self) -> None:
         self.id = self.id or (self.file if self.texts else "")
@@ -102,6 +103,7 @@ class BrokerBuilder(BrokerView):
             [*broker.self_routes],
             broker.placed,
             broker.separate_replicas,
+            {*broker.assumed},
         )
 
     def build(self, family: Family, comments: tuple[str, ...], consulted: tuple[str, ...] = ()) -> Broker:
@@ -136,6 +138,7 @@ class BrokerBuilder(BrokerView):
             seeds=self.seeds,
             checked=self.checked,
             assumed_objects=tuple(self.assumed_objects),
+            assumed=frozenset(self.assumed),
             prerequisites=tuple(self.prerequisites),
             connections=tuple(self.connections),
             users=self.users,
