@@ -177,11 +177,11 @@ def is_ignored(path: str) -> bool:
     return _of_parents(folder).with_own(folder, [".gitignore"]).matches(name, is_folder=False)
 
 
-def is_left_out_of_clone(file: str, top: str | None = None) -> bool:
-    """Return whether a file is ignored and not tracked. Outside a repository, the rules below `top` count."""
+def is_left_out_of_clone(file: str, top: str | None = None, *, is_folder: bool = False) -> bool:
+    """Return whether a path is ignored and not tracked. Outside a repository, the rules below `top` count."""
     folder, name = os.path.split(os.path.realpath(file))
     rules = _of_parents(folder, top and os.path.realpath(top))
-    return rules.with_own(folder, [".gitignore"]).skips(name, is_folder=False)
+    return rules.with_own(folder, [".gitignore"]).skips(name, is_folder)
 
 
 def _of_parents(folder: str, top: str | None = None) -> Ignores:

@@ -39,6 +39,8 @@ def add_claims(result: FileResult, opened: Opened) -> None:
         for broker in network.brokers.values():
             if broker.checked:
                 add_proof(result.proof, Proof(inside=dict(broker.checked), assumed_objects=broker.assumed_objects))
+        if assumed := {condition: 0 for broker in network.brokers.values() for condition in broker.assumed}:
+            add_proof(result.proof, Proof(assumed=assumed))
         if loaded.topology is not None:
             nodes = sum(not broker.external for broker in loaded.topology.brokers)
             add_proof(result.proof, counted_servers(network, nodes, _only_requested(opened)))

@@ -391,6 +391,10 @@ _OF_DEPLOYMENTS: Final = {
         "A binding without its exchange or queue routes nothing",
         lists="phrases",
     ),
+    "certificate-names": Wording(
+        "Each certificate that the repository lacks has the name of its file",
+        "That name is the login, whose grants the proof uses",
+    ),
     "balanced-spread": Wording(
         "The brokers' pods are still spread evenly", "Kubernetes does not restore the spread after a scale-down"
     ),

@@ -19,7 +19,7 @@ UNSTATED: Final = {
         computed-routes missing-latencies clusters-are-hubs external-addresses written-only outside-zones outside-sites
         groups-are-racks shared-store brokers-stay-up designed-zones designed-sites bound-objects started-together
         guessed-values release-name release-namespace kubernetes-version api-versions unknown-values sample-settings
-        default-stage""",
+        default-stage certificate-names""",
     "It records that the user has accepted a finding. Without that, the finding withholds the proof": """
         accepted-cycles accepted-labels accepted-exemptions""",
     "It concerns the order of events, the traffic or the state of a running system, which no file describes": """

@@ -5,33 +5,39 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
+from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, design_of
 from momlint.base.access import reason
 from momlint.base.errors import TooLarge, UsageError
 from momlint.base.phrasing import joined, phrase
+from momlint.base.writing import current_content
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, write
 from momlint.cli.converting import compose_output
 from momlint.cli.outputs import ReportStyle, render_report
-from momlint.findings import Report, Severity
+from momlint.findings import Severity
 from momlint.findings.verdict import Status
 from momlint.lint.pipeline import report_on
 from momlint.model.facts.forwarding import PLANNED_PRODUCTS
 from momlint.model.opened import Opened, without_included
 from momlint.model.topology.load import LoadedTopology
-from momlint.model.written_files import FileList
+from momlint.model.written_files import COMPOSE_FILE, FileList
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.run.checking import Run
 from momlint.run.reading import ReadingOptions
 from momlint.tools.compose import alone
 from momlint.tools.compose.confirming import check_files
-from momlint.tools.compose.folder import Folder, digest
+from momlint.tools.compose.folder import Conflicts, Folder, digest
 from momlint.tools.compose.numbers import Numbers
+from momlint.tools.compose.owner import mounted_owner_files, owner_contents, require_own_folder
 from momlint.tools.compose.printing import printed, project_name
-from momlint.tools.compose.project import Project, Refused
+from momlint.tools.compose.project import SECRETS_FOLDER, Project, Refused
 from momlint.tools.compose.secret_files import secrets_update, write_secrets
+
+_STYLE: Final = ReportStyle("text", fail_on="error", notes="brief", shows_advice=True, policies=())
 
 
 def render_compose(path: str, name: str | None, output: str | None, reading: ReadingOptions) -> int:
@@ -58,44 +64,69 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
     with run.on_all_cores():
         report = report_on(opened, replace(run.options, finds_root_causes=True))
     if report.verdict.status is not Status.PROVED:
-        style = ReportStyle("text", fail_on="error", notes="brief", shows_advice=True, policies=())
-        write(render_report(report, run.arguments, style).text)
+        write(render_report(report, run.arguments, _STYLE).text)
         write(compose_output.not_proved())
         return exits.FINDINGS
 
     progress("planning the files")
+    require_own_folder(folder, opened.topologies[0], run.options)
     design = design_of(opened.topologies[0], report.verdict.settings)
     numbers = Numbers(folder.list.numbers)
-    is_same_design = folder.list.topology == design.topology.name and folder.list.project
-    compose_name = folder.list.project if is_same_design else project_name(design)
+    # The volumes have the project's name, so a renamed design keeps it.
+    compose_name = folder.list.project or project_name(design)
     try:
         project = printed(design, numbers, compose_name)
     except Refused as refused:
         write(compose_output.refusal_text(design.loaded, refused.refusals))
         return exits.FINDINGS
     contents = {file: project.files[file].encode() for file in sorted(project.files)}
-    update = folder.update_for(contents)
-    new_owner_files = {
-        file: text.encode() for file, text in project.owner_files.items() if folder.own_content(file) is None
-    }
-    secrets = secrets_update(folder, project)
+    try:
+        update = folder.update_for(contents)
+    except Conflicts as conflicts:
+        raise compose_output.conflict_error(conflicts, folder, project) from None
 
     progress("checking the files")
-    confirmation = check_files(design.loaded, project.files | project.owner_files, progress, run.arguments.max_file_mb)
-    if _has_failed(confirmation):
-        raise compose_output.own_fault(confirmation)
+    unedited = contents | {file: text.encode() for file, text in project.owner_files.items()}
+    replaced = {*contents, *update.removed}.difference(update.kept)
+    of_owner = owner_contents(folder, replaced, design.loaded, run.options.max_bytes)
+    future = unedited | of_owner
+    check = partial(check_files, design.loaded, output, progress=progress, max_file_mb=run.arguments.max_file_mb)
+    confirmation = check(future)
+    if confirmation.has_failed:
+        without_owner = confirmation if future == unedited else check(unedited)
+        if without_owner.has_failed:
+            raise compose_output.own_fault(without_owner)
+        write(confirmation.with_real_paths(render_report(confirmation.report, run.arguments, _STYLE).text))
+        write(compose_output.broken_by_owner(output))
+        return exits.FINDINGS
 
     progress("writing the files")
+    secrets = secrets_update(folder, project)
     new_list = _list_of(design, project, contents, numbers, compose_name, folder)
-    has_stale_volumes = folder.list.stored not in ("", new_list.stored)
-    folder.add_line(".gitattributes", "* text=auto eol=lf")
-    write_secrets(folder, secrets)
-    update.written |= dict.fromkeys(new_owner_files)
-    folder.write(contents | new_owner_files, update, new_list)
-    folder.open_to_containers([*contents, *project.owner_files])
-    written = compose_output.Written(design, project, output, update, has_stale_volumes)
+    written = compose_output.Written(design, project, output, update, secrets, _earlier_run(folder, new_list))
+    _write_folder(folder, written, contents, new_list)
     write(compose_output.summary(written, report, confirmation))
     return exits.OK
+
+
+def _earlier_run(folder: Folder, new_list: FileList) -> compose_output.EarlierRun | None:
+    if not folder.list.files:
+        return None
+    services = current_content(folder.located(COMPOSE_FILE))
+    has_logins = services is None or f"./{SECRETS_FOLDER}/".encode() in services
+    return compose_output.EarlierRun(has_logins, has_other_stores=folder.list.stored not in ("", new_list.stored))
+
+
+def _write_folder(folder: Folder, written: compose_output.Written, contents: dict[str, bytes], new: FileList) -> None:
+    """Write the secrets and the owner's missing files before the files that refer to them."""
+    # With CRLF, a shell refuses a script, and some brokers read the CR as a part of a value.
+    folder.add_line(".gitattributes", "* text=auto eol=lf")
+    write_secrets(folder, written.secrets)
+    for file, text in written.project.owner_files.items():
+        folder.create(file, text.encode())
+    folder.write(contents, written.update, new)
+    mounted = {mount.path for service in written.project.services for mount in service.mounts}
+    folder.open_to_containers([*contents, *mounted_owner_files(folder, mounted)])
 
 
 def _chosen_design(run: Run, path: str, name: str | None) -> Opened:
@@ -144,12 +175,6 @@ def _require_writable_size(opened: Opened) -> None:
             raise alone.too_large(loaded.source.file, f"{alone.MAX_SERVERS:,} servers")
         if len(loaded.topology.topics) > alone.MAX_TOPICS:
             raise alone.too_large(loaded.source.file, f"{alone.MAX_TOPICS:,} topics")
-
-
-def _has_failed(confirmation: Report) -> bool:
-    """Return whether the files are wrong. Without a proof and an error, a reader could not analyse a part of them."""
-    has_error = any(finding.severity is Severity.ERROR for finding in confirmation.findings)
-    return has_error or bool(confirmation.failures) or confirmation.verdict.status is Status.FAILED
 
 
 def _list_of(

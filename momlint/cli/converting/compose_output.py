@@ -4,75 +4,117 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
 from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
-from momlint.base.phrasing import counted, listed
+from momlint.base.phrasing import counted, joined, listed
 from momlint.cli.console import columns
 from momlint.findings import Finding, Report, Severity
 from momlint.findings.masking import mask, mask_lines
-from momlint.findings.verdict import Status
 from momlint.model.topology.load import LoadedTopology
+from momlint.model.written_files import COMPOSE_FILE
 from momlint.report import snippet
 from momlint.report.entries import Names
 from momlint.report.settings import setting_items
 from momlint.report.text import WIDTH
-from momlint.report.worded import PAGE_WIDTH, Item, TitledList, WordedVerdict, text_lines
+from momlint.report.worded import ASSUMED, NOT_COVERED, PAGE_WIDTH, Item, TitledList, WordedVerdict, text_lines
 from momlint.report.wording import place, shown_path, shown_verdict
 from momlint.source.quoting import masked_yaml_name
 from momlint.source.readers import read_any
-from momlint.tools.compose.folder import Update
-from momlint.tools.compose.project import Project
+from momlint.tools.compose.confirming import Confirmation
+from momlint.tools.compose.edits import Edits, find_edits
+from momlint.tools.compose.folder import Conflicts, Folder, Update
+from momlint.tools.compose.project import OVERRIDE_FILE, SECRETS_FOLDER, Project
+from momlint.tools.compose.secret_files import SecretsUpdate
 
 #: The most refusals or findings that are shown.
 _SHOWN: Final = 5
+#: The most edited lines of a file that are shown.
+_SHOWN_LINES: Final = 12
 _CLIENTS: Final = ("producer", "consumer")
+_START_COMMAND: Final = "docker compose up --detach --wait --remove-orphans"
+#: What each key of ``tolerate`` lets fail, if no single machine can survive it.
+_LARGER_THAN_MACHINE: Final = {"zones": "a zone", "sites": "a site", "machines": "a machine"}
+
+
+class EarlierRun(NamedTuple):
+    """What the folder had before. With `has_other_stores`, its topics, queues or streams were different."""
+
+    has_logins: bool
+    has_other_stores: bool
 
 
 class Written(NamedTuple):
-    """A project that is now in `folder`. With `has_stale_volumes`, its topics, queues or streams have changed."""
+    """A project that is now in `folder`. `earlier` is None if that folder is new."""
 
     design: Design
     project: Project
     folder: str
     update: Update
-    has_stale_volumes: bool
+    secrets: SecretsUpdate
+    earlier: EarlierRun | None
 
 
-def summary(written: Written, report: Report, confirmation: Report) -> str:
+def summary(written: Written, report: Report, confirmation: Confirmation) -> str:
     """Return the output of a successful run. `report` concerns the design, and `confirmation` its files."""
     of_clients = [setting for setting in report.verdict.settings if setting.where.kind in _CLIENTS]
+    of_design = shown_verdict(report)
     lists = [
         TitledList("Not checked", tuple(Item(text) for text in _unchecked_parts(confirmation))),
         TitledList("Your clients must set", tuple(setting_items(of_clients, Names(report, is_full=False))[0])),
+        *(titled for titled in of_design.lists if titled.title in (ASSUMED, NOT_COVERED)),
     ]
-    lines = [shown_verdict(report).outcome, *_sentences(written, confirmation)]
+    lines = [of_design.outcome, *_changes(written, confirmation), *_next_steps(written)]
     worded = WordedVerdict("", "", lists=tuple(titled for titled in lists if titled.items))
     _, *list_lines = text_lines(worded.cleaned(_shown), columns() or PAGE_WIDTH)
-    return _text([*map(_shown, lines), *list_lines])
+    # The command names the file of a key, which must not be masked like a key.
+    command = f"  {written.project.publish_command}"
+    return _text([*(printable(line) if line == command else _shown(line) for line in lines), *list_lines])
 
 
-def _sentences(written: Written, confirmation: Report) -> Iterator[str]:
-    project, update, folder = written.project, written.update, written.folder
-    checked = ", and checked them against the design" if confirmation.verdict.status is Status.PROVED else ""
+def _changes(written: Written, confirmation: Confirmation) -> Iterator[str]:
+    """Yield what the run has done to the folder, and what that means for brokers that already run."""
+    project, update, folder, earlier = written.project, written.update, written.folder, written.earlier
+    if earlier and not earlier.has_logins and project.clients:
+        yield "The brokers now require TLS and a certificate. After their next start, no client connects without one."
+    checked = ", and checked them against the design" if confirmation.is_proved else ""
     yield f"Wrote {counted(len(project.files), 'file')} for {project.summary} to `{folder}`{checked}."
     if update.removed:
         yield f"Removed {listed([*update.removed])}, which the design no longer needs."
     if update.kept:
-        yield f"Kept your edits in {listed(update.kept)}. This check did not include them."
+        yield f"Kept your edits in {listed(update.kept)}. The check included them."
     if update.abandoned:
         yield f"Kept your edits in {listed(update.abandoned)}, which the design no longer needs."
+    if earlier and earlier.has_logins and written.secrets.has_new_authority:
+        yield "Made a new certificate authority, because this copy of the folder had none."
+        yield f"Running brokers and their clients need the new files, unless you restore `{SECRETS_FOLDER}` instead."
+    yield from written.secrets.notes
     yield from project.notes
+    if earlier and earlier.has_other_stores:
+        yield "The topics, queues or streams have changed, and existing volumes keep the old ones."
+
+
+def _next_steps(written: Written) -> Iterator[str]:
+    project, folder = written.project, written.folder
     if project.clients:
-        yield f"Start the brokers with `docker compose up --detach --wait --remove-orphans` in `{folder}`."
-        yield f"Clients log in with the certificates in `{folder}/secrets`, which Git ignores. To try one, run there:"
-        yield f"  {project.publish_command}"
+        yield f"Start the brokers with `{_START_COMMAND}` in `{folder}`."
     else:
         yield f"The brokers have no TLS and only placeholder logins. Start them with `docker compose up` in `{folder}`."
-    if written.has_stale_volumes:
-        yield "The topics, queues or streams have changed, and existing volumes keep the old ones."
+    tolerate = written.design.topology.tolerate
+    if losses := [noun for key, noun in _LARGER_THAN_MACHINE.items() if tolerate and key in tolerate.key_places]:
+        lost = joined(losses, "or")
+        yield f"Compose runs them on one machine, so it cannot keep the promise to survive the loss of {lost}."
+    if project.clients:
+        secrets = f"{folder.rstrip('/')}/{SECRETS_FOLDER}"
+        sentence = f"Clients log in with the certificates in `{secrets}`, which Git ignores."
+        if project.publish_command:
+            yield f"{sentence} To try one, run this in `{folder}`:"
+            yield f"  {project.publish_command}"
+        else:
+            yield sentence
     loaded = written.design.loaded
     if not _names_deployment(loaded):
         file = loaded.source.file
@@ -89,12 +131,14 @@ def _names_deployment(loaded: LoadedTopology) -> bool:
     return any(document.find(("deployment",)) and document.find(("design",)) for document in written)
 
 
-def _unchecked_parts(confirmation: Report) -> list[str]:
+def _unchecked_parts(confirmation: Confirmation) -> list[str]:
     """Describe each part of the files that keeps their check from a proof."""
-    if confirmation.verdict.status is Status.PROVED:
+    if confirmation.is_proved:
         return []
-    serious = [finding for finding in confirmation.findings if finding.severity is not Severity.NOTE]
-    return _located_messages(serious or confirmation.findings) or [shown_verdict(confirmation).outcome]
+    report = confirmation.report
+    serious = [finding for finding in report.findings if finding.severity is not Severity.NOTE]
+    lines = _located_messages(serious or report.findings) or [shown_verdict(report).outcome]
+    return [*map(confirmation.with_real_paths, lines)]
 
 
 def _located_messages(findings: Sequence[Finding]) -> list[str]:
@@ -104,14 +148,50 @@ def _located_messages(findings: Sequence[Finding]) -> list[str]:
     return lines
 
 
-def own_fault(confirmation: Report) -> UsageError:
+def own_fault(confirmation: Confirmation) -> UsageError:
     """Return the error for files that do not implement their design."""
-    errors = [finding for finding in confirmation.findings if finding.severity is Severity.ERROR]
+    report = confirmation.report
+    errors = [finding for finding in report.findings if finding.severity is Severity.ERROR]
+    lines = (*report.failures, *_located_messages(errors or report.findings))
     return UsageError(
         "nothing was written, because the files failed their check against the design",
-        *(f"  {line}" for line in (*confirmation.failures, *_located_messages(errors or confirmation.findings))),
+        *(f"  {confirmation.with_real_paths(line)}" for line in lines),
         "this is a fault in momlint, and not in your design; please report it with the topology file",
     )
+
+
+def broken_by_owner(folder: str) -> str:
+    """Return the line that follows the report about a folder whose own settings break a promise."""
+    return _text([_shown(f"Nothing was written. The design is proved, but your settings in `{folder}` break it.")])
+
+
+def conflict_error(conflicts: Conflicts, folder: Folder, project: Project) -> UsageError:
+    """Return the error for a run that would lose an edit, or a file that momlint did not write."""
+    paths = [folder.located(path) for path in (*conflicts.edited, *conflicts.foreign)]
+    lines = [f"nothing was written, because that would replace {listed(paths)}"]
+    for path, present in islice(conflicts.edited.items(), _SHOWN):
+        digests = {folder.list.files[path], folder.list.earlier_files.get(path, "")}
+        edits = find_edits(present, project.files[path].encode(), digests)
+        what = "your edits in" if edits.are_exact else "your edits and the changes of the design in"
+        lines += (f"{what} {folder.located(path)}:", *_edited_lines(present, edits))
+        target = OVERRIDE_FILE if path == COMPOSE_FILE else project.settings_file
+        lines.append(f"move your settings to {folder.located(target)}, remove {folder.located(path)}, and run again")
+    if conflicts.foreign:
+        rule = "momlint replaces only its own files, and follows no symbolic link"
+        lines.append(f"{rule}; write to another folder with `-o`, and compare the two")
+    return UsageError(*lines)
+
+
+def _edited_lines(present: bytes, edits: Edits) -> list[str]:
+    """Return the lines that the owner has added, with their numbers, and those that the owner has removed."""
+    masked = mask_lines([line.decode(errors="replace") for line in present.splitlines()])
+    rows = []
+    for change in edits.changes:
+        indices = range(change.start, change.start + len(change.edited))
+        rows += (f"{index + 1:>6} + {masked[index]}" for index in indices)
+        rows += (f"{'':>6} - {line.decode().rstrip()}" for line in change.written)
+    shown = [_shown(row)[:WIDTH] for row in rows[:_SHOWN_LINES]]
+    return [*shown, f"  and {len(rows) - _SHOWN_LINES:,} more"] if len(rows) > _SHOWN_LINES else shown
 
 
 def not_proved() -> str:

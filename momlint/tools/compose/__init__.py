@@ -2,5 +2,6 @@
 
 Start with `project`. Each product has a module that turns its plan (`momlint.analysers.bridged.plan`) into a `Project`,
 with the templates in ``templates/compose/``. `printing` selects that module and adds ``compose.yaml``. `confirming`
-checks the files against the design, and `folder` writes them without losing an edit.
+checks the files against the design, together with those that `owner` finds. `folder` writes them without losing an
+edit, and `secret_files` adds the certificates.
 """

@@ -1,6 +1,7 @@
-"""Checks the files of a design before they are written, as a user would with ``deployment`` and ``design: true``.
+"""Checks a folder as it will be, as a user would with ``deployment`` and ``design: true``.
 
-The check runs on a temporary copy of the design, so the readers see nothing but the files.
+The check runs on a temporary copy of the design and of the folder, so the readers see nothing but the files. The copy
+has no ``secrets/``, like a fresh clone.
 """
 
 from __future__ import annotations
@@ -9,10 +10,10 @@ import os
 import shutil
 import tempfile
 from collections.abc import Callable, Mapping
-from dataclasses import replace
-from typing import Final
+from typing import Final, NamedTuple
 
-from momlint.findings import Report
+from momlint.findings import Report, Severity
+from momlint.findings.verdict import Status
 from momlint.model.topology.load import LoadedTopology
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
@@ -22,29 +23,55 @@ from momlint.source.nodes import MappingNode
 _FOLDER: Final = "written-files"
 
 
+class Confirmation(NamedTuple):
+    """The report about a copy. `originals` has the real path of each path of the copy, the more specific ones first."""
+
+    report: Report
+    originals: Mapping[str, str]
+
+    @property
+    def is_proved(self) -> bool:
+        """Return whether the files keep the promises of their design."""
+        return self.report.verdict.status is Status.PROVED
+
+    @property
+    def has_failed(self) -> bool:
+        """Return whether the files are wrong. Without a proof and an error, a reader could not analyse a part."""
+        has_error = any(finding.severity is Severity.ERROR for finding in self.report.findings)
+        return has_error or bool(self.report.failures) or self.report.verdict.status is Status.FAILED
+
+    def with_real_paths(self, text: str) -> str:
+        """Return a text about the copy as one about the user's files."""
+        for copy, original in self.originals.items():
+            text = text.replace(copy, original)
+        return text
+
+
 def check_files(
-    loaded: LoadedTopology, files: Mapping[str, str], progress: Callable[[str], None], max_file_mb: int | None = None
-) -> Report:
-    """Return the report about a design with its `files`, whose findings name them as in `files`. Raises `OSError`."""
+    loaded: LoadedTopology,
+    folder: str,
+    files: Mapping[str, bytes],
+    progress: Callable[[str], None],
+    max_file_mb: int | None = None,
+) -> Confirmation:
+    """Check a design with the `files` that its `folder` will have. Raises `OSError`."""
     with tempfile.TemporaryDirectory(prefix="momlint-") as scratch:
         root = os.path.realpath(scratch)
-        design = _copy_design(loaded, root)
-        folder = os.path.join(os.path.dirname(design), _FOLDER)
-        for path, text in files.items():
-            _write(os.path.join(folder, path), text)
+        copies = _copy_design(loaded, root)
+        design = copies[loaded.source.file]
+        copied_folder = os.path.join(os.path.dirname(design), _FOLDER)
+        for path, content in files.items():
+            _write(os.path.join(copied_folder, path), content)
         arguments = Arguments([design], root=root, max_file_mb=max_file_mb, no_respect_gitignore=True)
         run = Run(arguments, settings=Config())
         with run.on_all_cores():
             report = run.check(progress=progress, finds_root_causes=False)
-    for position, finding in enumerate(report.findings):
-        is_written = finding.file.startswith(folder + os.sep)
-        file = os.path.relpath(finding.file, folder) if is_written else os.path.basename(finding.file)
-        report.findings[position] = replace(finding, file=file)
-    return report
+    originals = {copied_folder: os.path.normpath(folder)} | {copy: file for file, copy in copies.items()}
+    return Confirmation(report, originals)
 
 
-def _copy_design(loaded: LoadedTopology, root: str) -> str:
-    """Copy a design with its includes and tables, and return the path of its main file."""
+def _copy_design(loaded: LoadedTopology, root: str) -> dict[str, str]:
+    """Copy a design with its includes and tables, and return the path of each copy."""
     originals = {source.file: os.path.abspath(source.file) for source in loaded.sources}
     common = os.path.commonpath([os.path.dirname(path) for path in originals.values()])
     copies = {file: os.path.join(root, os.path.relpath(path, common)) for file, path in originals.items()}
@@ -52,17 +79,17 @@ def _copy_design(loaded: LoadedTopology, root: str) -> str:
     texts[loaded.source.file] = _with_deployment(loaded)
     for file, copy in copies.items():
         if file in texts:
-            _write(copy, texts[file])
+            _write(copy, texts[file].encode())
         elif os.path.isdir(file):
             shutil.copytree(file, copy, dirs_exist_ok=True)
         else:
             os.makedirs(os.path.dirname(copy), exist_ok=True)
             shutil.copyfile(file, copy)
-    return copies[loaded.source.file]
+    return copies
 
 
 def _with_deployment(loaded: LoadedTopology) -> str:
-    """Return the design's own document, with the two keys that compare it with the files."""
+    """Return the design's own document, with the two keys that compare it with the files. No line moves."""
     source, document = loaded.documents[0]
     root = document.root
     assert isinstance(root, MappingNode)
@@ -71,11 +98,12 @@ def _with_deployment(loaded: LoadedTopology) -> str:
     if first.startswith("{"):
         lines[0] = f"{{deployment: {_FOLDER}, design: true, {first[1:]}"
     else:
-        lines[0] = f"{margin}deployment: {_FOLDER}\n{margin}design: true\n{margin}{first}"
-    return "\n".join(lines) + "\n"
+        lines[0] = margin + first
+        lines += (f"{margin}deployment: {_FOLDER}", f"{margin}design: true")
+    return "\n" * root.start_line + "\n".join(lines) + "\n"
 
 
-def _write(path: str, text: str) -> None:
+def _write(path: str, content: bytes) -> None:
     os.makedirs(os.path.dirname(path), exist_ok=True)
     with open(path, "wb") as stream:
-        stream.write(text.encode())
+        stream.write(content)

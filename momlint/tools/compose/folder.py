@@ -15,12 +15,11 @@ import contextlib
 import hashlib
 import os
 import stat
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final
 
 from momlint.base.errors import InternalError, UsageError
-from momlint.base.phrasing import listed
 from momlint.base.writing import Rewrite, current_content, require_unchanged, rewrite_files
 from momlint.model.written_files import LIST_FILE, FileList, InvalidList, is_inside, read_list
 from momlint.tools.compose.project import SECRETS_FOLDER
@@ -41,6 +40,14 @@ class Update:
     abandoned: list[str] = field(default_factory=list)
 
 
+class Conflicts(Exception):
+    """A run would replace what momlint did not write. `edited` has the present content of each edited file."""
+
+    def __init__(self, edited: Mapping[str, bytes], foreign: Sequence[str]) -> None:
+        super().__init__([*edited, *foreign])
+        self.edited, self.foreign = edited, foreign
+
+
 class Folder:
     """The folder of a design's files, which may be missing. Its methods raise `OSError` and `UsageError`."""
 
@@ -57,9 +64,9 @@ class Folder:
             raise UsageError(f"{self.located(LIST_FILE)} cannot be used, because {error}; {_ADVICE}") from error
 
     def update_for(self, files: Mapping[str, bytes]) -> Update:
-        """Compare the folder with new files. Raise `UsageError` if one would replace what momlint did not write."""
+        """Compare the folder with new files. Raise `Conflicts` if one would replace what momlint did not write."""
         update = Update()
-        conflicts = []
+        edited, foreign = {}, []
         for path, content in files.items():
             if not is_inside(path):
                 raise InternalError(f"the file {path!r} would lie outside the folder; please report this")
@@ -67,23 +74,22 @@ class Folder:
             present = None if is_foreign else current_content(self.located(path))
             if present == content:
                 continue
-            if not is_foreign and (present is None or self.list.has(path, digest(present))):
+            if not is_foreign and (present is None or self._is_unedited(path, present)):
                 update.written[path] = present
             elif self.list.files.get(path) == digest(content) and path not in self.list.earlier_files:
                 update.kept.append(path)
+            elif present is not None and path in self.list.files:
+                edited[path] = _with_lf(present)
             else:
-                conflicts.append(self.located(path))
-        if conflicts:
-            raise UsageError(
-                f"nothing was written, because that would replace {listed(conflicts)}",
-                f"momlint replaces only its own unedited files, and follows no symbolic link; {_ADVICE}",
-            )
+                foreign.append(path)
+        if edited or foreign:
+            raise Conflicts(edited, foreign)
         for path in sorted({*self.list.files, *self.list.earlier_files}.difference(files)):
             if self._is_foreign(path):
                 update.abandoned.append(path)
             elif (present := current_content(self.located(path))) is None:
                 continue
-            elif self.list.has(path, digest(present)):
+            elif self._is_unedited(path, present):
                 update.removed[path] = present
             else:
                 update.abandoned.append(path)
@@ -115,6 +121,12 @@ class Folder:
             )
         return current_content(self.located(path))
 
+    def create(self, path: str, content: bytes) -> None:
+        """Write a file unless its path is taken."""
+        if not (self._is_foreign(path) or os.path.lexists(self.located(path))):
+            os.makedirs(os.path.dirname(self.located(path)), exist_ok=True)
+            rewrite_files([Rewrite(self.located(path), None, content)])
+
     def add_line(self, path: str, line: str) -> None:
         """Let a file of Git's rules have a line. It comes first, so the owner's lines stay and take precedence."""
         present = self.own_content(path)
@@ -137,6 +149,10 @@ class Folder:
             needed = 0o055 if stat.S_ISDIR(mode) else 0o044
             if mode & needed != needed and not self._is_foreign(path, may_be_folder=True):
                 os.chmod(self.located(path), stat.S_IMODE(mode) | needed)
+
+    def _is_unedited(self, path: str, content: bytes) -> bool:
+        """Return whether momlint wrote a content. A checkout may have changed its line ends."""
+        return self.list.has(path, digest(content)) or self.list.has(path, digest(_with_lf(content)))
 
     def _write_list(self, new_list: FileList) -> None:
         content = new_list.encoded()
@@ -171,6 +187,10 @@ class Folder:
 def digest(content: bytes) -> str:
     """Return the digest that the list has for a file."""
     return hashlib.sha256(content).hexdigest()
+
+
+def _with_lf(content: bytes) -> bytes:
+    return content.replace(b"\r\n", b"\n")
 
 
 def _parents(path: str) -> list[str]:

@@ -51,8 +51,7 @@ def test_an_edited_file_that_must_change_stops_the_run(run):
     before = contents()
     code, _, error = render(run, shops(prefix="orders"))
     assert code == 2
-    assert str(SHOP) in error
-    assert "another folder" in error
+    assert f"your edits in {SHOP}:\n{len(SHOP.read_text().splitlines()):>6} + # mine\nmove your settings to " in error
     assert contents() == before
 
 
