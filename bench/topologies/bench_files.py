@@ -21,7 +21,8 @@ import sys
 from momlint.cli import main
 from momlint.cli.converting import compose
 from momlint.findings import Report
-compose.check_files = lambda *arguments: Report()
+from momlint.tools.compose.confirming import Confirmation
+compose.check_files = lambda *arguments, **options: Confirmation(Report(), {})
 sys.exit(main(sys.argv[1:]))
 """
 _STANDBY = 'alternatives: {"hub-{r}-a": ["hub-{r}-b"]}'

@@ -161,3 +161,98 @@ def test_an_interrupted_run_can_be_followed_by_one_for_another_design(run, monke
     assert render(run, shops(1, prefix="refunds")).code == 0
     render(run, folder="undisturbed")
     assert contents() == contents("undisturbed")
+
+
+def test_the_refusal_shows_the_owners_lines_and_not_those_of_the_design(run):
+    render(run, shops())
+    SHOP.write_text("log_type debug\nremote_password sesame-42\n" + SHOP.read_text())
+    error = render(run, shops(prefix="orders")).err
+    assert f"your edits in {SHOP}:\n     1 + log_type debug\n     2 + remote_password " in error
+    assert "sesame-42" not in error
+    assert "sales" not in error
+
+
+def test_the_refusal_shows_both_changes_of_one_line(run):
+    render(run, shops())
+    SHOP.write_text(SHOP.read_text().replace("sales/# out 0", "sales/# out 1"))
+    error = render(run, shops(prefix="orders")).err
+    assert "your edits and the changes of the design" in error
+    assert "+ topic sales/# out 1\n       - topic orders/# out 0\n" in error
+
+
+def test_an_edit_of_the_services_belongs_in_the_override_file(run):
+    render(run, shops())
+    edit(Path("deploy/compose.yaml"))
+    assert "move your settings to deploy/compose.override.yaml" in render(run, shops(3)).err
+
+
+def test_a_kept_edit_that_breaks_a_promise_is_an_error_at_its_line(run):
+    render(run, shops())
+    SHOP.write_text(SHOP.read_text().replace("topic sales/#", "topic sale/#"))
+    before = contents()
+    code, output, _ = render(run, shops(3))
+    assert (code, contents()) == (1, before)
+    assert f"{SHOP}:{SHOP.read_text().partition('topic sale/#')[0].count(chr(10)) + 1}:" in output
+    assert "your settings in `deploy` break it" in output
+    assert "written-files" not in output
+
+
+def test_an_override_that_breaks_a_promise_stops_the_run(run):
+    render(run, shops())
+    Path("deploy/empty.conf").write_text("listener 1883\n")
+    Path("deploy/compose.override.yaml").write_text(
+        "services:\n  shop-2:\n    volumes: [./empty.conf:/mosquitto/config/mosquitto.conf]\n"
+    )
+    before = contents()
+    code, output, _ = render(run, shops(3))
+    assert (code, contents()) == (1, before)
+    assert "your settings in `deploy` break it" in output
+
+
+def test_a_checkout_with_crlf_is_no_edit(run):
+    render(run, shops())
+    SHOP.write_bytes(SHOP.read_bytes().replace(b"\n", b"\r\n"))
+    assert render(run, shops(prefix="orders")).code == 0
+    assert b"\r" not in SHOP.read_bytes()
+
+
+def test_a_run_opens_the_files_that_a_checkout_has_closed(run):
+    render(run, shops())
+    SHOP.chmod(0o600)
+    SHOP.parent.chmod(0o700)
+    render(run)
+    assert (SHOP.stat().st_mode & 0o777, SHOP.parent.stat().st_mode & 0o777) == (0o644, 0o755)
+
+
+@pytest.mark.parametrize("other", ["other.yaml", "topology.yaml"], ids=["another file", "another document"])
+def test_the_folder_of_another_design_is_refused(run, other):
+    east, west = f"name: east\n{shops()}", f"name: west\n{shops(3)}"
+    render(run, east)
+    before = contents()
+    Path(other).write_text(west if other == "other.yaml" else f"{east}---\n{west}")
+    code, _, error = render(run, None, other, "--topology", "west")
+    assert (code, contents()) == (2, before)
+    assert "deploy has the files of the design `east` in topology.yaml" in error
+
+
+@pytest.mark.parametrize("file", ["topology.yaml", "renamed.yaml"])
+def test_a_renamed_design_keeps_its_folder_and_its_project(run, file):
+    render(run, f"name: east\n{shops()}")
+    Path("topology.yaml").unlink()
+    Path(file).write_text(f"name: west\n{shops()}")
+    assert render(run).code == 0
+    assert yaml.safe_load(contents()["compose.yaml"])["name"] == "east"
+    assert json.loads(LIST.read_text())["design"] == f"../{file}"
+
+
+def test_the_folder_of_another_compose_project_is_refused(run):
+    Path("deploy").mkdir()
+    Path("deploy/docker-compose.yml").write_text("services: {web: {image: nginx}}\n")
+    code, _, error = render(run, shops())
+    assert (code, [*contents()]) == (2, ["docker-compose.yml"])
+    assert "deploy/docker-compose.yml is another Compose project" in error
+
+
+def test_the_folder_may_be_that_of_the_design(run):
+    assert render(run, shops(), folder=".").code == 0
+    assert "and checked them" in render(run, shops(3), "topology.yaml", folder=".").out
