@@ -24,7 +24,7 @@ _FOLDER: Final = "written-files"
 
 
 class Confirmation(NamedTuple):
-    """The report about a copy. `originals` has the real path of each path of the copy, the more specific ones first."""
+    """The report about a copy. `originals` has the real path of each folder and file of the copy."""
 
     report: Report
     originals: Mapping[str, str]
@@ -57,16 +57,22 @@ def check_files(
     """Check a design with the `files` that its `folder` will have. Raises `OSError`."""
     with tempfile.TemporaryDirectory(prefix="momlint-") as scratch:
         root = os.path.realpath(scratch)
-        copies = _copy_design(loaded, root)
+        # A path that leaves the folder must stay in the copy.
+        depth = max(path.split("/").count(os.pardir) for path in files)
+        copies = _copy_design(loaded, os.path.join(root, *["outer"] * depth))
         design = copies[loaded.source.file]
         copied_folder = os.path.join(os.path.dirname(design), _FOLDER)
+        originals = {copied_folder: os.path.normpath(folder)} | {copy: file for file, copy in copies.items()}
         for path, content in files.items():
-            _write(os.path.join(copied_folder, path), content)
+            copy = os.path.normpath(os.path.join(copied_folder, path))
+            if copy not in copies.values():
+                _write(copy, content)
+            if path.startswith(f"{os.pardir}/"):
+                originals[copy] = os.path.normpath(os.path.join(folder, path))
         arguments = Arguments([design], root=root, max_file_mb=max_file_mb, no_respect_gitignore=True)
         run = Run(arguments, settings=Config())
         with run.on_all_cores():
             report = run.check(progress=progress, finds_root_causes=False)
-    originals = {copied_folder: os.path.normpath(folder)} | {copy: file for file, copy in copies.items()}
     return Confirmation(report, originals)
 
 

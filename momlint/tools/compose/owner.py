@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
-from collections.abc import Collection, Iterator
+import posixpath
+import re
+from collections.abc import Collection, Iterable, Iterator
 from typing import Final
+
+import yaml
 
 from momlint.base.access import read_regular
 from momlint.base.errors import UsageError
@@ -13,6 +18,7 @@ from momlint.lint.options import Options
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
 from momlint.readers.formats.compose import MAIN_NAMES
+from momlint.readers.formats.compose.selection import OVERRIDE_NAMES
 from momlint.readers.formats.searched_folders import is_searched
 from momlint.readers.inputs.kinds import TOPOLOGY, classify
 from momlint.tools.compose.alone import open_alone
@@ -22,6 +28,7 @@ from momlint.tools.compose.project import OWNER_FOLDER, SECRETS_FOLDER
 _ADVICE: Final = "write to another folder with `-o`"
 #: These change nothing that a container reads.
 _BOOKKEEPING: Final = (LIST_FILE, ".gitignore", ".gitattributes")
+_OUTER_PATH: Final = re.compile(r"(?<![\w./-])(?:\.\./)+(?!\.\.)[\w.@+-][\w./@+-]*")
 
 
 def require_own_folder(folder: Folder, design: LoadedTopology, options: Options) -> None:
@@ -52,17 +59,42 @@ def _topology_names(file: str, options: Options) -> list[str]:
 
 
 def owner_contents(folder: Folder, replaced: Collection[str], design: LoadedTopology, most: int) -> dict[str, bytes]:
-    """Return the files that stay in a folder beside the `replaced` ones. None has more than `most` bytes."""
+    """Return the files that stay in a folder beside the `replaced` ones, and those outside it that its overrides name.
+
+    None has more than `most` bytes. Raises `UsageError` for an override that is not valid YAML.
+    """
     of_design = {os.path.realpath(source.file) for source in design.sources}
-    contents = {}
-    for path in _paths(folder, folder.path):
-        if path in replaced or path in _BOOKKEEPING or os.path.realpath(folder.located(path)) in of_design:
-            continue
-        try:
-            contents[path] = read_regular(folder.located(path), most)
-        except OSError:
-            continue  # It may be a container's data. If a broker needs it, the check reports it as missing.
+
+    def read(paths: Iterable[str]) -> Iterator[tuple[str, bytes]]:
+        for path in paths:
+            if path in replaced or path in _BOOKKEEPING or os.path.realpath(folder.located(path)) in of_design:
+                continue
+            # It may be a container's data. If a broker needs it, the check reports it as missing.
+            with contextlib.suppress(OSError):
+                yield path, read_regular(folder.located(path), most)
+
+    contents = dict(read(_paths(folder, folder.path)))
+    for name in OVERRIDE_NAMES:
+        if name in contents:
+            _require_yaml(folder.located(name), contents[name])
+            outside = _outer_paths(folder, contents[name].decode(errors="replace"))
+            contents.update(read(path for path in outside if design.access.has(folder.located(path))))
     return contents
+
+
+def _require_yaml(file: str, content: bytes) -> None:
+    try:
+        list(yaml.parse(content))
+    except yaml.YAMLError as error:
+        mark = getattr(error, "problem_mark", None)
+        place = file if mark is None else f"{file}:{mark.line + 1}:{mark.column + 1}"
+        raise UsageError(f"nothing was written, because {place} is not valid YAML, and Compose would stop") from None
+
+
+def _outer_paths(folder: Folder, override: str) -> Iterator[str]:
+    """Yield the files that a path such as ``../shared/hub.conf`` names in an override."""
+    for path in sorted({posixpath.normpath(path) for path in _OUTER_PATH.findall(override)}):
+        yield from _paths(folder, folder.located(path)) if os.path.isdir(folder.located(path)) else [path]
 
 
 def mounted_owner_files(folder: Folder, mounted: Collection[str]) -> Iterator[str]:

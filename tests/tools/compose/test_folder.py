@@ -256,3 +256,32 @@ def test_the_folder_of_another_compose_project_is_refused(run):
 def test_the_folder_may_be_that_of_the_design(run):
     assert render(run, shops(), folder=".").code == 0
     assert "and checked them" in render(run, shops(3), "topology.yaml", folder=".").out
+
+
+def test_an_override_may_mount_a_file_from_outside_the_folder(run):
+    render(run, shops())
+    shutil.copy(SHOP, "shop.conf")
+    mount = "services:\n  shop-2:\n    volumes: [../shop.conf:/mosquitto/config/mosquitto.conf]\n"
+    Path("deploy/compose.override.yaml").write_text(mount)
+    assert "and checked them" in render(run).out
+    Path("shop.conf").write_text(SHOP.read_text().replace("topic sales/#", "topic sale/#"))
+    code, output, _ = render(run)
+    assert code == 1
+    assert " shop.conf:" in output
+
+
+@pytest.mark.parametrize(
+    ("override", "code", "text"),
+    [
+        ("services:\n  shop-2:\n    ports: [9001\n", 2, "deploy/compose.override.yaml:4:1 is not valid YAML"),
+        ("services:\n  shop-2:\n    ports: [9001]\n", 1, "deploy/compose.override.yaml:2:3"),
+    ],
+    ids=["invalid", "removed service"],
+)
+def test_an_override_that_compose_refuses_stops_the_run(run, override, code, text):
+    render(run, shops())
+    Path("deploy/compose.override.yaml").write_text(override)
+    ran = render(run, shops(1))
+    assert ran.code == code
+    assert text in ran.out + ran.err
+    assert SHOP.exists()
