@@ -22,7 +22,7 @@ from pathlib import Path
 
 from tests.brokers.trials.designs import drawn, shrunk_design, write_design, write_starter
 from tests.brokers.trials.promises import NotProvedError
-from tests.brokers.trials.trial import run_trial
+from tests.brokers.trials.trial import run_trial, write_files
 
 
 def _expanded(name: str) -> list[str]:
@@ -41,8 +41,11 @@ def _outcome(name: str, options: argparse.Namespace) -> str:
     else:
         design = Path(name)
     try:
+        written = options.written or folder / "written"
+        printed = "" if options.written else write_files(design, written)
+        command = printed if kind == "starter" else ""
         fault = run_trial(
-            design, folder, written=options.written, seed=options.seed, most=options.most, every=options.every
+            design, folder, written=written, command=command, seed=options.seed, most=options.most, every=options.every
         )
     except NotProvedError as refusal:
         print(f"{name}: not run: {str(refusal).strip().splitlines()[:1]}", flush=True)

@@ -70,13 +70,14 @@ def outcome(case: Case, folder: Path) -> Fault | None:
     else:
         design = write_design(drawn(*case.design) if isinstance(case.design, tuple) else case.design, folder)
     written = folder / "written"
-    write_files(design, written)
+    command = write_files(design, written)
     for edit in [case.edit] if isinstance(case.edit, Edit) else case.edit or []:
         _apply(edit, written)
     return run_trial(
         design,
         folder,
         written=written,
+        command=command if isinstance(case.design, str) else "",
         most=case.most,
         every=case.every,
         restarts=case.restarts,

@@ -99,6 +99,8 @@ class Trial:
         self._homes: dict[Reader, set[str]] = {}
         #: The durable messages that have not arrived yet.
         self._owed: list[tuple[_Route, str]] = []
+        #: The number of received messages that no client of the trial has sent.
+        self._foreign_messages = 0
         self._forbidden = [promises.forbidden(flow) for flow in self._flows]
 
     def start(self) -> None:
@@ -129,6 +131,15 @@ class Trial:
                 raise _BrokenPromiseError("refused", attempt.description)
         self._subscribe()
         self._probe(self._routes())
+
+    def try_command(self, line: str) -> None:
+        """Run the command that ``render`` prints. A subscriber must get its message."""
+        self._begin("printed command")
+        self._subscribe()
+        earlier = self._foreign_messages
+        result = self._project.run_on_host(line)
+        if result.returncode or not self._wait(lambda: self._foreign_messages > earlier):
+            raise _BrokenPromiseError("undelivered", f"{line}: exit code {result.returncode}: {result.stdout}")
 
     def try_failure(self, failure: Failure) -> None:
         """Kill servers and cut links, move the clients, deliver, and repair the failure."""
@@ -394,6 +405,7 @@ class Trial:
         while True:
             receipts = self._clients.receive()
             for reader, topic, body in receipts:
+                self._foreign_messages += not _TEXT.search(body)
                 for text in _TEXT.findall(body):
                     self._record(reader, topic, text)
             if receipts:
@@ -429,13 +441,14 @@ def _succeeds(attempt: Attempt) -> bool:
         return False
 
 
-def write_files(design: Path, folder: Path) -> None:
-    """Run ``momlint render --to compose``. Raise `NotProvedError` if it refuses."""
+def write_files(design: Path, folder: Path) -> str:
+    """Run ``momlint render --to compose``, and return its command that publishes. Raises `NotProvedError`."""
     output = io.StringIO()
     with redirect_stdout(output), redirect_stderr(output):
         status = main(["render", str(design), "--to", "compose", "-o", str(folder)])
     if status:
         raise NotProvedError(output.getvalue())
+    return output.getvalue().partition("To try one")[2].partition("\n")[2].partition("\n")[0].strip()
 
 
 def run_trial(
@@ -443,6 +456,7 @@ def run_trial(
     folder: Path,
     *,
     written: Path | None = None,
+    command: str = "",
     seed: int = 0,
     most: int | None = None,
     every: bool = False,
@@ -453,7 +467,8 @@ def run_trial(
 
     `written` is a folder that has the files already. `seed` chooses among alike servers and links, unless `every` of
     them is to fail. `most` limits the number of failures, and that of the links with an outage. With `restarts`, both
-    ends of a link restart during its outage. `client_kind` replaces the product's usual clients.
+    ends of a link restart during its outage. `client_kind` replaces the product's usual clients. `command` is
+    the printed one, if it publishes to a topic with a subscriber.
     """
     promises = Promises(design)
     if written is None:
@@ -472,6 +487,8 @@ def run_trial(
             trial.start()
             if clients.project.has_logins():
                 trial.try_refusals()
+            if command:
+                trial.try_command(command)
             for failure in failures[:most]:
                 trial.try_failure(failure)
             for link in list(held.values())[:most]:
