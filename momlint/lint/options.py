@@ -90,12 +90,13 @@ class Options:
     is_replay: bool = False
     #: Whether an error may shorten the search; see `momlint.lint.errors`.
     stops_early: bool = True
-    #: The packaging that was read from standard input, by the file name that stands for it.
+    #: The contents that replace files on disk, such as the packaging from standard input, by file name.
     piped: Mapping[str, bytes] = field(default_factory=dict)
     #: As in `Workspace`.
     images: tuple[tuple[str, str], ...] = ()
     named: tuple[str, ...] = ()
     tables: Mapping[str, GivenTable | ParquetTable] = field(default_factory=dict)
+    compares_written_folders: bool = False
     #: As in `Request`.
     only_keys: frozenset[str] | None = None
     #: A table of topics or filters with this many rows is checked by class, in slices; see `momlint.lint.classes`.
@@ -120,6 +121,7 @@ class Options:
             images=self.images,
             named=self.named,
             tables=self.tables,
+            compares_written_folders=self.compares_written_folders,
         )
 
     def request(self, spread: Any = None, only_delivery: tuple[str, ...] | None = None) -> Request:
@@ -144,9 +146,7 @@ class Options:
 
     def access(self, file: str) -> Access:
         """Return the file access of the topology in `file`."""
-        access = Access.of(file, self.root, self.max_bytes)
-        access.tables = self.tables
-        return access
+        return self.workspace().topology_access(file)
 
     def rule(self, code: str) -> Rule:
         """Return the built-in or custom rule with this code. Raise `InternalError` if there is none."""

@@ -36,7 +36,15 @@ ALONE: Final = FleetServices()
 
 
 def run_pipeline(unit: Unit, options: Options, services: FleetServices = ALONE) -> FileResult:
-    """Read, validate, analyse and adjust one unit."""
+    """Read, validate, analyse and adjust one unit. A written folder may also need a check of its design alone."""
+    if isinstance(unit, str) or unit.written_folder is None:
+        return _run_stages(unit, options, services)
+    from momlint.lint.written_folders import check_written
+
+    return check_written(unit, options, partial(_run_stages, services=services))
+
+
+def _run_stages(unit: Unit, options: Options, services: FleetServices) -> FileResult:
     try:
         with stopping_at(options.rows_for_classes if isinstance(unit, str) else None):
             opened = open_input(unit, options, services)

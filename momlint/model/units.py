@@ -102,6 +102,8 @@ class DocumentRef(NamedTuple):
 
     file: str
     number: int
+    #: A folder that was written from it. The document is read as if it named only that folder, with ``design: true``.
+    written_to: str | None = None
 
 
 class Deployment(NamedTuple):
@@ -122,6 +124,8 @@ class Deployment(NamedTuple):
     router_groups: tuple[tuple[str, str], ...] = ()
     #: The document that names the deployment, or the manifest that lists its configuration files.
     described_by: DocumentRef | None = None
+    #: The folder that ``render`` has written from that document.
+    written_folder: str | None = None
     #: Whether another unit checks the same brokers. A supplement adds only the findings that the other one lacks, and
     #: takes only ``hosts``, ``version`` and ``ignore`` from its document.
     is_supplement: bool = False

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import json
+import posixpath
 from dataclasses import asdict, dataclass, field
-from typing import Final
+from typing import Final, NamedTuple
 
 COMPOSE_FILE: Final = "compose.yaml"
 LIST_FILE: Final = "momlint-files.json"
@@ -24,6 +25,8 @@ class FileList:
     #: The name of the topology in that file, and that of the Compose project.
     topology: str = ""
     project: str = ""
+    #: See `momlint.model.topology.digest`. A list of 0.11 has none.
+    design_digest: str = ""
     #: The digest of the topics, queues and streams with their values.
     stored: str = ""
     #: The node ids and ports, by their series and server.
@@ -42,6 +45,20 @@ class FileList:
     def has(self, path: str, digest: str) -> bool:
         """Return whether momlint wrote a file with this digest."""
         return digest in (self.files.get(path), self.earlier_files.get(path))
+
+
+class WrittenFolder(NamedTuple):
+    """A folder with a list. `design` is empty if that file is missing, and `fault` says why the list cannot be used."""
+
+    folder: str
+    design: str = ""
+    listed: FileList = FileList()
+    fault: str = ""
+
+    @property
+    def list_file(self) -> str:
+        """Return the path of its list."""
+        return posixpath.normpath(posixpath.join(self.folder, LIST_FILE))
 
 
 def read_list(data: bytes) -> FileList:

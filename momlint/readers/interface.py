@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING
 from momlint.base.read_cache import real_path
 from momlint.model.units import Deployment, Unit
 from momlint.readers.inputs.discovery.discover import STDIN
+from momlint.readers.inputs.discovery.written_folders import written_folders
 from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY, classify, has_topology_name, kind_of_named
 from momlint.source.collector import collector_paused
 from momlint.source.utf8 import as_utf8
@@ -51,6 +52,10 @@ def group(
     if described:
         describing = {real_path(file) for deployment in described for file in deployment.files}
         topologies = [file for file in topologies if real_path(file) not in describing]
+    if workspace.compares_written_folders and (folders := written_folders(kinds, workspace)):
+        from momlint.readers.inputs.topology_files.written_designs import with_written_folders
+
+        topologies, described = with_written_folders(topologies, described, folders, workspace)
     extra = _packaged_manifests(topologies, kinds, workspace) if supplements else []
     if {*kinds.values()} <= {TOPOLOGY, IGNORED}:
         return [*topologies, *described, *extra]

@@ -102,7 +102,7 @@ class Run:
         prepare = partial(self._prepared, progress=progress, finds_root_causes=finds_root_causes, baseline=baseline)
         with inputs.reading(), self._reusing_steps():
             if self._runner is None:
-                units = inputs.units(supplements=True)
+                units = inputs.units_to_check()
                 with prepare(units) as (options, finish):
                     stored = self._stored_results(units, options)
                     report = lint_units(units, options, read_stdin, progress, stored, finish)
@@ -132,21 +132,24 @@ class Run:
     ) -> Iterator[tuple[Options, Finish]]:
         """Yield the options of one check, and the function that builds its report. ``--base`` affects both."""
         from momlint.lint import merge
-        from momlint.run.written_folders import uncompared_results
+        from momlint.run.unchecked_inputs import closed_link_results, uncompared_results
 
         inputs, base = self.inputs, self._base
-        options = replace(inputs.options, finds_root_causes=finds_root_causes)
+        options = replace(inputs.options, finds_root_causes=finds_root_causes, compares_written_folders=True)
         if baseline is not None:
             options = replace(options, baseline=baseline)
-        warnings = [*uncompared_results(inputs.files, units, options)]
+        unchecked = [
+            *closed_link_results(inputs.closed_links, options),
+            *uncompared_results(inputs.kinds, inputs.all_units, units, options),
+        ]
         if base is None or inputs.timed_out is not None:
-            yield options, lambda results, options: merge([*results, *warnings], options)
+            yield options, lambda results, options: merge([*results, *unchecked], options)
             return
         progress("comparing with the base")
         with base.comparing(inputs.kinds, inputs.all_units, options):
             inputs.failures = [failure for failure in inputs.failures if not base.explains(failure)]
             options = replace(options, edited_topologies=base.edited_topologies(options))
-            yield options, lambda results, options: base.merge([*results, *warnings], options)
+            yield options, lambda results, options: base.merge([*results, *unchecked], options)
 
     @contextmanager
     def _reusing_steps(self) -> Iterator[None]:

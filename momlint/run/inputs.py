@@ -18,7 +18,7 @@ from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import IGNORED, is_closed_link, packaging_kind
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.options import baseline_path, exclusion
-from momlint.source.workspace import ReadTimeout
+from momlint.source.workspace import ReadTimeout, Workspace
 from momlint.units.listing import changed_paths, files_of, units_of
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ class Inputs:
         except ReadTimeout as error:
             found, paths = discover.DiscoveredFiles(), tuple(paths_of(arguments))
             self.timed_out = Deployment(paths[0], paths, timed_out=str(error))
-        self.files, self.kinds = found.files, found.kinds
+        self.files, self.kinds, self.closed_links = found.files, found.kinds, found.closed_links
         self.options = replace(options, ignored=tuple(file for file, kind in found.kinds.items() if kind == IGNORED))
         self.failures: list[str] = []
         self._fail(*found.failures)
@@ -108,11 +108,18 @@ class Inputs:
 
         With ``--changed``, return only the deployments and topologies that the changed files affect.
         """
+        return self._units(self.options.workspace(), supplements=supplements)
+
+    def units_to_check(self) -> list[Unit]:
+        """Return the `units` with their supplements, and let each design describe its written folders."""
+        return self._units(self.options.workspace()._replace(compares_written_folders=True), supplements=True)
+
+    def _units(self, workspace: Workspace, *, supplements: bool) -> list[Unit]:
         if self.timed_out is not None:
             return [self.timed_out]
         if self.is_unaffected:
             return []
-        workspace, paths = self.options.workspace(), paths_of(self._arguments)
+        paths = paths_of(self._arguments)
         units = units_of(self.files, workspace, self.kinds, supplements=supplements)
         self.all_units = units
         if not self._arguments.changed:

@@ -73,6 +73,8 @@ class Workspace(NamedTuple):
     named: tuple[str, ...] = ()
     #: The rows that replace the file of a table, by its real path: those of a DataFrame, or of a slice.
     tables: Mapping[str, GivenTable | ParquetTable] = {}
+    #: Whether a design describes the folders that were written from it. Only a check needs that.
+    compares_written_folders: bool = False
 
     def is_test_data(self, file: str) -> bool:
         """Return whether a file lies in a folder such as ``fixtures``, below every searched folder that contains it."""

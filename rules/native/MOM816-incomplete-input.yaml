@@ -27,6 +27,7 @@ reported_by:
   - model/topology/resolution/scenarios.py
   - model/topology/resolution/topics.py
   - source/gaps.py
+  - run/unchecked_inputs.py
 traits:
   leaves_setting_unread: true
   may_name_unknown_key: true

@@ -15,6 +15,7 @@ reported_by:
   - deployments/designs/products/mosquitto.py
   - deployments/designs/products/rabbitmq.py
   - deployments/designs/streams.py
+  - lint/written_folders.py
 traits:
   compares_with_design: true
 verdict:
@@ -25,7 +26,8 @@ why: >-
   With `design: true`, the `brokers` and `links` of a topology file are the whole network. The brokers' configuration
   lacks one of them, has a further one, or gives one other topics, standbys or settings. The rule also reports a
   topic, queue or stream that is missing or has other replicas. The finding names the requirements that the difference
-  breaks.
+  breaks. A folder of `momlint render --to compose` is compared with its design in the same way. If the design has
+  changed since then, one finding says to run `render` again.
 remedy: >-
   Correct the configuration, or the design if the deployment is right. Mark a link that is made at run time with
   `assumed: true`, and a broker that runs elsewhere with `external: true`.

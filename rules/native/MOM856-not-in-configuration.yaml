@@ -8,7 +8,7 @@ reported_by:
   - deployments/designs/links.py
   - deployments/designs/overrides.py
   - deployments/designs/settings.py
-  - run/written_folders.py
+  - run/unchecked_inputs.py
 traits:
   compares_with_design: true
 verdict:
@@ -22,12 +22,16 @@ verdict:
     design-link-not-compared:
       doubts: [design-conformance]
     written-files-not-compared:
-      unaffected: The design and its files are each checked alone.
+      doubts: [design-conformance]
+    unusable-list:
+      doubts: [design-conformance]
+    design-is-missing:
+      unaffected: The files are checked alone.
 why: >-
   The topology file adds a link between two brokers whose configuration has none, or overrides their `transit` or
   `guard`. momlint checks the network as it is written, so a proof would not be about the running brokers. With
-  `design: true`, the rule reports a setting that momlint cannot compare. It also reports a design that lacks
-  `deployment`, although `momlint render --to compose` has written its files.
+  `design: true`, the rule reports a setting that momlint cannot compare. It also reports a folder of
+  `momlint render --to compose` whose design is missing, or that cannot be compared with it.
 remedy: >-
   Add the link to the configuration, or remove it from the topology file. If the link is made at run time, or something
   else enforces the setting, add `assumed: true` to the link or the broker. The verdict then names it.

@@ -22,6 +22,7 @@ from momlint.findings.verdict import Status
 from momlint.lint.pipeline import report_on
 from momlint.model.facts.forwarding import PLANNED_PRODUCTS
 from momlint.model.opened import Opened, without_included
+from momlint.model.topology.digest import digest_of_design
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.written_files import COMPOSE_FILE, FileList
 from momlint.readers.inputs.discovery import discover
@@ -185,6 +186,7 @@ def _list_of(
         design=design_path.replace(os.sep, "/"),
         topology=design.topology.name,
         project=compose_name,
+        design_digest=digest_of_design(design.loaded),
         stored=digest("\n".join(sorted(project.stored)).encode()),
         numbers=numbers.series,
         files={file: digest(content) for file, content in contents.items()},

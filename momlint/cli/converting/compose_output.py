@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Final, NamedTuple
@@ -22,8 +21,6 @@ from momlint.report.settings import setting_items
 from momlint.report.text import WIDTH
 from momlint.report.worded import ASSUMED, NOT_COVERED, PAGE_WIDTH, Item, TitledList, WordedVerdict, text_lines
 from momlint.report.wording import place, shown_path, shown_verdict
-from momlint.source.quoting import masked_yaml_name
-from momlint.source.readers import read_any
 from momlint.tools.compose.confirming import Confirmation
 from momlint.tools.compose.edits import Edits, find_edits
 from momlint.tools.compose.folder import Conflicts, Folder, Update
@@ -115,20 +112,6 @@ def _next_steps(written: Written) -> Iterator[str]:
             yield f"  {project.publish_command}"
         else:
             yield sentence
-    loaded = written.design.loaded
-    if not _names_deployment(loaded):
-        file = loaded.source.file
-        relative = os.path.relpath(folder, os.path.dirname(file) or os.curdir).replace(os.sep, "/")
-        yield f"To check later edits, add `deployment: {masked_yaml_name(relative)}` and `design: true` to {file}."
-
-
-def _names_deployment(loaded: LoadedTopology) -> bool:
-    """Return whether the design has both keys on disk. The `loaded` one was opened without them."""
-    file = loaded.source.file
-    documents = read_any(loaded.access.instead({}).read(file), file).documents
-    position = loaded.documents[0][1].index
-    written = [document for document in documents if document.index == position]
-    return any(document.find(("deployment",)) and document.find(("design",)) for document in written)
 
 
 def _unchecked_parts(confirmation: Confirmation) -> list[str]:

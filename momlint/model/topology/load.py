@@ -111,13 +111,16 @@ def _empty_file(source: Source, access: Access) -> LoadedTopology:
     return LoadedTopology(source, 0, access, problems=[problem], sources=[source])
 
 
-def read_documents(source: Source, access: Access) -> list[Loader]:
-    """Validate and expand each non-empty document of a file with its includes, but resolve no names."""
+def read_documents(source: Source, access: Access, written_to: str | None = None) -> list[Loader]:
+    """Validate and expand each non-empty document of a file with its includes, but resolve no names.
+
+    With `written_to`, a path from the file, each document is a design whose only ``deployment`` is that folder.
+    """
     files = IncludedFiles(access, None, None)
     loaders = []
     with collector_paused():
         for number, document in enumerate(filled_documents(source)):
-            loaders.append(Loader(source, number, document, files).read())
+            loaders.append(Loader(source, number, document, files, written_to=written_to).read())
     return loaders
 
 
@@ -151,9 +154,17 @@ class Loader:
     """Builds a `LoadedTopology` from one document. `checked` holds it and all further documents, once validated."""
 
     def __init__(
-        self, source: Source, index: int, document: Document, files: IncludedFiles, *, is_alone: bool = False
+        self,
+        source: Source,
+        index: int,
+        document: Document,
+        files: IncludedFiles,
+        *,
+        is_alone: bool = False,
+        written_to: str | None = None,
     ) -> None:
         self._is_alone = is_alone
+        self._written_to = written_to
         self.loaded = LoadedTopology(source, index, files.access, sources=[source])
         self.checked = self.loaded.checked
         self._document = document
@@ -181,9 +192,11 @@ class Loader:
     def validate(self) -> Loader:
         """Take the first step."""
         self._reader.add(self.loaded.source, self._document)
-        if self._is_alone:
+        if self._is_alone or self._written_to:
             for checked in self.checked:
                 checked.model = checked.model and _without_files(checked.model)
+        if self._written_to and (main := self.checked[0]).model:
+            main.model = changed(main.model, deployment=self._written_to, design=True)
         return self
 
     def read(self, kinds: Callable[[], Collection[str]] | None = None) -> Loader:

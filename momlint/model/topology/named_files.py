@@ -17,7 +17,8 @@ from momlint.source.collector import collector_paused
 from momlint.source.parquet_files import InvalidParquet, is_parquet, parquet_files
 
 
-def _files_of_table(path: str, access: Access) -> list[str]:
+def files_of_table(path: str, access: Access) -> list[str]:
+    """Return the files that hold the rows of a table."""
     if access.table_instead(path) is not None:
         return []
     if not is_parquet(path) or is_address(path):
@@ -63,7 +64,7 @@ def includes_and_tables(source: Source, access: Access) -> list[str] | None:
             for _, entry in entries_with_tables(checked):
                 if isinstance(entry.for_each, str):
                     path = join(directory(part.file), entry.for_each)
-                    names += path.rstrip("/"), *_files_of_table(path, access)
+                    names += path.rstrip("/"), *files_of_table(path, access)
         names += (included.file for included in loader.loaded.sources)
     return names
 
@@ -85,7 +86,7 @@ def read_named_files(source: Source, access: Access) -> bool:
                 if isinstance(entry.for_each, str):
                     with suppress(OSError, ValueError):  # Loading the topology reports the error.
                         path = join(folder, entry.for_each)
-                        for file in _files_of_table(path, access):
+                        for file in files_of_table(path, access):
                             access.read(file)
             recovery = checked.model and checked.model.failures and checked.model.failures.recovery
             if isinstance(recovery, RecoveryFileEntry):

@@ -19,16 +19,34 @@ _PACKAGE_FOLDERS = {
     "target": ("../Cargo.toml", ".rustc_info.json"),
     "Pods": ("../Podfile",),
 }  # fmt: skip
-#: Hidden folders in which people keep deployment files. Other hidden folders hold the state and caches of tools.
+#: Hidden folders in which people keep deployment files. Other hidden folders are searched only for topology files.
 _DEPLOYMENT_FOLDERS = {
     ".ci", ".circleci", ".github", ".gitlab", ".devcontainer", ".docker", ".compose", ".k8s", ".kubernetes", ".helm",
     ".deploy", ".deployment", ".infra",
 }  # fmt: skip
+#: Hidden folders that tools fill with their state, with downloads, or with copies of the repository's own files.
+_TOOL_FOLDERS = {
+    ".git", ".hg", ".svn", ".bzr", ".jj", ".history", ".ipynb_checkpoints", ".idea", ".vs", ".Trash", ".Trashes",
+    ".venv", ".tox", ".nox", ".eggs", ".hypothesis", ".pixi", ".direnv", ".devenv", ".local", ".bundle", ".cargo",
+    ".gradle", ".m2", ".npm", ".yarn", ".pnpm-store", ".next", ".nuxt", ".turbo", ".terraform", ".serverless",
+    ".aws-sam", ".vagrant", ".ansible", ".external_modules",
+}  # fmt: skip
+#: Files that mark such a folder, whatever its name.
+_TOOL_MARKERS = ("CACHEDIR.TAG", "pyvenv.cfg")
 
 
 def is_searched(folder: str) -> bool:
     """Return whether a search enters a folder with this name."""
     return folder in _DEPLOYMENT_FOLDERS if folder.startswith(".") else folder not in _SKIPPED_FOLDERS
+
+
+def may_hold_topologies(path: str) -> bool:
+    """Return whether a folder that `is_searched` rejects is a hidden one in which people may keep topology files."""
+    name = os.path.basename(path)
+    # Kubernetes keeps the files of a mounted ConfigMap in folders that start with two dots.
+    if not name.startswith(".") or name.startswith("..") or name in _TOOL_FOLDERS or name.endswith("cache"):
+        return False
+    return not any(os.path.lexists(os.path.join(path, marker)) for marker in _TOOL_MARKERS)
 
 
 def is_package_copy(path: str) -> bool:

@@ -54,6 +54,11 @@ def may_be_input(path: str) -> bool:
     return name.endswith(_FORMAT_SUFFIXES) and not load(_IS_IGNORED)(path)
 
 
+def is_yaml(path: str) -> bool:
+    """Return whether a file has the suffix of a YAML file."""
+    return path.lower().endswith(_YAML)
+
+
 def has_topology_name(path: str) -> bool:
     """Return whether the file's name marks it as a topology."""
     path = path.lower()

@@ -49,6 +49,18 @@ def named_by(file: str, workspace: Workspace) -> list[Deployment]:
         return []  # The file stays a unit of its own, and `explain_failure` reports the reason.
 
 
+def written_to(document: DocumentRef, folder: str, workspace: Workspace) -> Deployment | None:
+    """Return the deployment in a folder that was written from a document, or None if the folder has no single one."""
+    loaded = documents_of(document.file, workspace, folder)[document.number].loaded
+    workspace = workspace_of(document.file, workspace).searching(folder)
+    found = deployments_at(folder, workspace, hosts_for_clients(loaded.checked))
+    try:
+        deployment = _selected(found, loaded, workspace)
+    except _NotFound:
+        return None
+    return deployment._replace(described_by=document._replace(written_to=folder))
+
+
 def explain_failure(loaded: LoadedTopology, reject: Reject, workspace: Workspace) -> None:
     """Report why `named_by` found nothing for a document that has ``deployment``."""
     place = section_place(0, "deployment", "value")
@@ -65,13 +77,26 @@ def _find(loaded: LoadedTopology, workspace: Workspace) -> Deployment:
 
     Raise `_NotFound` unless the file describes exactly one environment.
     """
-    model, file = loaded.checked[0].model, loaded.source.file
+    file = loaded.source.file
+    workspace = workspace_of(file, workspace).without_draft(file)
+    written, _ = _path_and_name(loaded)
+    return _selected(_search(written, loaded, workspace), loaded, workspace)
+
+
+def _path_and_name(loaded: LoadedTopology) -> tuple[str, str | None]:
+    model = loaded.checked[0].model
     assert model is not None
     assert model.deployment is not None
     value = model.deployment
-    written, name = (value, None) if isinstance(value, str) else (value.path, value.name)
-    workspace = workspace_of(file, workspace).without_draft(file)
-    deployments = _joined_by_hosts(_search(written, loaded, workspace), loaded, workspace)
+    return (value, None) if isinstance(value, str) else (value.path, value.name)
+
+
+def _selected(found: Sequence[Deployment], loaded: LoadedTopology, workspace: Workspace) -> Deployment:
+    """Choose among the deployments at the path of a topology file, and merge those that it describes together."""
+    model, file = loaded.checked[0].model, loaded.source.file
+    assert model is not None
+    written, name = _path_and_name(loaded)
+    deployments = _joined_by_hosts(found, loaded, workspace)
     if not deployments:
         raise _NotFound(phrase("no-deployment-at-path", path=written), "`momlint inspect` shows what a folder holds")
     names = listed([deployment.name for deployment in deployments], _MAX_LISTED)

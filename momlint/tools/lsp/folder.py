@@ -18,8 +18,10 @@ from momlint.base.drives import nearness
 from momlint.base.errors import UsageError
 from momlint.findings import Report
 from momlint.lint import Options, analyse_and_adjust, guarded, merge
+from momlint.lint.units import lint_unit
 from momlint.model.units import first_file
 from momlint.readers.inputs.discovery import discover
+from momlint.readers.inputs.discovery.written_folders import written_folders
 from momlint.readers.inputs.kinds import TOPOLOGY, classify
 from momlint.run.arguments import Arguments
 from momlint.run.config import Config
@@ -135,6 +137,22 @@ class Folder:
             known.units[file] = self._units(file)
         return known.units[file]
 
+    def units_to_check(self, file: str) -> list[Unit]:
+        """Return the `units` of a file. The comparison of a written folder with its design replaces its deployment."""
+        units = self.units(file)
+        workspace = self.options(file).workspace(self.given())._replace(compares_written_folders=True)
+        kinds = {
+            main: classify(main, self.read(main)) or TOPOLOGY
+            for unit in units
+            for main in ([unit] if isinstance(unit, str) else unit.main_files)
+            if self.text(main) is not None
+        }
+        designs = {written.design for written in written_folders(kinds, workspace) if written.design}
+        described = [unit for design in sorted(designs) for unit in units_of([design], workspace, {design: TOPOLOGY})]
+        if not (affected := affected_by([file], described, workspace)):
+            return units
+        return [*dict.fromkeys([*affected, *(unit for unit in units if isinstance(unit, str))])]
+
     def opened(self, unit: Unit) -> Opened:
         """Return the parsed deployment or topology with its includes, or raise `OSError`."""
         return self._as_opened(unit).topology
@@ -160,6 +178,8 @@ class Folder:
         """
         file = unit if isinstance(unit, str) else unit.files[0]
         options = replace(self.options(file), finds_root_causes=True)
+        if not isinstance(unit, str) and unit.written_folder is not None:
+            return merge([lint_unit(unit, replace(options, piped=self.given()))], options)
         return merge([guarded(lambda: analyse_and_adjust(self.opened(unit), options), file, options)], options)
 
     def options(self, file: str) -> Options:

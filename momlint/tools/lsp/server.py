@@ -193,7 +193,8 @@ class MomlintServer:
         """Wait, then check the units of the dirty documents and publish their diagnostics."""
         await asyncio.sleep(seconds)
         dirty = frozenset(self._dirty)
-        units_by_file = await self._work(lambda: {file: self._folder.units(file) for file in self._folder.texts})
+        folder = self._folder
+        units_by_file = await self._work(lambda: {file: folder.units_to_check(file) for file in folder.texts})
         if units_by_file is None:
             return
         open_units = dict.fromkeys(unit for units in units_by_file.values() for unit in units)

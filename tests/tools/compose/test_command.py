@@ -1,7 +1,6 @@
-"""Tests what `render --to compose` selects, refuses and prints, and the warning about its files."""
+"""Tests what `render --to compose` selects, refuses and prints."""
 
 import json
-import shutil
 from pathlib import Path
 
 import pytest
@@ -14,19 +13,10 @@ from tests.tools.compose.designs import contents, render, shops
 COMPARED = "deployment: deploy\ndesign: true\n"
 
 
-def findings(run, *arguments):
-    report = json.loads(run("check", "--no-cache", "--format", "json", *arguments).out)
-    return [(finding["code"], finding["file"], finding["severity"]) for finding in report["findings"]]
-
-
-def test_the_output_names_the_keys_that_keep_the_proof(run):
+def test_the_output_says_what_was_written(run):
     code, output, _ = render(run, shops())
     assert code == 0
     assert "Wrote 4 files for 3 Mosquitto brokers and 2 links to `deploy`, and checked them against" in output
-    assert "add `deployment: deploy` and `design: true` to topology.yaml" in output
-    Path("topology.yaml").write_text(shops(more=COMPARED))
-    assert "\nProved: " in run("check").out
-    assert "add `deployment" not in render(run).out
 
 
 @pytest.mark.parametrize(
@@ -136,34 +126,6 @@ def test_changed_topics_warn_of_existing_volumes(run):
     assert "volumes" not in render(run, design).out
     assert "volumes" not in render(run).out
     assert "existing volumes keep the old ones" in render(run, design.replace("orders", "invoices")).out
-
-
-@pytest.mark.every_case
-@pytest.mark.parametrize(
-    "arguments",
-    [(), ("topology.yaml",), ("deploy",), ("--changed", "topology.yaml"), ("--changed", "deploy/hub/mosquitto.conf")],
-)
-def test_check_warns_until_the_design_names_its_files(run, arguments):
-    render(run, shops())
-    assert findings(run, *arguments) == [("MOM856", "topology.yaml", "warning")]
-    code, output, _ = run("check", *arguments)
-    assert code == 0
-    assert "deployment: deploy\n" in output
-    assert "design: true\n" in output
-    Path("topology.yaml").write_text(shops(more=COMPARED))
-    assert findings(run, *arguments) == []
-
-
-def test_the_warning_ends_with_its_folder_or_a_comment(run):
-    Path("topology.yaml").write_text(shops())
-    assert "MOM856" not in run("check", "topology.yaml").out
-    render(run)
-    assert "MOM856" in run("check", "topology.yaml").out
-    Path("topology.yaml").write_text(shops().replace("momlint: 1", "momlint: 1  # momlint: ignore[MOM856]"))
-    assert findings(run) == []
-    Path("topology.yaml").write_text(shops())
-    shutil.rmtree("deploy")
-    assert findings(run) == []
 
 
 @pytest.mark.parametrize("name", [*resources.names("examples/designs", ".yaml")])

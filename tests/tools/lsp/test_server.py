@@ -14,7 +14,10 @@ from lsprotocol import types as lsp
 from pygls.exceptions import JsonRpcException
 
 from momlint import check
+from momlint.cli.converting.compose import render_compose
+from momlint.run.reading import ReadingOptions
 from tests.support.paths import CHECKOUT
+from tests.tools.compose.designs import shops
 from tests.tools.lsp.editor import Editor, run
 
 #: Topic `weather` loops 𝕃ondon → berlin → 𝕃ondon. The names include characters that take two UTF-16 units.
@@ -470,5 +473,23 @@ def test_unsaved_config_map_is_checked(tmp_path: Path) -> None:
         assert editor.diagnostics["edge.yaml"][0].range.start == lsp.Position(12, 4)
         editor.change("edge.yaml", text.replace("sensors", "commands"))
         assert await editor.codes("edge.yaml") == []
+
+    run(tmp_path, scenario)
+
+
+@pytest.mark.slow
+def test_a_written_folder_is_compared_with_its_design(tmp_path: Path) -> None:
+    (tmp_path / "topology.yaml").write_text(shops())
+    assert render_compose(str(tmp_path / "topology.yaml"), None, str(tmp_path / "deploy"), ReadingOptions()) == 0
+    bridge = "deploy/shop-1/mosquitto.conf"
+
+    async def scenario(editor: Editor) -> None:
+        editor.open("topology.yaml", shops())
+        assert await editor.codes("topology.yaml") == []
+        editor.change("topology.yaml", shops(3))
+        assert await editor.codes("topology.yaml") == ["MOM855"]
+        editor.close("topology.yaml")
+        editor.open(bridge, (tmp_path / bridge).read_text().replace("topic sales/#", "topic stock/#"))
+        assert await editor.codes(bridge) == ["MOM855"]
 
     run(tmp_path, scenario)

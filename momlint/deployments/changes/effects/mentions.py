@@ -15,7 +15,7 @@ from momlint.model.opened import Opened, real_location
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.model import TopologyFile
 from momlint.model.topology.places.entry_places import discard_place, requirement_place
-from momlint.model.units import Deployment, DocumentRef, Unit
+from momlint.model.units import Deployment, Unit
 from momlint.readers.inputs.topology_files.description import outlines_of
 from momlint.revisions.edited_lines import line_blocks
 from momlint.source.decoding import Text
@@ -57,7 +57,7 @@ def discards_of(files: Iterable[str], workspace: Workspace, units: Sequence[Unit
     for file in files:
         for number, loader in enumerate(attempt(partial(outlines_of, file, workspace)) or ()):
             loaded = loader.loaded
-            described = (unit for unit in deployments if unit.described_by == DocumentRef(file, number))
+            described = (unit for unit in deployments if unit.described_by and unit.described_by[:2] == (file, number))
             path, members = os.curdir, frozenset(member for unit in described for member in unit.files)
             for document, model in _models(loaded):
                 if isinstance(model.deployment, str):

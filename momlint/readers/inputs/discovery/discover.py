@@ -29,6 +29,7 @@ from momlint.readers.inputs.kinds import (
     UNREAD,
     classify,
     has_topology_name,
+    is_yaml,
     may_be_input,
 )
 from momlint.source.workspace import Workspace
@@ -53,13 +54,15 @@ class DiscoveredFiles:
     """The result of a search.
 
     `kinds` maps each file to its kind, sorted by file. It includes the `IGNORED` files. `failures` describe paths that
-    could not be found or read, and `notes` describe skipped files.
+    could not be found or read, and `notes` describe skipped files. `closed_links` are the YAML files that are
+    symbolic links out of the root.
     """
 
     def __init__(self) -> None:
         self.kinds: dict[str, str] = {}
         self.failures: list[str] = []
         self.notes: list[str] = []
+        self.closed_links: list[str] = []
 
     @property
     def files(self) -> list[str]:
@@ -219,6 +222,8 @@ class _Search:
             if inputs_only and not has_topology_name(path):
                 if load(_MAY_BE_NATIVE)(path):  # Grouping decides whether a broker uses the link.
                     self.ignored.add(slashed(path))
+                if is_yaml(path) and not self._access(path, folder).has(path):
+                    self.found.closed_links.append(slashed(path))
                 return False
             self.kinds[slashed(path)] = TOPOLOGY  # Checking the file reports the refusal.
             return True
@@ -226,7 +231,7 @@ class _Search:
             kind = kind_on_disk(path, self.most) if data is None else _kind(path, data, self.most)
         except OSError:
             # Checking the file reports the error. An unreadable program or script is not an input.
-            kind = TOPOLOGY if path.lower().endswith((".yaml", ".yml")) or load(_MAY_BE_NATIVE)(path) else None
+            kind = TOPOLOGY if is_yaml(path) or load(_MAY_BE_NATIVE)(path) else None
         if kind is None and has_topology_name(path):
             self.found.notes.append(f"{slashed(path)}: skipped: it has no `momlint` key and no topology sections")
         elif kind is not None or not inputs_only:
@@ -254,7 +259,10 @@ class _Search:
         """Return whether a file that was found in `folder`, or named, is a link that leaves the root or dangles."""
         if not os.path.islink(path):
             return False
-        return not (Workspace(self.root, (folder,) if folder else ()).access(path).has(path) and os.path.exists(path))
+        return not (self._access(path, folder).has(path) and os.path.exists(path))
+
+    def _access(self, path: str, folder: str | None) -> Access:
+        return Workspace(self.root, (folder,) if folder else ()).access(path)
 
     def add_folder(self, path: str) -> None:
         walk = FolderWalk(self.excluded, gitignore=self.gitignore)
@@ -262,6 +270,9 @@ class _Search:
         files = counting("searching file", _read_ahead(entries, self.most), lambda file: slashed(file[0]))
         added = [self.add_file(*file, inputs_only=True, folder=path) for file in files]
         self.found.failures += walk.failures
+        # The search reaches the target of any other link anyway.
+        if links := [link for link in walk.linked_folders if not Access(path).has(link)]:
+            self.found.notes.append(f"skipped {listed(links, 3)}; to check a linked folder, pass it as an argument")
         if any(added):
             self.ignored.update(ignored_configs(walk.ignored, self.excluded))
         elif not walk.failures:

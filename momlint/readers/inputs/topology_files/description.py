@@ -55,12 +55,13 @@ _OF_DESIGNS = frozenset({"design", "links", "routing"})
 _DOCUMENTS: Parsed[list[Loader]] = Parsed()
 
 
-def documents_of(file: str, workspace: Workspace) -> list[Loader]:
-    """Read the documents of a topology file. Raise `OSError` if it cannot be read."""
+def documents_of(file: str, workspace: Workspace, written_to: str | None = None) -> list[Loader]:
+    """Read the documents of a topology file, or raise `OSError`. `DocumentRef` explains `written_to`."""
     access = workspace.topology_access(file)
-    if (documents := _DOCUMENTS.get(file, workspace)) is None:
-        documents = read_documents(read_any(access.read(file), file), access)
-        _DOCUMENTS.put(file, workspace, documents)
+    if (documents := _DOCUMENTS.get((file, written_to), workspace)) is None:
+        path = written_to and os.path.relpath(written_to, os.path.dirname(file) or os.curdir).replace(os.sep, "/")
+        documents = read_documents(read_any(access.read(file), file), access, path)
+        _DOCUMENTS.put((file, written_to), workspace, documents)
     return documents
 
 
@@ -105,7 +106,7 @@ class Description:
 
     def __init__(self, document: DocumentRef, workspace: Workspace, *, facts_only: bool) -> None:
         """Read the document. Raise `OSError` if that fails."""
-        documents = documents_of(document.file, workspace)
+        documents = documents_of(document.file, workspace, document.written_to)
         if document.number >= len(documents):
             raise OSError(phrase("changed-while-read"))
         self.loader = documents[document.number]
