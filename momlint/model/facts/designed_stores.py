@@ -50,7 +50,7 @@ CLUSTERING: Final[Mapping[str, Clustering]] = {
         "topic",
         "controller quorum",
         "controller",
-        keys=("rack", "roles", "min_insync_replicas"),
+        keys=("rack", "roles", "min_insync_replicas", "partitions"),
         deals_to_racks=True,
         shares_topics=True,
         shares_flows=True,

@@ -188,6 +188,10 @@ class TopicEntry(Model):
     min_insync_replicas: Copies | None = Field(
         None, description="Kafka clusters: the copies that a write needs, or all if there are fewer. Defaults to 1."
     )
+    partitions: Copies | None = Field(
+        None,
+        description="Kafka designs: the partitions of the topic and of its mirrors. It can only grow. Defaults to 1.",
+    )
     placement: Annotated[Id, Takes("the name of a cluster")] | None = Field(
         None,
         description="NATS clusters: the cluster of the stream that listens to the subject. By default, it may be any "

@@ -247,6 +247,7 @@ class Topic:
     tolerate: Tolerate | None = None
     replicas: int | None = None
     min_insync_replicas: int | None = None
+    partitions: int | None = None
     #: The name of the cluster of its JetStream stream.
     placement: str | None = None
     #: These two are as written (see `momlint.model.facts.amounts`).

@@ -48,7 +48,11 @@ def project(design: Design, numbers: Numbers) -> Project:
     """Return the services and files of a design. Raises `Refused` and `TooLarge`."""
     plan = kafka_plan(design)
     clusters = [cluster for cluster in plan.clusters if not cluster.is_external]
-    refusals = [*cluster_refusals(design, plan.clusters), *_version_refusals(clusters)]
+    refusals = [
+        *cluster_refusals(design, plan.clusters),
+        *_version_refusals(clusters),
+        *_partition_refusals(clusters, numbers),
+    ]
     flows: dict[str, PlannedFlow] = {}
     left_out: list[str] = []
     for flow in plan.flows:
@@ -226,6 +230,17 @@ def _version_refusals(clusters: Sequence[PlannedCluster]) -> Iterator[Refusal]:
         if _release(server) < _FIRST_IMAGE:
             reason = f"`{_REPOSITORY}` has no image for the version `{server.written.version}`"
             yield Refusal(server.written.place.below("version"), reason, "state 3.7.0 or later, or remove `version`")
+
+
+def _partition_refusals(clusters: Sequence[PlannedCluster], numbers: Numbers) -> Iterator[Refusal]:
+    """Yield a refusal for each topic to which an earlier run gave more partitions."""
+    for cluster in clusters:
+        for topic in cluster.topics.values():
+            if (most := numbers.most_partitions(cluster.name, topic.name, topic.partitions)) > topic.partitions:
+                stating = topic.partitioned_by
+                place = topic.entry.place.key if stating is None else stating.place.below("partitions")
+                reason = f"`{topic.name}` has {most} partitions at `{cluster.name}`, and Kafka cannot remove one"
+                yield Refusal(place, reason, f"write `partitions: {most}`, or give the topic a new name")
 
 
 def _property_text(text: object) -> str:

@@ -310,6 +310,8 @@ CLIENT_KEYS = {
 CHANGE_KEYS = {"changes", "changes.discard"}
 #: tests/journeys/test_replanning.py covers these.
 PLAN_KEYS = {"failures.planned", "failures.planned.network", "failures.planned.added"}
+#: Only the written files show these. tests/tools/compose/test_kafka_partitions.py covers them.
+WRITTEN_KEYS = {"topics.partitions"}
 #: The keys inside these sections belong to models that never read brokers or links, so the kind of input can affect
 #: only the section as a whole. tests/analysers and tests/analysers/simulation check what each key does.
 INNER_KEYS = {
@@ -400,7 +402,7 @@ def outcome(kind: str, key: str) -> str:
 
 def test_the_tables_list_every_key() -> None:
     inner = {f"{section}.{key}" for section, keys in INNER_KEYS.items() for key in keys.split()}
-    assert set(keys_of(TopologyFile)) == CASES.keys() | inner | CLIENT_KEYS | CHANGE_KEYS | PLAN_KEYS
+    assert set(keys_of(TopologyFile)) == CASES.keys() | inner | CLIENT_KEYS | CHANGE_KEYS | PLAN_KEYS | WRITTEN_KEYS
 
 
 @pytest.mark.slow

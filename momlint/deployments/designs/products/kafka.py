@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
+from typing import Final
 
 from momlint.analysers.bridged.model.form import net_of
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.bridged.storage.route_ends import RouteFinder
-from momlint.base.phrasing import phrase
-from momlint.deployments.designs.context import DIFFERS, Difference, Sides
+from momlint.base.phrasing import counted, phrase
+from momlint.deployments.designs.context import DIFFERS, Difference, Sides, store_difference
 from momlint.deployments.designs.listed import DeployedLinks, without_shown, without_shown_at
 from momlint.deployments.designs.missing_stores import MissingStores
 from momlint.findings import Draft
@@ -20,16 +21,21 @@ from momlint.model.facts.queue_limits import ConfiguredLimit
 from momlint.model.facts.stores import Cluster, Store
 from momlint.model.network.clusters import location_of
 from momlint.model.topology.covering import covers
+from momlint.model.topology.partitions import StatedPartitions
 from momlint.readers.products.kafka.clustering.mirror_stores import REMOTE_TOPIC
 from momlint.readers.products.kafka.clustering.retention import retention_of
 from momlint.readers.products.kafka.membership import is_server
 from momlint.readers.products.kafka.mirrors.flows import MirrorFlow, flow_of
-from momlint.readers.products.kafka.model.servers import KafkaServer
+from momlint.readers.products.kafka.model.declared import declared_topics
+from momlint.readers.products.kafka.model.servers import KafkaServer, ServerSetting, stated
+
+_DEFAULT_PARTITIONS: Final = "num.partitions"
 
 
 def differences(sides: Sides) -> Iterator[Difference]:
-    """Yield the topics that the designed clients lack, and the brokers that they cannot reach."""
+    """Yield the topics that are missing or have other partitions, and the brokers that clients cannot reach."""
     yield from _missing_topics(sides)
+    yield from _other_partitions(sides)
     yield from _unreachable_brokers(sides)
 
 
@@ -68,6 +74,53 @@ def _missing_topics(sides: Sides) -> Iterator[Difference]:
         yield from missing.topics(route)
 
 
+def _other_partitions(sides: Sides) -> Iterator[Difference]:
+    """Yield the published topics with another number of partitions than their entries state."""
+    topology = sides.topology
+    if not any(topic.partitions for topic in topology.topics):
+        return
+    designed, servers_of = StatedPartitions(topology.topics), _servers_by_cluster(sides)
+    clusters = {node: cluster for cluster in topology.clusters for node in cluster.nodes}
+    published = {
+        (topology.brokers[broker].id, topic.filter) for topic in topology.topics for broker in topic.publishers
+    }
+    counts = cache(lambda name: _partition_counts(servers_of[name]))
+    for name, topic in sorted(published):
+        entry, cluster = designed.entry_for(topic), clusters.get(name)
+        if entry is None or cluster is None or not servers_of[name] or (store := _store_of(cluster, topic)) is None:
+            continue
+        count = counts(name).get(topic) or servers_of[name][0].get(_DEFAULT_PARTITIONS)
+        found = 1 if count.text == "" else count.number
+        if found not in (None, entry.partitions) and (store.name == topic or cluster.creates_topics):
+            how = phrase("design-other-value", found=counted(found or 0, "partition"), wanted=entry.partitions)
+            advice = f"set {f'`{count.name}`' if count.name else 'the partitions'} to {entry.partitions}"
+            place, store = entry.place.below("partitions"), store._replace(name=topic)
+            yield store_difference(cluster, store, place, count.location, how=how, advice=advice)
+
+
+def _partition_counts(servers: Iterable[KafkaServer]) -> dict[str, ServerSetting]:
+    """Return the partitions of each declared topic that does not take the brokers' default."""
+    counts = {}
+    for name, topic in declared_topics([request for server in servers for request in server.requests]).items():
+        if topic.replica_assignment is not None:
+            assignment = stated(topic.replica_assignment.sourced(), "")
+            counts[name] = assignment._replace(text=assignment.text and str(len(assignment.items)))
+        elif topic.partitions is not None and topic.partitions.value != "-1":
+            counts[name] = stated(topic.partitions.sourced(), "")
+    return counts
+
+
+def _servers_by_cluster(sides: Sides) -> dict[str, list[KafkaServer]]:
+    """Return the servers that are brokers, by the deployed name of their cluster."""
+    network = sides.joined.network
+    servers: dict[str, list[KafkaServer]] = defaultdict(list)
+    for broker in filter(is_server, network.brokers.values()):
+        server = broker.settings_as(KafkaServer)
+        if any(process.is_broker for process in server.processes):
+            servers[network.peers.name(broker.id)].append(server)
+    return servers
+
+
 def unconfirmed(sides: Sides, settings: Iterable[Setting]) -> Iterator[Setting]:
     """Yield those of the design's `settings` that the files do not show."""
     files = _Files(sides)
@@ -94,13 +147,7 @@ class _Files:
 
     @cached_property
     def _servers(self) -> dict[str, list[KafkaServer]]:
-        network = self._sides.joined.network
-        servers: dict[str, list[KafkaServer]] = defaultdict(list)
-        for broker in filter(is_server, network.brokers.values()):
-            server = broker.settings_as(KafkaServer)
-            if any(process.is_broker for process in server.processes):
-                servers[network.peers.name(broker.id)].append(server)
-        return servers
+        return _servers_by_cluster(self._sides)
 
     def servers_have(self, setting: Setting, cluster: str) -> bool:
         """Return whether all brokers of a cluster have a setting."""

@@ -96,6 +96,10 @@ def _of_topics(context: ResolutionContext, *, has_files: bool) -> Iterator[tuple
             if entry is None or not stated:
                 continue
             place = Place(number, ("topics", name))
+            if entry.partitions:
+                yield from _of_partitions(context, place, has_files=has_files)
+                if stated == ["partitions"]:
+                    continue
             key = stated[0]
             if has_files and not context.is_design:
                 help_ = f"add `design: true` to compare it with the files, or remove `{key}`"
@@ -108,6 +112,15 @@ def _of_topics(context: ResolutionContext, *, has_files: bool) -> Iterator[tuple
                     yield from _of_other_product(place, "min_insync_replicas", context.product)
                 if entry.placement:
                     yield from _of_placement(context, place, entry)
+
+
+def _of_partitions(context: ResolutionContext, place: Place, *, has_files: bool) -> Iterator[tuple[Place, _Mistake]]:
+    """Unlike replicas, partitions need no cluster with listed servers."""
+    if has_files and not context.is_design:
+        help_ = "add `design: true` to compare it with the files, or remove `partitions`"
+        yield _inapplicable(place, "partitions", phrase("files-decide-partitions"), help_)
+    elif "partitions" not in clustering_of(context.product).keys:
+        yield _key_of_other_products(place, "partitions")
 
 
 def _of_placement(context: ResolutionContext, place: Place, entry: TopicEntry) -> Iterator[tuple[Place, _Mistake]]:

@@ -155,6 +155,7 @@ class TopicResolver:
             stated_filter=entry.topic,
             replicas=entry.replicas,
             min_insync_replicas=entry.min_insync_replicas,
+            partitions=entry.partitions,
             placement=entry.placement,
             undeclared_queues=tuple(queue for queue in queues if queue.inlet.unknown),
         )

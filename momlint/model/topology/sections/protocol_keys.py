@@ -24,7 +24,7 @@ ROUTED_KEYS: Final[dict[str, tuple[str, ...]]] = {
 #: The keys of a broker and of a topic that need a cluster. `resolution.cluster_keys` reports a wrong use.
 MEMBER_KEYS: Final = ("cluster", "rack", "roles")
 COPY_KEYS: Final = ("replicas", "min_insync_replicas")
-STORE_KEYS: Final = (*COPY_KEYS, "placement")
+STORE_KEYS: Final = (*COPY_KEYS, "placement", "partitions")
 #: Section → the keys of its entries that apply only to bridged topologies. The empty section is the top level.
 BRIDGED_KEYS: Final[dict[str, tuple[str, ...]]] = {
     "links": (

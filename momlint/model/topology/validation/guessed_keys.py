@@ -381,6 +381,7 @@ OTHER_WORDS: Final[dict[str, dict[MeantKey, str]]] = {
         MeantKey("replicas"): "replication_factor replication rf num_replica initial_group_size "
         "x_quorum_initial_group_size",
         MeantKey("min_insync_replicas"): "min_insync_replica min_isr isr",
+        MeantKey("partitions"): "num_partition partition_count",
         MeantKey("placement"): "placed placed_in stream_cluster origin origin_cluster home stored_in",
         MeantKey("publishers"): "producer sender from source",
         MeantKey("subscribers"): "consumer receiver to destination",

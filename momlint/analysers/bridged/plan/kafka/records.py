@@ -50,6 +50,13 @@ class PlannedTopic:
     waits_for_subscriber: bool = False
     #: Its ``retention.ms``, in seconds. None leaves the brokers' value.
     retention: Amount | None = None
+    #: The entry that states its ``partitions``, or those of the topic that it mirrors.
+    partitioned_by: Topic | None = None
+
+    @property
+    def partitions(self) -> int:
+        """Return the number of its partitions."""
+        return (self.partitioned_by and self.partitioned_by.partitions) or 1
 
     @property
     def is_wildcard(self) -> bool:
@@ -107,9 +114,21 @@ class PlannedCluster:
         return [topic for topic in self.topics.values() if topic.is_wildcard]
 
     @property
+    def created_wildcards(self) -> list[PlannedTopic]:
+        """Return the wildcards whose topics a producer creates, by writing to them."""
+        return [
+            topic for topic in self.wildcards if topic.is_published or topic.is_taken_over or topic.has_foreign_link
+        ]
+
+    @property
     def creates_topics(self) -> bool:
         """Return whether producers need the brokers to create topics, because the design does not name them all."""
-        return any(topic.is_published or topic.is_taken_over or topic.has_foreign_link for topic in self.wildcards)
+        return bool(self.created_wildcards)
+
+    @property
+    def default_partitions(self) -> int:
+        """Return the partitions of the topics that producers create."""
+        return max((topic.partitions for topic in self.created_wildcards), default=1)
 
 
 class TopicExpression(NamedTuple):

@@ -74,6 +74,13 @@ def _topic_refusals(cluster: PlannedCluster) -> Iterator[Refusal]:
             reason = f"several entries give the topic `{topic.name}` of `{cluster.name}` different numbers"
             advice = "give them the same `replicas` and `min_insync_replicas`, or add an entry for this topic alone"
             yield Refusal(topic.entry.place.key, reason, advice)
+    for topic in cluster.created_wildcards:
+        if topic.partitioned_by is not None and topic.partitions != cluster.default_partitions:
+            reason = (
+                f"the topics `{topic.name}` take the default partitions of `{cluster.name}`, which another entry raises"
+            )
+            advice = "name each topic, or give the wildcard entries of this cluster the same `partitions`"
+            yield Refusal(topic.partitioned_by.place.below("partitions"), reason, advice)
     if (wildcard := cluster.unserved_wildcard) is not None:
         reason = (
             f"the topics `{wildcard.name}` take the default replicas of `{cluster.name}`, "

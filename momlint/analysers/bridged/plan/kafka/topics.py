@@ -10,6 +10,7 @@ import re
 from collections import defaultdict
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
+from functools import cache
 from typing import NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import Tokens
@@ -27,6 +28,7 @@ from momlint.model.facts.amounts import seconds_of
 from momlint.model.facts.designed_stores import EntryStore
 from momlint.model.facts.product_settings import KAFKA_DEFAULT_RETENTION
 from momlint.model.facts.queue_limits import Amount
+from momlint.model.topology.partitions import StatedPartitions
 from momlint.model.topology.resolved import Tolerate
 
 
@@ -72,6 +74,7 @@ class TopicUses:
         self.filled: dict[int, dict[str, PlannedTopic]] = defaultdict(dict)
         #: The replication at each broker that the entries with one `RouteFinder.replication_key` share.
         self._by_key: dict[tuple[Hashable, int], _TopicReplication] = {}
+        self._partitioned_by = cache(StatedPartitions(design.topology.topics).entry_for)
         self._sizes = {}
         for cluster in design.topology.clusters:
             self._sizes[self._net.numbers[cluster.name]] = sum(not each.holds_nothing for each in cluster.members)
@@ -146,6 +149,11 @@ class TopicUses:
             topic.is_ambiguous |= is_stated and topic.is_stated and replication != topic.replication
             topic.is_stated |= is_stated
             topic.replication = max(topic.replication, replication)
+            # A mirror needs all the partitions of its source.
+            source = name.removeprefix(prefix) if name.startswith(prefix) else ends.filter
+            for entry in (self._partitioned_by(source), self._partitioned_by(name) if prefix else None):
+                if entry and (topic.partitioned_by is None or (entry.partitions or 1) > topic.partitions):
+                    topic.partitioned_by = entry
             if ends.requirement.subscribers:
                 use.required.add((replication, ends.tolerate))
             topics.append(topic)
