@@ -33,11 +33,11 @@ class Client:
         self._stream = self._socket.makefile("rb")
         self._log_in(vhost, user, password)
 
-    def _log_in(self, vhost: str, user: str, password: str) -> None:
+    def _log_in(self, vhost: str, user: str, password: str, mechanism: str = "PLAIN") -> None:
         self._socket.sendall(b"AMQP\0\0\x09\x01")
         self._frame()
         login = f"\0{user}\0{password}".encode()
-        self._call((10, 11), _NO_ARGUMENTS + short("PLAIN") + struct.pack(">I", len(login)) + login + short("en_US"))
+        self._call((10, 11), _NO_ARGUMENTS + short(mechanism) + struct.pack(">I", len(login)) + login + short("en_US"))
         self._send((10, 31), struct.pack(">HIH", 1, 131_072, 0))
         try:
             self._call((10, 40), short(vhost) + b"\0\0")

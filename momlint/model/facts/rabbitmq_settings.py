@@ -88,6 +88,8 @@ SOURCE_PREDECLARED: Final = ProductSetting(
     "a shovel that starts before its quorum queue exists creates a classic queue of that name",
 )
 DESTINATION_PREDECLARED: Final = SOURCE_PREDECLARED._replace(name="dest-predeclared")
+#: The releases in which a passive declaration needs ``configure``. Later ones accept any permission.
+STRICT_RELEASES: Final = ((4, 2, 6), (4, 3, 0))
 
 
 def federation_queue(upstream_exchange: str, downstream: str, exchange: str, other_vhost: str | None = None) -> str:

@@ -23,6 +23,8 @@ class Credentials:
     password: str | None = None
     #: Whether the client library refuses the setting that holds them.
     is_malformed: bool = False
+    #: Whether `user` is the name in a client certificate, which needs no password.
+    is_certificate: bool = False
 
 
 UNKNOWN_CREDENTIALS: Final = Credentials()

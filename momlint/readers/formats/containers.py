@@ -113,6 +113,8 @@ class Container(NamedTuple):
     is_prepared: bool = False
     #: False if an unread environment file may set further variables.
     is_environment_known: bool = True
+    #: Whether it has an optional environment file. Such a file often holds secrets, and is not in the repository.
+    has_optional_variables: bool = False
     #: Whether the main configuration file comes with an installed package, and only additions to it are known.
     has_packaged_config: bool = False
     #: What runs the broker, or an empty string if that is unknown.

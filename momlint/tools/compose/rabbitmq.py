@@ -1,34 +1,49 @@
-"""Prints the plan of a RabbitMQ design. The nodes of a broker share one folder with three files."""
+"""Prints the plan of a RabbitMQ design. The nodes of a broker share one folder, one certificate and one cookie."""
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterator, Mapping, Sequence
+import shlex
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.foreign_keys import is_left_out
+from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, server_login
 from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan
 from momlint.analysers.bridged.plan.rabbitmq.links import PlannedLink, planned_links
-from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Parameter, Uris
+from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Uris
 from momlint.analysers.bridged.plan.rabbitmq.refusals import design_refusals, link_refusals, plan_refusals
 from momlint.analysers.bridged.plan.servers import Server, servers_of
 from momlint.base.phrasing import counted, listed
-from momlint.model.topology.exchanges import exchanges_of
+from momlint.model.topology.exchanges import Exchanges, exchanges_of
 from momlint.tools.compose.numbers import Numbers
-from momlint.tools.compose.project import PLACEHOLDER_PASSWORD, Mount, Port, Project, Refused, Service
+from momlint.tools.compose.project import (
+    AUTHORITY_PATH,
+    OWNER_FOLDER,
+    PLACEHOLDER_PASSWORD,
+    Certificate,
+    Client,
+    Mount,
+    Port,
+    Project,
+    Refused,
+    Service,
+)
+from momlint.tools.compose.rabbitmq_definitions import EXTERNAL_USER, TLS_PORT, definitions_text, link_uri
 from momlint.tools.compose.text import rendered
 
 RELEASE: Final = "4.3.6"
-_AMQP_PORT: Final = 5672
-_MANAGEMENT_PORT: Final = 15672
 _CONFIG_FOLDER: Final = "/etc/rabbitmq"
 _DATA_FOLDER: Final = "/var/lib/rabbitmq"
-_FILES: Final = ("rabbitmq.conf", "definitions.json", "enabled_plugins")
-#: The written file replaces that of the image, which enables these.
-_IMAGE_PLUGINS: Final = ("rabbitmq_management", "rabbitmq_prometheus")
-_VHOST: Final = "/"
-_LINK_USER: Final = "link"
+#: The files in the folder of a broker, and those that all brokers share.
+_OWN_FILES: Final = ("rabbitmq.conf", "definitions.json", "enabled_plugins", "inter_node_tls.config")
+_SHARED_FILES: Final = ("has-started.sh", "has_started.erl")
+#: A node reads ``conf.d`` after ``rabbitmq.conf``, and the last value of a setting wins.
+_OWNER_FILE: Final = Mount(f"{OWNER_FOLDER}/rabbitmq.conf", f"{_CONFIG_FOLDER}/conf.d/90-overrides.conf")
+_INTER_NODE_TLS: Final = f"-proto_dist inet_tls -ssl_dist_optfile {_CONFIG_FOLDER}/inter_node_tls.config"
+#: The written file replaces that of the image, which enables the last two.
+_PLUGINS: Final = ("rabbitmq_auth_mechanism_ssl", "rabbitmq_management", "rabbitmq_prometheus")
+_CLIENT_FILE: Final = "connect.py"
 
 
 def project(design: Design, numbers: Numbers) -> Project:
@@ -48,16 +63,26 @@ def project(design: Design, numbers: Numbers) -> Project:
         refusals += plan_refusals(design, plan)
     if refusals:
         raise Refused([*dict.fromkeys(refusals)])
-    result = Project("", notes=[*dict.fromkeys([*notes, *_notes(design, plan, links)])])
+    result = Project("", notes=[*dict.fromkeys([*notes, *_notes(design, plan, links)])], settings_file=_OWNER_FILE.path)
+    result.owner_files[_OWNER_FILE.path] = rendered("rabbitmq/overrides.conf.j2")
+    result.files |= {
+        name: rendered(f"rabbitmq/{name}.j2", folder=_CONFIG_FOLDER, port=TLS_PORT) for name in _SHARED_FILES
+    }
+    #: The published ports of each written broker, by its name.
+    ports: dict[str, list[int]] = {}
     for broker, definitions in enumerate(plan.brokers):
         if not design.topology.brokers[broker].external:
             servers = servers_of(design, broker)
+            ports[definitions.name] = [numbers.port(server.host) for server in servers]
             result.files |= _files(design, definitions, servers)
-            result.services += (_service(server, definitions.name, len(servers), numbers) for server in servers)
+            result.services += _services(design, definitions, servers, numbers)
+            result.clients += _clients(definitions, servers, ports[definitions.name])
             result.stored += (
                 f"{definitions.name}: queue {name}, replicas {queue.replicas}"
                 for name, queue in definitions.queues.items()
             )
+    result.clients.append(_pika_client(Certificate(OPERATOR), ports))
+    result.publish_command = _publish_command(design, plan, exchanges)
     written = {planned.link.id for planned in links if not design.topology.brokers[planned.owner].external}
     result.summary = counted(len(result.services), "RabbitMQ node")
     if written:
@@ -71,9 +96,9 @@ def _left_out(planned: PlannedLink, refusals: Sequence[Refusal]) -> str:
 
 
 def _notes(design: Design, plan: Plan, links: Sequence[PlannedLink]) -> Iterator[str]:
-    """Yield what the user must know about the logins and queues, and what external brokers must have."""
+    """Yield what the user must know about the queues, and what external brokers must have."""
     brokers = design.topology.brokers
-    yield f"Clients log in as `app`, and the management UI as `admin`. Their password is `{PLACEHOLDER_PASSWORD}`."
+    yield f"Each client's `{_CLIENT_FILE}` needs the Python package `pika`."
     if plan.queues.of_subscribers:
         yield "Each subscribed topic has a queue, which fills until a consumer reads it."
     if standbys := sorted({brokers[queue.broker].id for queue in plan.queues.of_subscribers if queue.is_standby}):
@@ -85,129 +110,108 @@ def _notes(design: Design, plan: Plan, links: Sequence[PlannedLink]) -> Iterator
             read = [plan.brokers[planned.owner].upstreams[name].value.get("exchange") for name in names]
             exchanges = f", and must read {listed([str(name) for name in read if name])}" if any(read) else ""
             yield f"The files leave out the link `{link}`: it runs at the external broker `{owner.id}`{exchanges}."
+            if not all(brokers[number].external for number in planned.dialled):
+                yield f"`{owner.id}` needs the certificates of its links, and the `cluster_name` `{owner.id}`."
         for broker in (brokers[number] for number in planned.dialled if brokers[number].external):
-            yield f"Links log in at `{broker.id}` as `{_LINK_USER}`. It needs that user and their exchanges."
+            login = f"`{EXTERNAL_USER}`, with the placeholder password `{PLACEHOLDER_PASSWORD}` and without TLS"
+            yield f"Links log in at `{broker.id}` as {login}. It needs that user and their exchanges."
 
 
-def _service(server: Server, folder: str, cluster_size: int, numbers: Numbers) -> Service:
-    host = server.host
-    labels = [] if server.entry is None else [("zone", server.entry.zone), ("site", server.entry.site)]
-    placement = " and ".join(f"the {key} {value}" for key, value in labels if value)
-    # The nodes of a cluster admit each other by this secret.
-    cookie = {"RABBITMQ_ERLANG_COOKIE": f"${{RABBITMQ_ERLANG_COOKIE:-{PLACEHOLDER_PASSWORD}}}"}
-    return Service(
-        name=host,
-        image=f"rabbitmq:{(server.version or RELEASE).removeprefix('v')}-management",
-        comment=f"Run it in {placement}." if placement else "",
-        # The node's name, and so its data folder, has the host name.
-        hostname=host,
-        environment=cookie if cluster_size > 1 else {},
-        ports=[Port(numbers.port(host), _AMQP_PORT), Port(numbers.port(f"{host}/management"), _MANAGEMENT_PORT)],
-        mounts=[Mount(f"{folder}/{name}", f"{_CONFIG_FOLDER}/{name}") for name in _FILES],
-        data_folder=_DATA_FOLDER,
-    )
+def _server_certificate(name: str, servers: Sequence[Server]) -> Certificate:
+    hosts = [server.host for server in servers]
+    if not _has_long_names(servers):
+        hosts += (server.host.partition(".")[0] for server in servers if "." in server.host)
+    return Certificate(server_login(name), hosts)
+
+
+def _has_long_names(servers: Sequence[Server]) -> bool:
+    """Return whether the nodes need their whole host names to find each other. A single node keeps its short name."""
+    return len(servers) > 1 and "." in servers[0].host
+
+
+def _services(
+    design: Design, definitions: Definitions, servers: Sequence[Server], numbers: Numbers
+) -> Iterator[Service]:
+    environment = {"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": _INTER_NODE_TLS, "RABBITMQ_CTL_ERL_ARGS": _INTER_NODE_TLS}
+    if _has_long_names(servers):
+        environment["RABBITMQ_USE_LONGNAME"] = "true"
+    mounts = [Mount(f"{definitions.name}/{name}", f"{_CONFIG_FOLDER}/{name}") for name in _OWN_FILES]
+    mounts += (*(Mount(name, f"{_CONFIG_FOLDER}/{name}") for name in _SHARED_FILES), _OWNER_FILE)
+    certificates = [_server_certificate(definitions.name, servers), *_link_certificates(design, definitions)]
+    for server in servers:
+        labels = [] if server.entry is None else [("zone", server.entry.zone), ("site", server.entry.site)]
+        placement = " and ".join(f"the {key} {value}" for key, value in labels if value)
+        yield Service(
+            name=server.host,
+            image=f"rabbitmq:{(server.version or RELEASE).removeprefix('v')}-management",
+            comment=f"Run it in {placement}." if placement else "",
+            # The node's name, and so its data folder, has the host name.
+            hostname=server.host,
+            environment=environment,
+            secrets=certificates,
+            random_variables={"RABBITMQ_ERLANG_COOKIE": definitions.name},
+            ports=[Port(numbers.port(server.host), TLS_PORT)],
+            mounts=mounts,
+            data_folder=_DATA_FOLDER,
+            health_check=["bash", f"{_CONFIG_FOLDER}/has-started.sh"],
+        )
+
+
+def _link_certificates(design: Design, definitions: Definitions) -> list[Certificate]:
+    """Return the certificates of a broker's links. A link that dials only external brokers has none."""
+    logins = {}
+    for parameter in (*definitions.upstreams.values(), *definitions.shovels.values()):
+        dialled = (broker for item in parameter.value.values() if isinstance(item, Uris) for broker in item.brokers)
+        if not all(design.topology.brokers[broker].external for broker in dialled):
+            logins[parameter.login] = None
+    return [*map(Certificate, logins)]
 
 
 def _files(design: Design, definitions: Definitions, servers: Sequence[Server]) -> dict[str, str]:
-    sections = {name: [*map(_json, objects)] for name, objects in _sections(design, definitions).items() if objects}
     values = {
         "name": definitions.name,
         "hosts": [server.host for server in servers],
+        "port": TLS_PORT,
+        "authority": AUTHORITY_PATH,
+        "certificate": _server_certificate(definitions.name, servers).path,
+        "owner_file": _OWNER_FILE.path,
         "definitions_path": f"{_CONFIG_FOLDER}/definitions.json",
         "federation_replicas": definitions.federation_replicas,
         "plugins": _plugins(definitions),
-        "sections": sections,
+        "sections": definitions_text(design, definitions),
     }
-    return {f"{definitions.name}/{name}": rendered(f"rabbitmq/{name}.j2", **values) for name in _FILES}
+    return {f"{definitions.name}/{name}": rendered(f"rabbitmq/{name}.j2", **values) for name in _OWN_FILES}
 
 
 def _plugins(definitions: Definitions) -> list[str]:
     """Return the plugins of a broker. That of each kind of link has a page in the management UI."""
     of_links = [name for plugin in definitions.plugins for name in (plugin, f"{plugin}_management")]
-    return sorted([*_IMAGE_PLUGINS, *of_links])
+    return sorted([*_PLUGINS, *of_links])
 
 
-def _json(item: Mapping[str, object]) -> str:
-    """Return an object on one line. A shovel or an upstream has a line for each of its keys."""
-    value = item.get("value")
-    if not isinstance(value, dict):
-        return json.dumps(item, ensure_ascii=False)
-    start = _json({key: text for key, text in item.items() if key != "value"}).removesuffix("}")
-    lines = ",\n".join(f"  {_json({key: text})[1:-1]}" for key, text in value.items())
-    return f'{start}, "value": {{\n{lines}\n}}}}'
+def _clients(definitions: Definitions, servers: Sequence[Server], ports: list[int]) -> Iterator[Client]:
+    """Yield the applications of a broker, and the links that external brokers open to it."""
+    yield _pika_client(Certificate(application_login(definitions.name)), {definitions.name: ports})
+    for login, rights in definitions.link_rights.items():
+        if rights.is_handed_over:
+            uris = "".join(f"{link_uri(server.host, login)}\n" for server in servers)
+            yield Client(Certificate(login), {f"uris-of-{definitions.name}.txt": uris})
 
 
-def _sections(design: Design, definitions: Definitions) -> dict[str, list[dict[str, object]]]:
-    users = {"app": [], "admin": ["administrator"], **({_LINK_USER: []} if definitions.is_dialled else {})}
-    objects = {
-        "exchanges": [*_exchanges(definitions)],
-        "queues": [*_queues(definitions)],
-        "bindings": [{**binding._asdict(), "arguments": {}} for binding in definitions.bindings],
-        "policies": [*_policies(definitions)],
-        "parameters": [*_parameters(design, definitions)],
-    }
-    return {
-        "vhosts": [{"name": _VHOST}],
-        "users": [{"name": user, "password": PLACEHOLDER_PASSWORD, "tags": tags} for user, tags in users.items()],
-        "permissions": [
-            {"vhost": _VHOST, "user": user, "configure": ".*", "write": ".*", "read": ".*"} for user in users
-        ],
-        **{name: [{"vhost": _VHOST, **item} for item in items] for name, items in objects.items()},
-    }
+def _pika_client(certificate: Certificate, ports: dict[str, list[int]]) -> Client:
+    settings = rendered("rabbitmq/connect.py.j2", login=certificate.login.name, file=certificate.file, ports=ports)
+    return Client(certificate, {_CLIENT_FILE: settings})
 
 
-def _exchanges(definitions: Definitions) -> Iterator[dict[str, object]]:
-    for name, exchange in definitions.exchanges.items():
-        yield {
-            "name": name,
-            "type": "topic",
-            "durable": True,
-            "auto_delete": False,
-            "internal": exchange.is_internal,
-            "arguments": {} if exchange.alternate is None else {"alternate-exchange": exchange.alternate},
-        }
-
-
-def _queues(definitions: Definitions) -> Iterator[dict[str, object]]:
-    for name, queue in definitions.queues.items():
-        arguments: dict[str, object] = {"x-queue-type": "classic"}
-        if queue.replicas > 1:
-            arguments = {"x-queue-type": "quorum", "x-quorum-initial-group-size": queue.replicas}
-        yield {"name": name, "durable": True, "auto_delete": False, "arguments": arguments}
-
-
-def _policies(definitions: Definitions) -> Iterator[dict[str, object]]:
-    for name, policy in definitions.policies.items():
-        yield {
-            "name": name,
-            "apply-to": policy.apply_to,
-            "pattern": policy.pattern,
-            "priority": 0,
-            "definition": policy.definition,
-        }
-
-
-def _parameters(design: Design, definitions: Definitions) -> Iterator[dict[str, object]]:
-    for name, upstream in definitions.upstreams.items():
-        yield {"component": "federation-upstream", "name": name, "value": _with_uris(design, upstream)}
-    for name, members in definitions.upstream_sets.items():
-        value = [{"upstream": member} for member in members]
-        yield {"component": "federation-upstream-set", "name": name, "value": value}
-    for name, shovel in definitions.shovels.items():
-        yield {"component": "shovel", "name": name, "value": _with_uris(design, shovel)}
-
-
-def _with_uris(design: Design, parameter: Parameter) -> dict[str, object]:
-    """Return the keys of a link with its URIs. One without a host is the link's own node, and needs no login."""
-    value = {**parameter.value}
-    for key, item in parameter.value.items():
-        if isinstance(item, Uris):
-            uris = [*_uris(design, item.brokers)] or ["amqp://"]
-            value[key] = uris[0] if len(uris) == 1 else uris
-    return value
-
-
-def _uris(design: Design, brokers: Sequence[int]) -> Iterator[str]:
-    for server in (server for broker in brokers for server in servers_of(design, broker)):
-        for address in server.addresses(_AMQP_PORT):
-            yield f"amqp://{_LINK_USER}:{PLACEHOLDER_PASSWORD}@{address.removesuffix(f':{_AMQP_PORT}')}"
+def _publish_command(design: Design, plan: Plan, exchanges: Exchanges) -> str:
+    """Return a command that publishes a message of the first entry with a publisher at a written broker."""
+    topology = design.topology
+    for topic in topology.topics:
+        for broker in (broker for broker in topic.publishers if not topology.brokers[broker].external):
+            for address in exchanges.matching(topic.filter):
+                name = plan.brokers[broker].name
+                script = f"{Client(Certificate(application_login(name))).folder}/{_CLIENT_FILE}"
+                key = ".".join("test" if word in ("*", "#") else word for word in address.key)
+                exchange = address.exchange if address.queue is None else ""
+                return shlex.join(["python3", script, name, exchange, key, "hello"])
+    return ""

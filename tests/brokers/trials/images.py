@@ -5,9 +5,11 @@ Only memory, timeouts and folders differ from the image. An Alpine image gets Bu
 
 from __future__ import annotations
 
+import importlib
 import re
 import shlex
 import subprocess
+import sys
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from functools import cache
@@ -176,6 +178,7 @@ def _nats_box() -> Image:
 
 def _rabbitmq() -> Image:
     installation = Path(program("rabbitmq-server")).parents[1]
+    pika = Path(importlib.import_module("pika").__file__).parent
     flags = "+S 1:1 +SDcpu 1:1 +SDio 2 +sbwt none +sbwtdcpu none +sbwtdio none"
     environment = {
         "HOME": "/var/lib/rabbitmq",
@@ -188,13 +191,13 @@ def _rabbitmq() -> Image:
         "RABBITMQ_ENABLED_PLUGINS_FILE": "/etc/rabbitmq/enabled_plugins",
         "RABBITMQ_MNESIA_BASE": "/var/lib/rabbitmq/mnesia",
         "RABBITMQ_LOG_BASE": "/var/log/rabbitmq",
-        "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": flags,
-        "RABBITMQ_CTL_ERL_ARGS": flags,
+        "ERL_ZFLAGS": flags,
     }
     files = {
         "/etc/rabbitmq/conf.d/10-defaults.conf": "loopback_users.guest = false\nlog.console = true\n",
         "/etc/rabbitmq/enabled_plugins": "[rabbitmq_management,rabbitmq_prometheus].\n",
-        **dict.fromkeys(["/var/lib/rabbitmq", "/var/log/rabbitmq"]),
+        **dict.fromkeys(["/var/lib/rabbitmq", "/var/log/rabbitmq", "/dev/shm"]),
+        "/client/bin/python3": _script("env", f"PYTHONPATH={pika.parent}", str(Path(sys.executable).resolve())),
     }
     path = f"{rabbitmq.programs()}:{installation}/bin:{_PATH}"
     return Image(
@@ -202,8 +205,9 @@ def _rabbitmq() -> Image:
         user=999,
         environment=environment,
         files=files,
-        shared=(installation,),
+        shared=(installation, pika, Path(sys.base_prefix)),
         path=path,
+        client_path="/client/bin",
         shell="dash",
     )
 

@@ -1,31 +1,74 @@
-"""The AMQP 0-9-1 clients of a trial. They look up their login and queue in the definitions."""
+"""The AMQP 0-9-1 clients of a trial. They look up their queue in the definitions."""
 
 from __future__ import annotations
 
-import base64
 import json
 import re
+import ssl
 import struct
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing
-from http import HTTPStatus
-from http.client import HTTPConnection, HTTPException
-from typing import Any
+from functools import partial
+from typing import Any, NamedTuple
 
 from tests.brokers import amqp091
-from tests.brokers.trials.clients import ANSWER_SECONDS, Batch, Reader, SocketClients, Stream
+from tests.brokers.trials.clients import Attempt, Batch, Reader, SocketClients, Stream
+from tests.brokers.trials.credentials import Credentials
+from tests.support.timing import HANG_SECONDS
 
-_CONSUME, _DELIVER, _ACK, _DECLARE = (60, 20), (60, 60), (60, 80), (50, 10)
+_CONSUME, _GET, _DELIVER, _ACK, _DECLARE = (60, 20), (60, 70), (60, 60), (60, 80), (50, 10)
+_DELETE = {"exchange": (40, 20), "queue": (50, 40)}
+_BIND = {"exchange": (40, 30), "queue": (50, 20)}
 _NO_TICKET, _NO_ARGUMENTS, _EXCLUSIVE = b"\0\0", b"\0\0\0\0", b"\4"
+_ACCESS_REFUSED = 403
 _DEFAULT_EXCHANGE = "amq.default"
-_MANAGEMENT_PORT = 15672
-#: Statistics would be some seconds old.
-_QUEUES = "queues?disable_stats=true"
+_INTER_NODE_PORT = 25672
+#: AMQP, the management API and the metrics, all without TLS.
+_PLAIN_PORTS = (5672, 15672, 15692)
+#: Succeeds if each quorum queue has some number of replicas, and all of them are online. Each call starts an Erlang
+#: VM, so the node itself tries several times.
+_HAS_REPLICAS = """
+    IsWhole = fun(Queue) ->
+        [{online, Online}, {members, Members}] = rabbit_amqqueue:info(Queue, [online, members]),
+        length(Online) >= max(%d, length(Members))
+    end,
+    Try = fun(_) -> lists:all(IsWhole, rabbit_amqqueue:list_by_type(quorum)) orelse ok =/= timer:sleep(1000) end,
+    true = lists:any(Try, lists:seq(1, 10)).
+"""
+
+
+class _Federation(NamedTuple):
+    """A link that reads an `exchange` at its upstream, and declares a `queue` there."""
+
+    login: str
+    exchange: str
+    queue: str
 
 
 def _exchange_and_key(topic: str) -> tuple[str, str]:
     exchange, key = re.fullmatch(r"((?:amq\.)?[^.]+)\.?(.*)", topic).groups()
     return exchange, key
+
+
+def _parameters(definitions: dict[str, Any], component: str) -> dict[str, Any]:
+    return {own["name"]: own["value"] for own in definitions.get("parameters", ()) if own["component"] == component}
+
+
+def _shovelled_queues(definitions: dict[str, Any]) -> list[str]:
+    return sorted({value["src-queue"] for value in _parameters(definitions, "shovel").values() if "src-queue" in value})
+
+
+def _is_bound(definitions: dict[str, Any], queue: str) -> bool:
+    return any(own["destination"] == queue for own in definitions.get("bindings", ()))
+
+
+def _federated_exchanges(definitions: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yield the name of each federated exchange with each of its upstreams."""
+    upstreams, sets = (_parameters(definitions, f"federation-upstream{suffix}") for suffix in ("", "-set"))
+    for policy in (own for own in definitions.get("policies", ()) if own["apply-to"] == "exchanges"):
+        members = sets.get(policy["definition"].get("federation-upstream-set"))
+        for name in [own["upstream"] for own in members] if members else [policy["definition"]["federation-upstream"]]:
+            yield policy["pattern"][1:-1].replace("\\", ""), upstreams[name]
 
 
 class _AmqpConnection(amqp091.Client):
@@ -34,8 +77,27 @@ class _AmqpConnection(amqp091.Client):
         self._definitions = definitions
         self._published = 0
         self._is_persistent = settings.get("delivery_mode") == "2"
-        user = next(iter(definitions.get("users", ())), {"name": "guest", "password": "guest"})
-        self._log_in("/", user["name"], user["password"])
+        self._log_in("/", "", "", "EXTERNAL")
+
+    def is_admitted(self, method: tuple[int, int], *names: str, flags: bytes = b"\0") -> bool:
+        """Call a method, and return False only if the broker refuses it for lack of a permission."""
+        try:
+            self._call(method, _NO_TICKET + b"".join(map(amqp091.short, names)) + flags)
+        except ConnectionError as error:
+            return error.args[0] != _ACCESS_REFUSED
+        return True
+
+    def uses_own_objects(self) -> bool:
+        """Send a request through a new exchange to a temporary queue, and a reply through the default exchange."""
+        exchange, requests, replies = (f"own-{self._socket.getsockname()[1]}-{part}" for part in "xqr")
+        self.declare("exchange", exchange)
+        for queue in (requests, replies):
+            self._call(_DECLARE, _NO_TICKET + amqp091.short(queue) + _EXCLUSIVE + _NO_ARGUMENTS)
+        self.bind(requests, exchange, "#")
+        super().publish(exchange, "any.key", "request")
+        super().publish("", replies, "reply")
+        texts = self.drain(requests), self.drain(replies)
+        return texts == (["request"], ["reply"]) and self.is_admitted(_DELETE["exchange"], exchange)
 
     def subscribe(self, reader: Reader) -> None:
         queue = self._queue_of(reader.filter) if reader.filter else self._queue_of_everything()
@@ -79,8 +141,7 @@ class _AmqpConnection(amqp091.Client):
         exchange, key = _exchange_and_key(pattern)
         if exchange == _DEFAULT_EXCHANGE:
             return key
-        parameters = self._definitions.get("parameters", ())
-        shovelled = {own["value"].get("src-queue") for own in parameters if own["component"] == "shovel"}
+        shovelled = _shovelled_queues(self._definitions)
         for binding in self._definitions.get("bindings", ()):
             is_bound = (binding["source"], binding["routing_key"], binding["destination_type"]) == (
                 exchange,
@@ -102,7 +163,8 @@ class _AmqpConnection(amqp091.Client):
 
 
 class RabbitClients(SocketClients):
-    port = 5672
+    port = 5671
+    uses_tls = True
     patience_seconds = 150.0
 
     def log_in(self, stream: Stream, broker: str, settings: dict[str, str], reader: Reader | None) -> _AmqpConnection:
@@ -117,23 +179,111 @@ class RabbitClients(SocketClients):
         nodes = self.services_of(cluster)
         stated = [entry.replicas for entry in self.promises.entries if (entry.replicas or 1) > 1]
         needed = min(len(nodes), *stated or [1])
-        try:
-            queues = [queue for queue in self._ask(nodes[0], _QUEUES) if queue["type"] == "quorum"]
-        except (OSError, HTTPException):
-            return False
-        return all(len(queue["online"]) >= max(needed, len(queue["members"])) for queue in queues)
+        with self.project.log_path("rabbitmqctl").open("a") as log:
+            process = self.project.run(
+                nodes[0], ["rabbitmqctl", "eval", _HAS_REPLICAS % needed], stdout=log, stderr=log
+            )
+        return process.wait(HANG_SECONDS) == 0
 
-    def _ask(self, node: str, path: str) -> Any:
-        """Return an answer of the management API. ``rabbitmqctl`` would start an Erlang VM for each question."""
-        admin = next(user for user in self._definitions(node)["users"] if "administrator" in user["tags"])
-        login = base64.b64encode(f"{admin['name']}:{admin['password']}".encode()).decode()
-        with closing(HTTPConnection(node)) as api:
-            api.sock = self.project.connect(node, _MANAGEMENT_PORT, ANSWER_SECONDS)
-            api.request("GET", f"/api/{path}", headers={"Authorization": f"Basic {login}"})
-            answer = api.getresponse()
-            if answer.status != HTTPStatus.OK:
-                raise ConnectionError(answer.reason)
-            return json.load(answer)
+    def attempts(self) -> Iterator[Attempt]:
+        yield from super().attempts()
+        for broker in self.promises.brokers:
+            for node in self.services_of(broker):
+                yield from self._attempts_at_other_ports(broker, node)
+            yield from self._attempts_of_applications(broker)
+            yield from self._attempts_of_links(broker)
+
+    def _attempts_at_other_ports(self, broker: str, node: str) -> Iterator[Attempt]:
+        for port in _PLAIN_PORTS:
+            yield Attempt(f"a client connects to port {port} of {node}", partial(self._connects, node, port))
+        own = self.application(broker)
+        peers = {"the project": own, "another project": self.project.stranger(own.certificate.stem)}
+        for owner, credentials in {**peers, "nobody": self.project.anonymous()}.items():
+            description = f"a certificate of {owner} opens the port for nodes of {node}"
+            yield Attempt(description, partial(self._shakes_hands, node, credentials), is_allowed=credentials is own)
+
+    def _attempts_of_applications(self, broker: str) -> Iterator[Attempt]:
+        definitions, login = self._definitions(self.services_of(broker)[0]), self.application(broker).certificate.stem
+        attempt = partial(self._attempt, broker, login)
+        uses_own = partial(self._with_connection, broker, login, _AmqpConnection.uses_own_objects)
+        yield Attempt(f"{login} sends a request and a reply on its own topic", uses_own, is_allowed=True)
+        exchanges, federations = definitions.get("exchanges", ()), self._federations_from(broker)
+        of_links = [("queue", name) for name in _shovelled_queues(definitions) if _is_bound(definitions, name)]
+        of_links += (("exchange", own["name"]) for own in exchanges if own["internal"])
+        of_links += (("queue", link.queue) for link in federations)
+        planned = [(kind, own["name"]) for kind in _DELETE for own in definitions.get(f"{kind}s", ())]
+        for kind, name in dict.fromkeys([*planned, *of_links]):
+            yield attempt(f"deletes the {kind} {name}", _DELETE[kind], name)
+        for kind, name in of_links:
+            for source in ["amq.topic", *(own["name"] for own in exchanges if not own["internal"])][-3:]:
+                description = f"binds {source} to the {kind} {name}"
+                yield attempt(description, _BIND[kind], name, source, "#", flags=b"\0" + _NO_ARGUMENTS)
+            if kind == "queue":
+                yield attempt(f"reads the queue {name}", _GET, name)
+
+    def _attempts_of_links(self, broker: str) -> Iterator[Attempt]:
+        definitions, federations = self._definitions(self.services_of(broker)[0]), self._federations_from(broker)
+        queues = [own["name"] for own in definitions.get("queues", ())] + [link.queue for link in federations]
+        exchanges = ["amq.topic", *(own["name"] for own in definitions.get("exchanges", ()))]
+        for login in (user["name"] for user in definitions["users"] if user["name"].startswith("link-")):
+            attempt = partial(self._attempt, broker, login)
+            own = [link for link in federations if link.login == login]
+            # A permission cannot tell the exchange that a link reads from a queue of the same name.
+            readable = {name for link in own for name in (link.exchange, link.queue)}
+            for queue in (name for name in queues if name not in readable):
+                yield attempt(f"reads the queue {queue}", _GET, queue)
+            for link in own[:1]:
+                for source in (name for name in exchanges if name not in readable):
+                    description = f"binds {source} to its queue"
+                    yield attempt(description, _BIND["queue"], link.queue, source, "#", flags=b"\0" + _NO_ARGUMENTS)
+
+    def _attempt(self, broker: str, login: str, what: str, method: tuple[int, int], *names: str, **flags) -> Attempt:
+        call = partial(self._with_connection, broker, login, lambda own: own.is_admitted(method, *names, **flags))
+        return Attempt(f"{login} {what} at {broker}", call)
+
+    def _with_connection(self, broker: str, login: str, action: Callable[[_AmqpConnection], bool]) -> bool:
+        """Return the result of an action. A failed login is no refusal of that action, so it is tried again."""
+        node, connections = self.services_of(broker)[0], []
+
+        def has_logged_in() -> bool:
+            try:
+                stream = self.dial(node, self.project.credentials(login))
+                connections.append((stream, self.log_in(stream, broker, {}, None)))
+            except OSError as error:
+                self.errors[login] = repr(error)
+            return bool(connections)
+
+        assert self.project.wait(has_logged_in, self.patience_seconds), self.errors
+        stream, connection = connections[0]
+        with closing(stream):
+            stream.socket.settimeout(HANG_SECONDS)
+            return action(connection)
+
+    def _connects(self, node: str, port: int) -> bool:
+        self.dial(node, None, port).close()
+        return True
+
+    def _shakes_hands(self, node: str, credentials: Credentials) -> bool:
+        """Use TLS 1.2, in which a server refuses a certificate before the handshake ends."""
+        context = credentials.context()
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        with closing(self.dial(node, None, _INTER_NODE_PORT)) as stream:
+            stream.start_tls(context, node)
+        return True
+
+    def _federations_from(self, upstream: str) -> list[_Federation]:
+        """Return the federation links that may connect to a broker, as the other brokers' definitions state them."""
+        links, nodes = [], self.services_of(upstream)
+        for broker in self.promises.brokers:
+            node = self.services_of(broker)[0]
+            (conf,) = (path for path in self.project.mounted_files(node) if "cluster_name" in path.read_text())
+            cluster = re.search(r"cluster_name = (.*)", conf.read_text())[1]
+            for local, value in _federated_exchanges(self._definitions(node)):
+                uris, remote = json.dumps(value["uri"]), value.get("exchange", local)
+                if any(f"//{name}?" in uris for name in nodes):
+                    queue = f"federation: {remote} -> {cluster}" + ("" if remote == local else f":{local}")
+                    links.append(_Federation(re.search(r"certfile=[^&]*/([^/&]*)\.pem", uris)[1], remote, queue))
+        return links
 
     def _definitions(self, node: str) -> dict[str, Any]:
         texts = [path.read_text() for path in self.project.mounted_files(node) if path.suffix == ".json"]

@@ -79,26 +79,6 @@ def rename_kafka(files):
     return _edited(files, "compose.yaml", r"mirror-\w+-to-\w+-(\d):", r"mm2-worker-\1:")
 
 
-def secure_rabbitmq(files):
-    settings = """listeners.tcp = none
-listeners.ssl.default = 5671
-ssl_options.cacertfile = /certs/ca.pem
-ssl_options.certfile = /certs/server.pem
-ssl_options.keyfile = /certs/server.key
-ssl_options.verify = verify_peer
-ssl_options.fail_if_no_peer_cert = false
-"""
-    files = _edited(files, "rabbitmq.conf", r"\A", settings)
-    salt = b"salt"
-    digest = base64.b64encode(salt + hashlib.sha256(salt + PASSWORD.encode()).digest()).decode()
-    hashed = f'"password_hash": {json.dumps(digest)}, "hashing_algorithm": "rabbit_password_hashing_sha256"'
-    files = _edited(files, ".json", '"password": "change-me"', hashed)
-    uri = rf"amqps://link:{PASSWORD}@\1:5671?cacertfile=/certs/ca.pem&verify=verify_peer"
-    files = _edited(files, ".json", r"amqp://link:change-me@([\w-]+)", uri)
-    files = _edited(files, "compose.yaml", r":5672\b", ":5671")
-    return _with_certificates(_edited(files, "compose.yaml", ":-change-me", ":?set it"))
-
-
 def rename_rabbitmq(files):
     files = _edited(files, ".json", r'"name": "(\w+)", "durable"', r'"name": "billing.\1.v2", "durable"')
     return _edited(files, ".json", r'"destination": "(\w+)"', r'"destination": "billing.\1.v2"')
@@ -129,6 +109,6 @@ def rename_nats(files):
 EDITS = {
     "mosquitto": (rename_mosquitto, secure_mosquitto, moved),
     "kafka": (rename_kafka, secure_kafka, moved),
-    "rabbitmq": (rename_rabbitmq, secure_rabbitmq, moved),
+    "rabbitmq": (rename_rabbitmq, moved),
     "nats": (rename_nats, secure_nats, moved),
 }

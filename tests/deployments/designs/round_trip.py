@@ -78,7 +78,8 @@ def round_trip(text, folder):
         project = printed(design_of(loaded, alone.verdict.settings), Numbers(), "design")
     except Refused as refused:
         return Trip("refused", tuple(refusal.reason for refusal in refused.refusals))
-    write(project.files, Path(folder, "deploy"))
+    files = project.files | project.owner_files
+    write(files, Path(folder, "deploy"))
     write({"topology.yaml": text + COMPARED}, folder)
     deployed = check(folder)
     details = [*findings_beyond(alone, deployed)]
@@ -93,7 +94,7 @@ def round_trip(text, folder):
         ):
             unwritten = (setting for setting in deployed.verdict.settings if setting.where.kind not in CLIENTS)
             details += (f"lists `{setting.name}` for {setting.where}" for setting in unwritten)
-    return Trip("disagrees" if details else "confirmed", tuple(details), project.files)
+    return Trip("disagrees" if details else "confirmed", tuple(details), files)
 
 
 def findings_beyond(before, after):

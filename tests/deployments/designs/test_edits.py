@@ -1,10 +1,13 @@
 """A deleted or weakened line of the written files is noticed, and is one block at that line with `--base`."""
 
+import re
+
 import pytest
 
 from momlint.cli.drafting.starters import starter
 from tests.deployments.designs.edits import blocks, checked_after, commit, edits_of, is_one_block_at, reaction
 from tests.deployments.designs.round_trip import check, round_trip
+from tests.support.repositories import write
 
 pytestmark = pytest.mark.slow
 
@@ -195,6 +198,8 @@ def test_the_queue_of_a_durable_entry_may_not_delete_itself(durable, codes, tmp_
 
 def test_a_list_that_joins_the_host_name_is_one_block_at_its_line(tmp_path):
     files = round_trip(SHOVEL, tmp_path).files
+    files["compose.yaml"] = re.sub(r"(?s)    env_file:.*?(?=    ports:)", "", files["compose.yaml"])
+    write(files, tmp_path / "deploy")
     commit(tmp_path)
     edit = edit_of(files, "compose.yaml", "ports:", None)
     (finding,) = checked_after(edit, files, tmp_path).findings

@@ -10,6 +10,8 @@ import yaml
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from momlint.analysers.bridged.plan.logins import link_login
+from momlint.tools.compose.rabbitmq_definitions import link_uri
 from tests.deployments.designs.round_trip import check, round_trip
 from tests.support.budget import SCALE
 from tests.tools.compose.designs import render
@@ -135,6 +137,7 @@ RENAMING = 'topics: [{filter: "sales.#", strip: sales., add: sales.one.}]'
         (design(link("shovel", "deduplicated: true")), "deduplicated", "can implement `deduplicated`"),
         (design(link("shovel"), '"#": {publishers: [shop], subscribers: [hub]}'), '"#"', "names no exchange"),
         (design(link("shovel"), "amq.fanout.a: {publishers: [shop], subscribers: [hub]}"), "amq", "not a topic"),
+        (design(link("shovel"), "to-hub.a: {publishers: [shop], subscribers: [hub]}"), "to-hub", "cannot tell a queue"),
         (design(link("shovel"), brokers='hub: {version: "3.12"}'), "version", "from 3.13"),
     ],
 )
@@ -162,7 +165,7 @@ ESTATE = design(
     HUB,
     "failures: {tolerate: {zones: 1}}\n",
 )
-OTHER_HUBS = ', "amqp://link:change-me@hub-b", "amqp://link:change-me@hub-c"'
+OTHER_HUBS = "".join(f', "{link_uri(host, link_login("shop-to-hub"))}"' for host in ("hub-b", "hub-c"))
 QUORUM = '"arguments": {"x-queue-type": "quorum", "x-quorum-initial-group-size": 3'
 PRICES = f'"name": "prices.eu", "durable": true, "auto_delete": false, {QUORUM}'
 

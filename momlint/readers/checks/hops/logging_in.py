@@ -136,6 +136,8 @@ def _answer_for_user(user: User, credentials: Credentials, connection: Connectio
         return _Answer(Standing.BROKEN, Mismatch.USER_OF_OTHER_SERVICE, at)
     if user.is_local_only and connection.address is not None and not is_loopback(connection.address.host):
         return _Answer(Standing.BROKEN, Mismatch.LOCAL_USER, at)
+    if credentials.is_certificate:
+        return _Answer(Standing.MET, "the name in the certificate is a user", at)
     if user.password is None or credentials.password is None:
         return _Answer(Standing.ASSUMED, "the user exists, but the input does not show both passwords", at)
     matches = user.password.matches(credentials.password)

@@ -85,6 +85,7 @@ def _service(
     environment = image.environment | _environment(model, name, env_problems)
     if hostname := definition.scalar("hostname"):
         environment.setdefault("HOSTNAME", hostname)
+    env_files = definition.table("env_file")
     # Setting `entrypoint` also discards the image's command.
     default_command = image.command if definition.get("entrypoint") is None else []
     container = Container(
@@ -97,6 +98,7 @@ def _service(
         environment={
             key: at.with_value(model.overrides.get(key, at.value)).sourced() for key, at in environment.items()
         },
+        has_optional_variables=any(_is_optional(env_files.table(key)) for key in env_files),
         paths=ContainerPaths(files, problems),
         opaque=files.opaque(mounts),
         platform="docker",
@@ -143,6 +145,10 @@ def _words(definition: Table, key: str, default: list[Scalar]) -> list[Scalar]:
     return value.words() if isinstance(value, Scalar) else definition.scalars(key)
 
 
+def _is_optional(env_file: Table) -> bool:
+    return env_file.string("required").lower() == "false"
+
+
 def _environment(model: ComposeModel, name: str, problems: list[Problem]) -> dict[str, Scalar]:
     """Return a service's variables. Later env files override earlier ones, and ``environment`` overrides all."""
     variables = model.scopes.get(name, model.variables)
@@ -152,7 +158,7 @@ def _environment(model: ComposeModel, name: str, problems: list[Problem]) -> dic
     values: dict[str, Scalar] = {}
     for entry in map(files.table, files):
         (path,) = entry.scalars("path")
-        is_optional = entry.string("required").lower() == "false" and not path.unset
+        is_optional = _is_optional(entry) and not path.unset
         scope = {key: at.value for key, at in (values | declared).items()} | dict(variables)
         file, raw = None if is_optional else path.path(), entry.string("format") == "raw"
         if file and (sampled := model.sample_values(file, scope, raw=raw)) is not None:

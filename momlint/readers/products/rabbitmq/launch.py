@@ -18,6 +18,7 @@ from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.rabbitmq import RABBITMQ
+from momlint.readers.products.rabbitmq.access.certificate_logins import certificate_features, name_source
 from momlint.readers.products.rabbitmq.access.handshakes import frame_features, handshake_assumptions, with_mechanisms
 from momlint.readers.products.rabbitmq.access.listeners import add_listeners
 from momlint.readers.products.rabbitmq.access.logins import default_administrator, mqtt_user_list, user_list
@@ -141,7 +142,8 @@ def _add_node_facts(broker: BrokerBuilder, config: NodeConfig, loading: Loading,
     broker.users = user_list(broker, config, loading)
     node.administrator, node.skips_defaults = default_administrator(config, loading), loading.replaces_defaults
     add_listeners(broker, config, mqtt_user_list(broker, config, broker.users))
-    broker.features = {**broker.features, **frame_features(broker, config)}
+    handshakes = frame_features(broker, config) | certificate_features(broker, config, node.plugins)
+    broker.features, node.certificate_name_source = {**broker.features, **handshakes}, name_source(config)
     broker.listeners[:] = [
         with_mechanisms(broker, config, listener) if listener.protocols == AMQP else listener
         for listener in broker.listeners

@@ -68,7 +68,7 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
 
     # Compute the topics that cross each link.
     has_links = bool(wiring.pulls or wiring.shovels or wiring.clients or bridged)
-    apply_permissions(wiring)
+    certificate_users = apply_permissions(wiring)
     forwarding = Forwarding(wiring)
     forwarding.run()
     report_other_uris(wiring, forwarding.alike_upstreams())
@@ -84,7 +84,7 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
         _share_users(cluster)
         for broker in cluster:
             add_link_prerequisites(broker, linker, cluster)
-            add_connections(broker, linker, cluster)
+            add_connections(broker, linker, cluster, certificate_users)
     check_cluster_names(forwarding)
     for broker in wiring.brokers:
         rabbit(broker).routes = ClusterRoutes(forwarding.traffic, broker.id)

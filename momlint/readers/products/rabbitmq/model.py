@@ -223,6 +223,8 @@ class NodeSettings:
     #: Whether the node certainly creates no default user and no default virtual host.
     skips_defaults: bool = False
     plugins: Plugins = field(default_factory=Plugins)
+    #: Its ``ssl_cert_login_from``, or an empty string if that is unknown.
+    certificate_name_source: str = ""
     #: The fault of definitions that no setting loads. Linking withdraws it if an unread script may import them.
     unloaded: Prerequisite | None = None
     #: The fault of an import that fails unless another node of the cluster declares what is missing.

@@ -17,5 +17,6 @@ Each broker gets the topic exchange ``sales``, and these objects:
 - `feeds` turns the ``topics`` of a link into binding keys, and `links` adds the ends and limits of each direction.
 - `queues` finds the subscribers' queues, and the replicas of all queues.
 - `settings` lists what the user must set, from those records. `check` needs nothing else.
-- `definitions` names and declares the objects of each broker, and `refusals` finds what no file can hold.
+- `definitions` names and declares the objects of each broker, and `permissions` says what each login may do with them.
+- `refusals` finds what no file can hold.
 """

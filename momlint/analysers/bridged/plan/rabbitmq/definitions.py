@@ -7,12 +7,14 @@ from collections.abc import Hashable, Iterable, Sequence
 from typing import Final, Literal
 
 from momlint.analysers.bridged.plan.design import Design
+from momlint.analysers.bridged.plan.logins import Login, link_login
 from momlint.analysers.bridged.plan.rabbitmq.feeds import UNCHANGED, Feed, Selection
 from momlint.analysers.bridged.plan.rabbitmq.links import PlannedLink
 from momlint.analysers.bridged.plan.rabbitmq.objects import (
     Binding,
     Definitions,
     Exchange,
+    LinkRights,
     Parameter,
     Policy,
     Uris,
@@ -20,6 +22,7 @@ from momlint.analysers.bridged.plan.rabbitmq.objects import (
 )
 from momlint.analysers.bridged.plan.rabbitmq.queues import Queues, SubscriberQueue
 from momlint.analysers.bridged.plan.servers import servers_of
+from momlint.base.versions import parse_version
 from momlint.findings import Place
 from momlint.model.facts import rabbitmq_settings as facts
 from momlint.model.network.topics import EVERYTHING, Words
@@ -47,17 +50,28 @@ class Plan:
         self._readers: dict[tuple[int, str], Hashable] = {}
         #: The upstreams of each federated exchange, by its broker and name.
         self._upstreams: dict[tuple[int, str], list[str]] = defaultdict(list)
+        self._login_labels: set[str] = set()
         self._add_published_exchanges()
         for queue in self.queues.of_subscribers:
             self._add_subscribers_queue(queue)
         for planned in links:
-            for broker in planned.dialled:
-                self.brokers[broker].is_dialled = True
+            login, rights = self._add_login(planned)
             if planned.is_shovel:
-                self._add_shovels(planned)
+                self._add_shovels(planned, login, rights)
             else:
-                self._add_upstreams(planned)
+                self._add_upstreams(planned, login, rights)
         self._add_federation_policies()
+
+    def _add_login(self, planned: PlannedLink) -> tuple[Login, LinkRights]:
+        """Give a link a login without rights. All the brokers that it dials share the returned record."""
+        source, target = (self.brokers[ends[0]].name for ends in (planned.sources, planned.targets))
+        label = free_name(f"{source}-to-{target}".lower(), self._login_labels)
+        self._login_labels.add(label)
+        login = link_login(label)
+        rights = LinkRights(planned.link.place, is_handed_over=self._design.topology.brokers[planned.owner].external)
+        for broker in planned.dialled:
+            self.brokers[broker].link_rights[login] = rights
+        return login, rights
 
     def _add_published_exchanges(self) -> None:
         topology = self._design.topology
@@ -140,7 +154,7 @@ class Plan:
             if definition and policies.get(policy_name) != policy:
                 policies[free_name(policy_name, policies)] = policy
 
-    def _add_shovels(self, planned: PlannedLink) -> None:
+    def _add_shovels(self, planned: PlannedLink, login: Login, rights: LinkRights) -> None:
         owner = self.brokers[planned.owner]
         label = f"to-{self.brokers[planned.targets[0]].name}"
         if not planned.pushes:
@@ -148,14 +162,27 @@ class Plan:
         for position, feed in enumerate(planned.content.feeds):
             owner.plugins.add(SHOVEL_PLUGIN)
             for source, read in self._shovel_sources(planned, position, feed):
+                destination = self._shovel_destination(planned, feed, read)
                 value = {
                     "src-uri": Uris(() if planned.pushes else planned.sources),
                     **source,
                     "dest-uri": Uris(planned.targets if planned.pushes else ()),
-                    **self._shovel_destination(planned, feed, read),
+                    **destination,
                 }
                 name = label if feed.queue is None else f"{feed.queue}-{label}"
-                owner.shovels[free_name(name, owner.shovels)] = Parameter(planned.link.shown_id, value)
+                owner.shovels[free_name(name, owner.shovels)] = Parameter(planned.link.shown_id, login, value)
+                if "dest-queue" in destination:
+                    # The shovel declares its queue passively, which needs some permission on it.
+                    rights.write |= {DEFAULT_EXCHANGE, str(destination["dest-queue"])}
+                    if self._needs_configure(planned.targets):
+                        rights.configure.add(str(destination["dest-queue"]))
+                else:
+                    rights.write.update(_destination_exchanges(feed, read))
+
+    def _needs_configure(self, brokers: Iterable[int]) -> bool:
+        """Return whether some node has a release in which a passive declaration needs ``configure``."""
+        versions = (server.version for broker in brokers for server in servers_of(self._design, broker))
+        return any(parse_version(version, "").numbers in facts.STRICT_RELEASES for version in versions if version)
 
     def _shovel_sources(
         self, planned: PlannedLink, position: int, feed: Feed
@@ -183,6 +210,8 @@ class Plan:
         if key not in self._shared:
             taken = (self.brokers[source].queues for source in planned.sources)
             name = self._shared[key] = free_name(f"to-{self._target_name(planned)}", self._reserved_queues, *taken)
+            for source in planned.sources:
+                self.brokers[source].shovel_queues.add(name)
             for selection in feed.selections:
                 self._select(planned, selection, "queue", name)
         return self._shared[key]
@@ -197,7 +226,7 @@ class Plan:
                 self.brokers[target].add_queue(queue, place, self._link_replicas(target))
             predeclared = {facts.DESTINATION_PREDECLARED.name: True} if self._has_cluster(planned.targets) else {}
             return {"dest-queue": queue, **predeclared}
-        names = [selection.exchange for selection in read] if exchange is None else [exchange]
+        names = _destination_exchanges(feed, read)
         for name in names:
             self._declare(planned.targets, name, place)
         if len(names) > 1:
@@ -207,7 +236,7 @@ class Plan:
     def _has_cluster(self, brokers: Iterable[int]) -> bool:
         return any(len(servers_of(self._design, broker)) > 1 for broker in brokers)
 
-    def _add_upstreams(self, planned: PlannedLink) -> None:
+    def _add_upstreams(self, planned: PlannedLink, login: Login, rights: LinkRights) -> None:
         """Add one upstream for the exchanges that cross whole, and one for each that is filtered or renamed."""
         owner, source_name = self.brokers[planned.owner], self.brokers[planned.sources[0]].name
         plain_upstream = None
@@ -219,11 +248,16 @@ class Plan:
                 queue = facts.federation_queue(remote, owner.name, local)
                 for source in planned.sources:
                     self.brokers[source].federation_queues[queue] = planned.link.place
+                declared = {queue, f"{queue} A", f"{queue} B"}
+                rights.configure |= declared | ({remote} if self._needs_configure(planned.sources) else set())
+                rights.write |= declared
+                rights.read |= {remote, *declared}
                 self._limit(planned, queue, f"backlog-{selection.exchange}-to-{owner.name}")
                 if feed.destination != UNCHANGED or remote != local:
-                    upstream = self._add_upstream(planned, f"{source_name}-{_unreserved(selection.exchange)}", remote)
+                    label = f"{source_name}-{_unreserved(selection.exchange)}"
+                    upstream = self._add_upstream(planned, login, label, remote)
                 else:
-                    upstream = plain_upstream = plain_upstream or self._add_upstream(planned, source_name, None)
+                    upstream = plain_upstream = plain_upstream or self._add_upstream(planned, login, source_name, None)
                 self._upstreams[planned.owner, local].append(upstream)
 
     def _upstream_exchange(self, planned: PlannedLink, selection: Selection, local: str) -> str:
@@ -242,7 +276,7 @@ class Plan:
             self._select(planned, selection, "exchange", self._shared[key])
         return self._shared[key]
 
-    def _add_upstream(self, planned: PlannedLink, label: str, exchange: str | None) -> str:
+    def _add_upstream(self, planned: PlannedLink, login: Login, label: str, exchange: str | None) -> str:
         value: dict[str, object] = {"uri": Uris(planned.sources)}
         if exchange is not None:
             value[facts.UPSTREAM_EXCHANGE.name] = exchange
@@ -258,7 +292,7 @@ class Plan:
         owner = self.brokers[planned.owner]
         owner.plugins.add(facts.FEDERATION_PLUGIN)
         name = free_name(label, owner.upstreams)
-        owner.upstreams[name] = Parameter(planned.link.shown_id, value)
+        owner.upstreams[name] = Parameter(planned.link.shown_id, login, value)
         return name
 
     def _add_federation_policies(self) -> None:
@@ -283,6 +317,12 @@ def reads_exchanges(design: Design, planned: PlannedLink) -> bool:
     """Return whether a shovel binds a temporary queue itself, because it keeps no backlog or has an external source."""
     has_external_source = any(design.topology.brokers[source].external for source in planned.sources)
     return planned.link.durable is False or has_external_source
+
+
+def _destination_exchanges(feed: Feed, read: Sequence[Selection]) -> list[str]:
+    """Return the exchanges to which a shovel publishes the selections that it reads."""
+    exchange = feed.destination.exchange
+    return [selection.exchange for selection in read] if exchange is None else [exchange]
 
 
 def _reader_of(planned: PlannedLink) -> Hashable:

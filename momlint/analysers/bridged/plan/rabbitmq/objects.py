@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import Final, Literal, NamedTuple
 
+from momlint.analysers.bridged.plan.logins import Login
 from momlint.findings import Place
 
 _REGEX_SIGNS: Final = re.compile(r"[\\^$.|?*+()\[\]{}]")
@@ -48,8 +49,7 @@ class Policy(NamedTuple):
     @property
     def pattern(self) -> str:
         """Return the regular expression that matches only the target."""
-        escaped = _REGEX_SIGNS.sub(r"\\\g<0>", self.target)
-        return f"^{escaped}$"
+        return f"^{escaped(self.target)}$"
 
 
 class Uris(NamedTuple):
@@ -59,10 +59,23 @@ class Uris(NamedTuple):
 
 
 class Parameter(NamedTuple):
-    """The keys of a shovel or an upstream, and the id of its link."""
+    """The keys of a shovel or an upstream, with the id and the login of its link."""
 
     link: str
+    login: Login
     value: Mapping[str, object]
+
+
+@dataclass(slots=True)
+class LinkRights:
+    """The names on which a link's login has each permission, at a broker that it dials."""
+
+    place: Place
+    #: Whether the link runs at an external broker, whose owner needs its certificate.
+    is_handed_over: bool
+    configure: set[str] = field(default_factory=set)
+    write: set[str] = field(default_factory=set)
+    read: set[str] = field(default_factory=set)
 
 
 @dataclass(slots=True)
@@ -71,8 +84,10 @@ class Definitions:
 
     name: str
     plugins: set[str] = field(default_factory=set)
-    #: Whether the links of other brokers log in.
-    is_dialled: bool = False
+    #: The links of other brokers that log in here.
+    link_rights: dict[Login, LinkRights] = field(default_factory=dict)
+    #: The queues that the plan adds for shovels. No topic names them.
+    shovel_queues: set[str] = field(default_factory=set)
     #: The queues that federation links declare here, each with the place of its link, and the replicas of all.
     federation_queues: dict[str, Place] = field(default_factory=dict)
     federation_replicas: int = 1
@@ -88,6 +103,11 @@ class Definitions:
         """Declare a queue with at least some replicas."""
         known = self.queues.get(name, Queue(place, replicas))
         self.queues[name] = known._replace(replicas=max(known.replicas, replicas))
+
+
+def escaped(name: str) -> str:
+    """Return a regular expression that matches a name literally."""
+    return _REGEX_SIGNS.sub(r"\\\g<0>", name)
 
 
 def numbered(name: str) -> Iterator[str]:

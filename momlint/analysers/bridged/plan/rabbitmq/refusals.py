@@ -12,6 +12,8 @@ from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.foreign_keys import ASSUME_LINK, broker_refusals, foreign_keys
 from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan, reads_exchanges
 from momlint.analysers.bridged.plan.rabbitmq.links import PlannedLink
+from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions
+from momlint.analysers.bridged.plan.rabbitmq.permissions import link_objects, permissions_of
 from momlint.analysers.bridged.plan.servers import Server, is_host_name, servers_of
 from momlint.findings import Place
 from momlint.model.network.topics import may_meet, quoted
@@ -24,6 +26,8 @@ _OLDEST_CLUSTER: Final = (4, 1)
 _RELEASE: Final = re.compile(r"v?([0-9]+)(?:\.([0-9]+))?(?:\.[0-9]+)?")
 #: The most bytes that AMQP allows in a name or a routing key.
 _LONGEST_NAME: Final = 255
+#: Erlang compiles a regular expression to at most 64 kB, and a character may take three bytes of them.
+_LONGEST_PERMISSION: Final = 20_000
 #: Programs that fill in a template replace this text, so momlint does not read it as a name.
 _TEMPLATE_MARK: Final = re.compile(r"\$[{(A-Za-z_]|\{[{%]|<%|%[{(]")
 
@@ -238,6 +242,8 @@ def plan_refusals(design: Design, plan: Plan) -> Iterator[Refusal]:
         if owners.setdefault(definitions.name.lower(), number) != number:
             reason = f"two brokers would have the name `{definitions.name}`"
             yield Refusal(servers_of(design, number)[0].place.key, reason, "rename one of them")
+        if not design.topology.brokers[number].external:
+            yield from _permission_refusals(definitions, design.topology.brokers[number].place.key)
         names = [(name, declared.place) for name, declared in definitions.queues.items()]
         names += ((name, declared.place) for name, declared in definitions.exchanges.items())
         for binding in definitions.bindings:
@@ -251,3 +257,16 @@ def plan_refusals(design: Design, plan: Plan) -> Iterator[Refusal]:
                 yield Refusal(place, reason, "shorten the topic")
             elif len(name) != len(name.strip()) or _TEMPLATE_MARK.search(name):
                 yield Refusal(place, f"`{name}` has a space at its end, or looks like a variable", "rename it")
+
+
+def _permission_refusals(definitions: Definitions, place: Place) -> Iterator[Refusal]:
+    """Yield a refusal if no permission can separate the objects of links from those of applications."""
+    for name in sorted(link_objects(definitions) & definitions.exchanges.keys() & definitions.queues.keys()):
+        exchange, queue = definitions.exchanges[name], definitions.queues[name]
+        if exchange.is_internal != (name in definitions.shovel_queues):
+            reason = f"a link also needs the name `{name}`, and a permission cannot tell a queue from an exchange"
+            yield Refusal(queue.place if exchange.is_internal else exchange.place, reason, "rename the topic")
+    patterns = (pattern for permissions in permissions_of(definitions).values() for pattern in permissions)
+    if any(len(pattern.encode(errors="replace")) > _LONGEST_PERMISSION for pattern in patterns):
+        reason = f"`{definitions.name}` has more exchanges and queues than one permission can list"
+        yield Refusal(place, reason, "let one entry with a wildcard stand for several topics")

@@ -25,6 +25,7 @@ from momlint.source.template_variables import unknown_names
 UNKNOWN: Final = "…"
 #: A sample of the random text in a generated name.
 _GENERATED: Final = "Jx7_qWv0-ZkR3uYh9sLpTg"
+_VARIABLE: Final = re.compile(r"\{[a-z]\w*\}")
 
 
 class VhostRights(NamedTuple):
@@ -119,7 +120,7 @@ def _escaped(text: str) -> str:
 
 def _checked(grant: Grant) -> Grant:
     """Return a grant whose pattern is unknown if it is unsupported, or has a variable such as ``{username}``."""
-    is_known = grant.pattern is not None and safe_pattern(grant.pattern) and not re.search(r"\{[a-z]", grant.pattern)
+    is_known = grant.pattern is not None and safe_pattern(grant.pattern) and not _VARIABLE.search(grant.pattern)
     return grant if is_known else grant._replace(pattern=None)
 
 

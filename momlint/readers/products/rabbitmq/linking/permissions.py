@@ -5,27 +5,29 @@ A link declares only the exchanges and queues that do not exist. A URI without a
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from functools import cache
-from typing import Final
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache, cached_property, partial
 
 from momlint.base.phrasing import phrase
+from momlint.model.facts.rabbitmq_settings import STRICT_RELEASES
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Route
-from momlint.model.network.rights import RequiredRight
+from momlint.model.network.rights import Login, RequiredRight
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.access.grants import UNKNOWN, VhostRights, key_needs, need_of, rights_of
+from momlint.readers.products.rabbitmq.linking.certificate_users import CertificateUsers
 from momlint.readers.products.rabbitmq.linking.peers import ResolvedFederation, ResolvedShovel, VhostId, Wiring
+from momlint.readers.products.rabbitmq.linking.traffic import RabbitTraffic
 from momlint.readers.products.rabbitmq.model import RabbitTerminus, has_unread_packaging, rabbit
 from momlint.readers.products.rabbitmq.objects.users import ACCESS, ACTIONS
 from momlint.source.gaps import Effect
 
-#: The releases in which a passive declaration needs ``configure``. Later ones accept any permission.
-_STRICT: Final = ((4, 2, 6), (4, 3, 0))
 
+def apply_permissions(wiring: Wiring) -> Mapping[tuple[str, str], str]:
+    """Record the logins of all links. Remove the links that cannot run, and mark those that may not.
 
-def apply_permissions(wiring: Wiring) -> None:
-    """Record the logins of all links. Remove the links that cannot run, and mark those that may not."""
+    Return the users of the certificates, as in `CertificateUsers.of_uris`.
+    """
     permissions = _Permissions(wiring)
     wiring.pulls = [pull for pull in wiring.pulls if permissions.admit_pull(pull)]
     wiring.shovels = [*filter(None, map(permissions.admit_shovel, wiring.shovels))]
@@ -33,6 +35,7 @@ def apply_permissions(wiring: Wiring) -> None:
     for broker, at in permissions.doubts:
         help_ = "check that the link's user may use its exchanges, queues and routing keys"
         broker.incomplete(at, phrase("link-permission"), help_, effect=Effect.FILTER)
+    return permissions.certificates.of_uris
 
 
 class _Permissions:
@@ -40,6 +43,7 @@ class _Permissions:
 
     def __init__(self, wiring: Wiring) -> None:
         self.wiring = wiring
+        self.certificates = CertificateUsers(wiring)
         self.unread = {broker.id for broker in wiring.brokers if has_unread_packaging(broker)}
         self.rights: dict[tuple[VhostId, str], VhostRights] = {}
         #: The links of a mesh need the same permissions from each upstream.
@@ -59,8 +63,12 @@ class _Permissions:
         user, pairs = pull.federation.user, []
         if user is None or pull.source.broker is None or not pull.pairs:
             return True
+        needs = {pair: [*self._pull_needs(pull, *pair)] for pair in pull.pairs}
+        all_needs = [need for of_pair in needs.values() for need in of_pair]
+        user = self._user(pull.broker, pull.federation.upstream.uris, pull.source, user, all_needs)
+        pull.federation = pull.federation._replace(user=user)
         for pair in pull.pairs:
-            route = self._log_in(pull.broker, pull.route, pull.source, user, self._pull_needs(pull, *pair))
+            route = self._log_in(pull.broker, pull.route, pull.source, user, needs[pair])
             if route is not None:
                 pull.route = route
                 pairs.append(pair)
@@ -70,15 +78,29 @@ class _Permissions:
     def admit_shovel(self, move: ResolvedShovel) -> ResolvedShovel | None:
         """Return a shovel, or None if it cannot run."""
         broker, shovel, source, target = move
-        route, is_refused = shovel.route, False
-        for vhost_id, end, needs in (
+        route, is_refused, ends = shovel.route, False, []
+        for vhost_id, end, lazy_needs in (
             (source, shovel.source, self._source_needs(source, shovel.source)),
-            (target, shovel.target, self._target_needs(target, shovel.target, republishes=shovel.republishes)),
+            (target, shovel.target, self._target_needs(move)),
         ):
-            if vhost_id.broker is not None and end.user is not None:
-                admitted = self._log_in(broker, route, vhost_id, end.user, needs)
+            user = end.user
+            if vhost_id.broker is not None and user is not None:
+                needs = [*lazy_needs]
+                user = self._user(broker, end.uris, vhost_id, user, needs)
+                admitted = self._log_in(broker, route, vhost_id, user, needs)
                 route, is_refused = admitted or route, is_refused or admitted is None
-        return None if is_refused else move._replace(shovel=shovel._replace(route=route))
+            ends.append(end._replace(user=user))
+        if is_refused:
+            return None
+        return move._replace(shovel=shovel._replace(route=route, source=ends[0], target=ends[1]))
+
+    def _user(
+        self, broker: BrokerBuilder, uris: Sequence[Token], spot: VhostId, stated: Token, needs: Sequence[RequiredRight]
+    ) -> Token:
+        """Return the user of a link's certificate, or else the one that its URIs state."""
+        return (
+            self.certificates.user(broker, uris, spot, partial(self._login, broker, spot, stated.at, needs)) or stated
+        )
 
     def _pull_needs(self, pull: ResolvedFederation, local: str, remote: str) -> Iterator[RequiredRight]:
         """Return the permissions that a federation link needs at its upstream for one exchange or queue."""
@@ -108,9 +130,10 @@ class _Permissions:
                 yield need._replace(is_certain=end.protocol == "amqp091")
             yield from self._key_needs(vhost_id, "read", end.name.text, end.key)
 
-    def _target_needs(self, vhost_id: VhostId, end: RabbitTerminus, *, republishes: bool) -> Iterator[RequiredRight]:
-        if republishes:
-            yield need_of("write", "exchange", UNKNOWN, "")._replace(what=phrase("right-publish"))
+    def _target_needs(self, move: ResolvedShovel) -> Iterator[RequiredRight]:
+        vhost_id, end = move.target, move.shovel.target
+        if move.shovel.republishes:
+            yield from self._republishing_needs(move)
         elif end.what == "queue":
             yield need_of("write", "exchange", "amq.default")
             yield from self._end_needs(vhost_id, end)
@@ -118,6 +141,20 @@ class _Permissions:
             yield need_of("write", "exchange", end.name.text)
         if end.what == "exchange":
             yield from self._key_needs(vhost_id, "write", end.name.text, end.key)
+
+    def _republishing_needs(self, move: ResolvedShovel) -> Iterator[RequiredRight]:
+        """Yield the needs of a shovel that publishes each message to the exchange that it came from."""
+        source, exchanges = move.shovel.source, []
+        if not self.wiring.is_partial(move.source):
+            entries = self._traffic.entries(move.source, source.what, source.name.text)
+            exchanges = [*dict.fromkeys(name for kind, name, _ in entries if kind == "exchange")]
+        yield from (self.need("write", "exchange", name) for name in exchanges)
+        if not exchanges:
+            yield need_of("write", "exchange", UNKNOWN, "")._replace(what=phrase("right-publish"))
+
+    @cached_property
+    def _traffic(self) -> RabbitTraffic:
+        return RabbitTraffic(self.wiring)
 
     def _end_needs(self, vhost_id: VhostId, end: RabbitTerminus) -> Iterator[RequiredRight]:
         """Yield the needs of a shovel's declarations. Only those of a dynamic AMQP 0-9-1 shovel are certain."""
@@ -135,10 +172,10 @@ class _Permissions:
             is_listed = not self.wiring.is_partial(vhost_id) and (what == "exchange" or definitions.has_queues)
             yield configure._replace(is_certain=is_listed and len(self.links.get((vhost_id, name), ())) < 2)
         version = definitions.version
-        if version.numbers in _STRICT:
+        if version.numbers in STRICT_RELEASES:
             yield configure
-        elif version.at_least(*_STRICT[0]):
-            is_certain = version.numbers > _STRICT[0]  # A tag such as `4.2` may be an earlier release.
+        elif version.at_least(*STRICT_RELEASES[0]):
+            is_certain = version.numbers > STRICT_RELEASES[0]  # A tag such as `4.2` may be an earlier release.
             yield need_of("write", what, name)._replace(actions=ACTIONS, is_certain=is_certain)
 
     def _key_needs(self, vhost_id: VhostId, action: str, exchange: str, key: Token | None) -> Iterator[RequiredRight]:
@@ -148,21 +185,32 @@ class _Permissions:
         self, broker: BrokerBuilder, route: Route, vhost_id: VhostId, user: Token, needs: Iterable[RequiredRight]
     ) -> Route | None:
         """Record a login, and return the link's route under its permissions. Return None if the link cannot run."""
-        assert vhost_id.broker is not None
-        remote, peers = self.wiring.leaders[vhost_id.broker], self.wiring.linker.peers
-        if (vhost_id, user.text) not in self.rights:
-            self.rights[vhost_id, user.text] = rights_of(remote, vhost_id.vhost, user.text)
-        rights = self.rights[vhost_id, user.text]
-        description = phrase("right-on", action="use", kind="virtual host", name=vhost_id.vhost)
-        access = RequiredRight(
-            (ACCESS,), vhost_id.vhost, description, f"give the user a permission entry for `{vhost_id.vhost}`"
-        )
-        login = rights.login(user.at, peers.name_of(remote), (access, *needs), f"rabbit@{peers.name_of(broker)}")
-        login = login._replace(is_complete=rights.is_complete and remote.id not in self.unread)
+        login, rights = self._login(broker, vhost_id, user.at, needs, user.text), self._rights(vhost_id, user.text)
         broker.logins.append(login)
         if login.missing:
             return None
         if not rights.restrictions or (rights.is_exact and login.is_granted):
             return route
-        self.doubts.update(dict.fromkeys((remote, at) for at in rights.restrictions))
+        self.doubts.update(dict.fromkeys((self._remote(vhost_id), at) for at in rights.restrictions))
         return route.may_block()
+
+    def _login(
+        self, broker: BrokerBuilder, vhost_id: VhostId, at: At, needs: Iterable[RequiredRight], user: str
+    ) -> Login:
+        """Return the needs of a link of `broker`, with the rights of a user."""
+        remote, peers, rights = self._remote(vhost_id), self.wiring.linker.peers, self._rights(vhost_id, user)
+        description = phrase("right-on", action="use", kind="virtual host", name=vhost_id.vhost)
+        access = RequiredRight(
+            (ACCESS,), vhost_id.vhost, description, f"give the user a permission entry for `{vhost_id.vhost}`"
+        )
+        login = rights.login(at, peers.name_of(remote), (access, *needs), f"rabbit@{peers.name_of(broker)}")
+        return login._replace(is_complete=rights.is_complete and remote.id not in self.unread)
+
+    def _rights(self, vhost_id: VhostId, user: str) -> VhostRights:
+        if (vhost_id, user) not in self.rights:
+            self.rights[vhost_id, user] = rights_of(self._remote(vhost_id), vhost_id.vhost, user)
+        return self.rights[vhost_id, user]
+
+    def _remote(self, vhost_id: VhostId) -> BrokerBuilder:
+        assert vhost_id.broker is not None
+        return self.wiring.leaders[vhost_id.broker]

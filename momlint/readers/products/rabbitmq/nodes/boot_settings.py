@@ -42,7 +42,8 @@ _SAFE: Final = {
     r"default_user_tags\.\w+|loopback_users\.[\w-]+|mqtt\.allow_anonymous": _BOOLEAN,
     r"loopback_users": "none",
     r"auth_backends\.[0-9]+": "internal|rabbit_auth_backend_internal",
-    r"auth_mechanisms\.[0-9]+": "PLAIN|AMQPLAIN",
+    r"auth_mechanisms\.[0-9]+": "PLAIN|AMQPLAIN|EXTERNAL",
+    r"ssl_cert_login_from": "common_name|distinguished_name",
     r"password_hashing_module": "rabbit_password_hashing_(?:sha256|sha512|md5)",
     r"ssl_options\.(?:cacertfile|certfile|keyfile)": _TEXT,
     r"ssl_options\.verify": "verify_peer|verify_none",
@@ -118,7 +119,8 @@ def _fits_others(config: NodeConfig, key: str) -> bool:
         # Only one of the paths is read.
         return all(config.value(other) == config.value(key) for other in DEFINITIONS_KEYS if other in settings)
     if key.startswith("auth_mechanisms."):
-        return any(other.startswith("auth_mechanisms.") and config.value(other) == "PLAIN" for other in settings)
+        mechanisms = {config.value(other) for other in settings if other.startswith("auth_mechanisms.")}
+        return not mechanisms.isdisjoint(("PLAIN", "EXTERNAL"))
     if key.endswith("listeners.tcp"):
         return not any(other.startswith(f"{key}.") for other in settings)
     if "listeners.ssl." in key and not ("ssl_options.certfile" in settings and "ssl_options.keyfile" in settings):

@@ -70,7 +70,7 @@ def _cookie(config: NodeConfig) -> str | None:
     if file := startup.optional(_COOKIE_FILE):
         return _literal(file.data.decode("latin-1").strip())
     is_mounted = any("cookie" in mount.target or unknown_names(mount.target) for mount in container.mounts or ())
-    return None if is_mounted or container.volumes is None else ""
+    return None if is_mounted or container.volumes is None or container.has_optional_variables else ""
 
 
 def _literal(cookie: str) -> str | None:

@@ -13,7 +13,7 @@ from momlint.model.network.rights import Grant
 from momlint.readers.products.rabbitmq.objects.passwords import has_invalid_hash, password_of
 from momlint.readers.products.rabbitmq.objects.store import DefinitionStore
 from momlint.source.template_variables import unknown_names
-from momlint.source.values import Table
+from momlint.source.values import Table, walk
 
 #: Matches a configuration that takes permissions from another back end, or grants them to each new virtual host.
 OTHER_RIGHTS: Final = re.compile(
@@ -34,6 +34,8 @@ class RabbitUsers:
     with_placeholders: list[tuple[str, str]] = field(default_factory=list)
     #: The users that the input declares or gives a permission.
     names: set[str] = field(default_factory=set)
+    #: The imported users with the tag ``administrator``.
+    administrators: set[str] = field(default_factory=set)
     #: See `DefinitionStore.creators`. The HTTP API gives the creator of a virtual host all rights in it.
     creators: dict[str, str | None] = field(default_factory=dict)
     has_permissions: bool = False
@@ -84,6 +86,9 @@ def read_users(store: DefinitionStore) -> RabbitUsers:
     users.names = {user for _, user in users.patterns}
     for root, _ in store.imports:
         users.names.update(root.names_in("users"))
+        for user in root.unchecked_children("users"):
+            if any("administrator" in tag.value for _, tag in walk([user.table.get("tags")])):
+                users.administrators.add(user.string("name"))
     for root in store.boot_imports:
         users.imported_vhosts.update(root.names_in("vhosts"))
         for entry in (*root.unchecked_children("permissions"), *root.unchecked_children("topic_permissions")):

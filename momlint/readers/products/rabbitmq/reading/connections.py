@@ -7,7 +7,7 @@ broker at the other end.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 from urllib.parse import unquote
 
@@ -20,6 +20,7 @@ from momlint.model.network.locations import At, Token
 from momlint.model.network.users import ANONYMOUS, UNKNOWN_CREDENTIALS, Credentials
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
+from momlint.readers.products.rabbitmq.access.certificate_logins import certificate_need, certificate_path
 from momlint.readers.products.rabbitmq.access.handshakes import frame_needs
 from momlint.readers.products.rabbitmq.model import RabbitTerminus, rabbit
 from momlint.readers.products.rabbitmq.nodes.node_config import is_written
@@ -46,12 +47,23 @@ _WORDING: Final = {
         phrase("user-unlisted"), "put one of that broker's users in the URI; a URI without a user logs in as `guest`"
     ),
 }
+_CERTIFICATE_WORDING: Final = _WORDING | {
+    Mismatch.UNKNOWN_USER: RefusalWording(
+        phrase("user-unlisted"),
+        "add a user with the name in the certificate; without that file in the repository, its file name counts",
+    )
+}
 
 
-def add_connections(broker: BrokerBuilder, linker: Linker, cluster: Sequence[BrokerBuilder]) -> None:
+def add_connections(
+    broker: BrokerBuilder,
+    linker: Linker,
+    cluster: Sequence[BrokerBuilder],
+    certificate_users: Mapping[tuple[str, str], str],
+) -> None:
     """Add a connection for each remote URI of a broker, and for each local URI that has a user.
 
-    `cluster` lists all the nodes of the broker's cluster.
+    `cluster` lists all the nodes of the broker's cluster. `certificate_users` is as in `CertificateUsers.of_uris`.
     """
     server = rabbit(broker)
     ends = [end for shovel in server.shovels for end in (shovel.source, shovel.target)]
@@ -63,6 +75,10 @@ def add_connections(broker: BrokerBuilder, linker: Linker, cluster: Sequence[Bro
             continue
         service = "amqp10" if uri in amqp10 else "amqp091"
         connection = _remote(broker, uri, address, service)
+        if certificate_path(uri) is not None and service == "amqp091":
+            login = Credentials(certificate_users.get((server.leader, uri.text)), is_certificate=True)
+            connection = connection._replace(logins=(login,), mechanism="EXTERNAL", wording=_CERTIFICATE_WORDING)
+            connection = connection._replace(needs=(*connection.needs, certificate_need()))
         broker.connections.append(connection._replace(needs=(*connection.needs, *needs.get(address, ()))))
     for federation in server.federations:
         if federation.address is not None and not federation.address.host:

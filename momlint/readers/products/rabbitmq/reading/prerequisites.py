@@ -44,6 +44,8 @@ from momlint.source.template_variables import unknown_names
 #: One assumption is enough for the verdict, so only the first few values in definitions are listed.
 _MAX_UNCHECKED_VALUES: Final = 5
 _TLS_FILES: Final = ("cacertfile", "certfile", "keyfile")
+#: The flags that turn on TLS between nodes. They change no setting of RabbitMQ.
+_INTER_NODE_TLS: Final = re.compile(r"-proto_dist inet_tls|-ssl_dist_optfile \S+")
 
 
 def plugin_features(broker: BrokerBuilder, config: NodeConfig, plugins: Plugins) -> dict[str, Feature]:
@@ -159,7 +161,7 @@ def _settings(broker: BrokerBuilder, config: NodeConfig, plugins: Plugins) -> It
     service = config.container.service
     if config.has_unread_line:
         yield Prerequisite(broker.at(service), "the node accepts each line of its `.conf` files", None)
-    if any(not re.fullmatch(r"[\s\[\].]*", text.value) for text in config.erlang):
+    if any(not re.fullmatch(r"[\s\[\].]*", _INTER_NODE_TLS.sub("", text.value)) for text in config.erlang):
         yield Prerequisite(broker.at(service), "the node accepts its Erlang configuration", None)
     for name in unchecked_plugins(plugins.names, config.startup.context.version):
         yield Prerequisite(broker.at(plugins.source or service), f"the node starts with the plugin `{name[:80]}`", None)

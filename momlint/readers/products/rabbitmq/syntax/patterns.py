@@ -27,6 +27,9 @@ _GROUP: Final = re.compile(r"(?<!\\)\((\?(?:i?:|[i=!]))?((?:[^()\\]|\\.)*+)\)\??
 #: the operator ``*``, ``+`` or ``?``, and the minimum count in braces.
 _ATOM: Final = re.compile(r"(\[\^?\]?(?:[^\]\\]|\\.)*+\]|\\.|.)(?:([*+?])|\{([0-9]{1,2})[0-9,]*\})?[?+]?")
 _CHARACTERS: Final = f"x1{string.ascii_letters}{string.digits}._-/:{string.punctuation} "
+#: An escaped sign, or a class that lists letters and digits.
+_ONE_CHARACTER: Final = re.compile(r"\\\W|\[[A-Za-z0-9]+\]")
+_LONGEST_LIST: Final = 65_536
 _MAX_EXAMPLES: Final = 8
 _MAX_ALTERNATIVES: Final = 200
 #: The words of a pattern, after skipping its escapes, classes and counts.
@@ -56,7 +59,13 @@ def compile_pattern(broker: BrokerBuilder, pattern: Token) -> re.Pattern[str] | 
 def safe_pattern(text: str) -> re.Pattern[str] | None:
     """Compile a regular expression. Return None if it is unsupported or could be very slow."""
     is_fast = len(text) <= 1_000 and not _SLOW.search(text) and _repetitions(text) <= 3
-    return _compile(text) if is_fast else None
+    return _compile(text) if is_fast or _is_list_of_names(text) else None
+
+
+def _is_list_of_names(text: str) -> bool:
+    """Return whether a pattern repeats nothing and has at most two groups, so that its length does not matter."""
+    operators = _ONE_CHARACTER.sub("", text).replace("(?!", "(").replace("(?:", "(")
+    return len(text) <= _LONGEST_LIST and operators.count("(") <= 2 and not re.search(r"[*+?{[\\]", operators)
 
 
 def example_names(pattern: re.Pattern[str]) -> list[str]:
