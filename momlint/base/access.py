@@ -1,7 +1,7 @@
 """Restricts reading to regular files of limited size below a root folder.
 
-Input is untrusted. A path in it must not reach files outside the root, and a named pipe or device must not block the
-check.
+Input is untrusted. A path in it must not reach files outside the root or in ``.git``, where CI jobs keep tokens.
+A named pipe or device must not block the check.
 """
 
 from __future__ import annotations
@@ -145,6 +145,19 @@ def _is_system(path: str) -> bool:
     return f"{real_path(path)}/".startswith(_SYSTEM)
 
 
+def _is_in_git_folder(real: str) -> bool:
+    # Some file systems ignore the case of a name.
+    return f"{os.sep}.git{os.sep}" in real.lower() + os.sep
+
+
+def within_work_tree(folder: str, path: str) -> str:
+    """Return `folder`, or the Git work tree of `path` if the folder lies above it."""
+    work_tree = work_tree_of(path if os.path.isdir(path) else os.path.dirname(path) or os.curdir)
+    if work_tree is None or real_path(work_tree) == real_path(folder) or not Access(folder).has(work_tree):
+        return folder
+    return work_tree
+
+
 def configured_folder(file: str) -> str | None:
     """Return the folder of the configuration that applies to `file`, or None if there is none."""
     folder = os.path.dirname(absolute_path(file))
@@ -273,21 +286,24 @@ class Access:
         return real
 
     def has(self, file: str) -> bool:
-        """Return whether the file is below the root after resolving symbolic links."""
+        """Return whether the file is below the root and outside ``.git``, after resolving symbolic links."""
         if self._root is None:
             return True
         real = self.identity(file)
         is_below = real == self._root or real.startswith(self._root.rstrip(os.sep) + os.sep)
-        return is_below or any(other.has(file) for other in self._others)
+        return (is_below and not _is_in_git_folder(real)) or any(other.has(file) for other in self._others)
 
     def check(self, file: str) -> None:
         """Raise `Refused` if the path is outside the root, whether or not the file exists."""
-        if not self.has(file):
-            raise Refused(
-                phrase("outside-root"),
-                "momlint reads only files below the configuration's folder (or the input's, without one); use "
-                "`--root` to allow a parent folder",
-            )
+        if self.has(file):
+            return
+        if _is_in_git_folder(self.identity(file)):
+            raise Refused(phrase("in-git-folder"), "name a file of the work tree")
+        raise Refused(
+            phrase("outside-root"),
+            "momlint reads only files below the configuration's folder (or the input's, without one); use "
+            "`--root` to allow a parent folder",
+        )
 
     def read(self, file: str) -> bytes:
         """Read a regular file below the root. Raise `Refused` or `OSError` on failure."""

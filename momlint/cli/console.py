@@ -11,13 +11,16 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import PurePath
-from typing import Self, TextIO, TypeAlias
+from typing import TYPE_CHECKING, Self, TextIO, TypeAlias
 
 from momlint.base.access import MAX_MEGABYTES, MEGABYTE, read_stream, reason
 from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
 from momlint.base.progress import LISTENERS, ProgressCount, ProgressStep
 from momlint.cli.estimates import Estimate
+
+if TYPE_CHECKING:
+    from momlint.cli.output_files import FileKind
 
 #: An option that names a file to write, and its value. None means that the option was not given.
 Output: TypeAlias = tuple[str, str | None]
@@ -32,22 +35,18 @@ _REFRESH = 0.25
 _SIGNS = (("\u2192", "->"), ("\u2013", "-"), ("\u201c", '"'), ("\u201d", '"'))
 
 
-def write(text: str, output: str | None = None) -> None:
+def write(text: str, output: str | None = None, *, force: bool = False, kind: FileKind | None = None) -> None:
     """Write `text` as UTF-8 to the file `output` or to standard output, without changing line ends.
 
     The caller masks secrets, because a patch must keep them. Raise `UsageError` if writing fails; an existing file then
-    stays unchanged. A closed pipe (``| head``) is not an error.
+    stays unchanged. A closed pipe (``| head``) is not an error. `momlint.cli.output_files` explains `force` and `kind`.
     """
     # A file name that is not UTF-8 contains lone surrogates. Escape them so that JSON can restore them.
     data = text.encode("utf-8", "backslashreplace")
     if output is not None:
-        from momlint.base.writing import write_file
+        from momlint.cli.output_files import write_output
 
-        try:
-            write_file(output, data)
-        except (OSError, ValueError) as error:
-            words = getattr(error, "strerror", None) or error
-            raise UsageError(f"{output}: the report cannot be written: {words}") from error
+        write_output(output, data, force=force, kind=kind)
         return
     if sys.stdout is None:  # the parent process closed it
         raise UsageError("the report cannot be written: standard output is closed")

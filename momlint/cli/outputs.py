@@ -137,7 +137,7 @@ def require_certifiable(certificate: str, files: Sequence[str], output: str | No
         raise UsageError(f"--certificate: {certificate} is already used by this run; choose another file")
 
 
-def write_certificate(certificate: str, report: Report, code: int) -> int:
+def write_certificate(certificate: str, report: Report, code: int, *, force: bool = False) -> int:
     """Write the certificate if every topology can be certified, and return the exit code."""
     wrong = report.failures or any(finding.severity is Severity.ERROR for finding in report.findings)
     if wrong or report.summary.undecided:
@@ -149,6 +149,7 @@ def write_certificate(certificate: str, report: Report, code: int) -> int:
         complain(f"momlint: error: {certificate} is not written: a certificate must cover every topology")
         return exits.FAULT
     from momlint.analysers.routed.certificate.form import write as certificate_of
+    from momlint.cli.output_files import FileKind
 
-    write(certificate_of(report.certificates), certificate)
+    write(certificate_of(report.certificates), certificate, force=force, kind=FileKind.CERTIFICATE)
     return code

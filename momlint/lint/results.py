@@ -25,6 +25,7 @@ from momlint.findings import (
 from momlint.findings.census import CensusEntry
 from momlint.findings.verdict import Property, add_engine_uses, total_coverage
 from momlint.lint.options import Options
+from momlint.model.read_names import is_no_topology, with_private_words
 
 if TYPE_CHECKING:
     from momlint.analysers.catalogue import Rule
@@ -116,7 +117,9 @@ class FileResult:
 def with_understanding(result: FileResult, opened: Opened) -> FileResult:
     """Record in `result` what excerpts may show of its input. Without that, they show only known words."""
     understanding = opened.understanding()
-    result.topology_files = tuple(sorted(understanding.topology_files))
+    foreign = [source for source in opened.topology_sources() if is_no_topology(source.lines)]
+    result.sources |= {source.file: with_private_words(source.lines) for source in foreign}
+    result.topology_files = tuple(sorted(understanding.topology_files - {source.file for source in foreign}))
     result.read_words = tuple(sorted(understanding.words))
     if opened.secrets is not None:
         # A report may quote any field of these records.

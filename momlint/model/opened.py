@@ -146,6 +146,13 @@ class Opened:
             files.update(source.file for source, _ in loaded.documents if source.file not in loaded.kinds)
         return files
 
+    def topology_sources(self) -> list[Source]:
+        """Return the files that were read as topology files or as their includes, even if that has failed."""
+        sources = [self.source] if self.deployment is None else []
+        for loaded in filter(None, (*self.topologies, self.description)):
+            sources += loaded.includes
+        return sources
+
     def read_names(self) -> set[str]:
         """Return the hosts, ports, topics and names of objects that the readers have found."""
         names: set[str] = set()

@@ -6,6 +6,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from momlint.base.credentials import FileCredentials, SourceLines, credentials_of
+from momlint.base.spelling import is_near
 from momlint.findings.masking.text import MaskedLines, unmasked
 
 if TYPE_CHECKING:
@@ -15,6 +17,8 @@ if TYPE_CHECKING:
 _SHEETS = (".csv", ".tsv")
 #: The version key of a topology file, which identifies one that cannot be read.
 _VERSION_KEY = re.compile(r"""[{ ]*+["']?momlint["']? *:""")
+#: A key at the start of a line or of an entry in braces. Its colon may be missing.
+_KEY = re.compile(r"""(?:^|[{,])[\s"'-]*+([A-Za-z]++)(?=["']?\s*+(?::|$)|\s++[\d\[{])""")
 
 
 class Understanding(NamedTuple):
@@ -30,6 +34,23 @@ class Understanding(NamedTuple):
         if file in self.topology_files or file.lower().endswith(_SHEETS) or any(map(_VERSION_KEY.match, original)):
             return MaskedLines(original)
         return MaskedLines(original, self.words)
+
+
+def is_no_topology(lines: Sequence[str]) -> bool:
+    """Return whether a file that was read as a topology has none of its keys, not even a misspelt one."""
+    from momlint.model.topology.model import TopologyFile
+
+    fields = TopologyFile.model_fields.keys() - {"name"}
+    keys = (key for line in lines for key in _KEY.findall(line))
+    return not any(key in fields or any(is_near(key, field, 1) for field in fields) for key in keys)
+
+
+def with_private_words(lines: Sequence[str]) -> SourceLines:
+    """Return the lines of such a file, with every word that no reader knows as a credential."""
+    from momlint.findings.masking.understood import WORD, is_known
+
+    ranges = (word.span() for word in WORD.finditer("\n".join(lines)) if not is_known(word[0]))
+    return SourceLines(lines, credentials_of(lines) | FileCredentials(ranges))
 
 
 def names_in_topology(topology: Topology) -> Iterator[str]:

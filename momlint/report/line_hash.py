@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-_BLOCK = 100
+#: The hash covers this many characters, and so at most this many lines.
+BLOCK = 100
 _MODULUS = 37
 _MASK = (1 << 64) - 1
 #: Marks the end of the file.
@@ -35,16 +36,16 @@ def line_hashes(lines: Sequence[str], wanted: Iterable[int]) -> dict[int, str]:
 def _block(bare: Sequence[str], start: int) -> str:
     """Return up to 100 characters, starting at the line with index `start`."""
     block = ""
-    for line in bare[start : start + _BLOCK]:
+    for line in bare[start : start + BLOCK]:
         block += line + "\n"
-        if len(block) >= _BLOCK:
-            return block[:_BLOCK]
+        if len(block) >= BLOCK:
+            return block[:BLOCK]
     return block + _END
 
 
 def _hash(block: str) -> int:
     # GitHub's JavaScript code counts UTF-16 units and pads the block with zeros.
-    data = block.encode("utf-16-le", "surrogatepass")[: 2 * _BLOCK].ljust(2 * _BLOCK, b"\0")
+    data = block.encode("utf-16-le", "surrogatepass")[: 2 * BLOCK].ljust(2 * BLOCK, b"\0")
     value = 0
     for offset in range(0, len(data), 2):
         value = (value * _MODULUS + int.from_bytes(data[offset : offset + 2], "little")) & _MASK

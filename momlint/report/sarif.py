@@ -12,15 +12,17 @@ import json
 import os
 import re
 from collections.abc import Sequence
+from functools import cache
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from momlint.base.escaping import json_printable, printable
 from momlint.compat.wording import released
 from momlint.findings import OWN_FAULT, Severity
-from momlint.findings.masking import unmasked
+from momlint.findings.masking import MASK
+from momlint.findings.masking.understood import excerpt_lines
 from momlint.report.json import finding_object, requirement_object, verdict_object
-from momlint.report.line_hash import line_hashes
+from momlint.report.line_hash import BLOCK, line_hashes
 from momlint.report.requirements import worst_first
 from momlint.report.wording import by_severity, details
 from momlint.version import __version__
@@ -221,18 +223,22 @@ def _fingerprints(report: Report, findings: Sequence[Finding]) -> dict[int, dict
     """Map ``id(finding)`` to fingerprints that stay the same when the finding moves to another line.
 
     ``momlint/v1`` hashes the file, the code, the source text and an occurrence number. The other fingerprint is
-    GitHub's. Both use unmasked lines, so that they match the fingerprints that services have already stored.
+    GitHub's. Both hash only what an excerpt may show, because a reader could test guesses of a secret against them.
     """
     wanted: dict[str, set[int]] = {}
     for finding in findings:
         wanted.setdefault(finding.file, set()).add(finding.span.start.line)
-    hashes = {file: line_hashes(unmasked(report.sources.get(file, ())), lines) for file, lines in wanted.items()}
+    shown = cache(lambda file: excerpt_lines(report.sources.get(file, ())))
+    hashes = {
+        file: line_hashes([*map(_without_lengths, shown(file)[: max(lines) + BLOCK])], lines)
+        for file, lines in wanted.items()
+    }
     seen: dict[tuple[str, str, str], int] = {}
     result: dict[int, dict[str, str]] = {}
     for finding in report.findings:
         file, span = finding.stable_location
         code, message = released(finding.code, finding.phrase)
-        key = (file, code, _covered(unmasked(report.sources.get(file, ())), span) or message)
+        key = (file, code, _without_lengths(_covered(shown(file), span)) or message)
         number = seen.get(key, 0)
         seen[key] = number + 1
         text = "\0".join((*key, str(number)))
@@ -240,6 +246,11 @@ def _fingerprints(report: Report, findings: Sequence[Finding]) -> dict[int, dict
         line = hashes.get(finding.file, {}).get(finding.span.start.line)
         result[id(finding)] = {"momlint/v1": ours} | ({"primaryLocationLineHash": line} if line else {})
     return result
+
+
+def _without_lengths(masked: str) -> str:
+    """Shorten each run of asterisks, whose length is that of a secret."""
+    return re.sub(r"\*{4,}", MASK, masked)
 
 
 def _covered(lines: Sequence[str], span: Span) -> str:

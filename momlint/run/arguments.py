@@ -64,6 +64,7 @@ class Arguments(NamedTuple):
     deletions: bool = False
     base: str | None = None
     verbose: bool = False
+    force: bool = False
 
 
 def paths_of(arguments: Arguments) -> list[str]:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
-from momlint.base.access import Access, read_regular, reason, work_tree_of
+from momlint.base.access import Access, read_regular, reason, within_work_tree, work_tree_of
 from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.jobs import parse_jobs
@@ -66,6 +66,20 @@ def config_of(arguments: Arguments) -> Config:
     return config.find(paths[0])
 
 
+def _configured_root(arguments: Arguments, settings: Config) -> str | None:
+    """Return the folder of the settings file. It widens the root no further than the Git work tree of the inputs."""
+    if settings.file is None:
+        return None
+    paths = [
+        (arguments.stdin_filename or os.curdir) if path == discover.STDIN else path for path in paths_of(arguments)
+    ]
+    roots = {within_work_tree(settings.base, path) for path in paths}
+    if len(roots) == 1:
+        return roots.pop()
+    # Without a root, each of several work trees is the root of its own files.
+    return settings.base if settings.base in roots else None
+
+
 def build_options(arguments: Arguments, settings: Config, rules: Sequence[RuleName]) -> Options:
     """Validate and merge the arguments and the configuration. The arguments take precedence."""
     from momlint.lint import Options
@@ -109,7 +123,7 @@ def build_options(arguments: Arguments, settings: Config, rules: Sequence[RuleNa
         jobs=parse_jobs("--jobs", arguments.jobs) if arguments.jobs is not None else _at_most_auto(settings.jobs or 1),
         per_file_ignores=per_file_ignores,
         base=settings.base,
-        root=reading.root_or(None if settings.file is None else settings.base),
+        root=reading.root_or(_configured_root(arguments, settings)),
         max_bytes=reading.max_bytes,
         sections=_sections(arguments),
         certificate_folder=os.path.dirname(arguments.certificate) if arguments.certificate is not None else None,

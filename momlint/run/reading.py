@@ -6,7 +6,7 @@ import os
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, configured_folder
+from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, configured_folder, within_work_tree
 from momlint.base.errors import UsageError
 
 #: The upper limit of ``--max-file-mb``. A larger file would not fit in memory once parsed.
@@ -40,4 +40,5 @@ class ReadingOptions(NamedTuple):
 
     def access(self, file: str) -> Access:
         """Return the read access of a topology file: ``--root``, its configuration's folder, or else its own folder."""
-        return Access.of(file, self.root_or(configured_folder(file)), self.max_bytes)
+        folder = configured_folder(file)
+        return Access.of(file, self.root_or(folder and within_work_tree(folder, file)), self.max_bytes)

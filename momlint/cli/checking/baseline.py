@@ -13,6 +13,7 @@ from momlint.base.phrasing import counted
 from momlint.base.writing import Rewrite, current_content, rewrite_files
 from momlint.cli import exits
 from momlint.cli.console import Progress, complain, refuse_input
+from momlint.cli.output_files import FileKind, require_replaceable
 from momlint.cli.outputs import note_printer
 from momlint.findings.baseline import of_findings, written
 from momlint.run.arguments import Arguments
@@ -37,6 +38,7 @@ def write_baseline(arguments: Arguments, output: str | None) -> int:
         run = baseline_run(arguments, note_printer(arguments))
         report = all_findings(run, folder, progress)
     refuse_input([(option, output)], chain(report.sources, run.inputs.all_files()))
+    require_replaceable(output, force=arguments.force, kind=FileKind.BASELINE)
     baseline = of_findings(report.known, folder)
     with _writing(output):
         rewrite_files([Rewrite(output, old, written(baseline).encode("utf-8", "backslashreplace"))])

@@ -99,7 +99,7 @@ def _report_on_scopes(scopes: Sequence[SettingsScope], arguments: Arguments, cac
     outputs.sort(key=lambda output: _BY_SEVERITY.index(output.code))
     code = exits.OK
     for output in outputs or [runs[0][0]]:
-        code = _write(output)
+        code = _write(output, arguments)
     return code
 
 
@@ -128,7 +128,7 @@ def _report_with_cache(cache: RunCache, arguments: Arguments) -> int:
         notes, output = stored[0], CheckOutput(*stored[1])
         for text in notes:
             note_printer(arguments)(text)
-        return _write(output)
+        return _write(output, arguments)
     from momlint.findings.masking import mask
 
     notes = []
@@ -145,7 +145,7 @@ def _report_with_cache(cache: RunCache, arguments: Arguments) -> int:
             masked = output._replace(messages=[*map(mask, output.messages)])
             tracking = [[*report.sources], report.proof.untracked] if is_hook else None
             cache.put_result(key, [[*map(mask, notes)], masked, tracking])
-    return _write(output)
+    return _write(output, arguments)
 
 
 def _has_same_untracked(files: Sequence[str], untracked: Sequence[str]) -> bool:
@@ -197,15 +197,15 @@ def _watch(arguments: Arguments) -> NoReturn:
 def _report_once(arguments: Arguments) -> tuple[int, Report]:
     """Run one check and write its outputs. Return the exit code and the report."""
     output, report = _output_of(arguments, note_printer(arguments))
-    code = _write(output)
+    code = _write(output, arguments)
     if arguments.certificate is not None:
-        code = write_certificate(arguments.certificate, report, code)
+        code = write_certificate(arguments.certificate, report, code, force=arguments.force)
     return code, report
 
 
-def _write(output: CheckOutput) -> int:
+def _write(output: CheckOutput, arguments: Arguments) -> int:
     for text, file in output.reports:
-        write(text, file)
+        write(text, file, force=arguments.force)
     for message in output.messages:
         complain(message)
     return output.code
@@ -224,6 +224,7 @@ def _output_of(
     written = [("--output", arguments.output), ("--certificate", arguments.certificate)]
     written += [("--also", file) for _, file in also]
     refuse_input(written, run.inputs.all_files())
+    _require_replaceable(arguments, [file for _, file in also])
     if arguments.certificate is not None:
         require_certifiable(arguments.certificate, run.inputs.files, arguments.output)
 
@@ -245,6 +246,19 @@ def _output_of(
     reports = [(rendered.text, file) for rendered, file in (*extra, (main, arguments.output))]
     code = exit_code(report, style.fail_on, fails_strictly=run.options.strict and _is_unproved(report))
     return CheckOutput(reports, _messages(run, report, notices), code), report
+
+
+def _require_replaceable(arguments: Arguments, extra_files: Sequence[str]) -> None:
+    """Refuse an output before the check starts, so that no other output is written either."""
+    reports = [*filter(None, (arguments.output, *extra_files))]
+    if not (reports or arguments.certificate):
+        return
+    from momlint.cli.output_files import FileKind, require_replaceable
+
+    with paused():
+        require_replaceable(arguments.certificate, force=arguments.force, kind=FileKind.CERTIFICATE)
+        for file in reports:
+            require_replaceable(file, force=arguments.force)
 
 
 def _validate_output_paths(arguments: Arguments) -> list[tuple[FormatName, str]]:

@@ -13,6 +13,7 @@ from momlint.cli.commands.options import (
     Engine,
     Exclude,
     FilePaths,
+    Force,
     Ignore,
     Jobs,
     MaxFileMb,
@@ -72,6 +73,7 @@ CHECK_SECTIONS = {
     ),
     "Reports": (
         "output",
+        "force",
         "also",
         "notes",
         "verbose",
@@ -128,6 +130,7 @@ def check(
         str | None, typer.Option("--format", "-f", **words(FORMATS), help="The output format. Default: text.")
     ] = None,
     output: Output = None,
+    force: Force = False,
     fail_on: Annotated[
         str | None,
         typer.Option(
@@ -312,6 +315,7 @@ def write(
             help="The file to write. Defaults to the configured `baseline`, or else to momlint-baseline.json.",
         ),
     ] = None,
+    force: Force = False,
 ) -> None:
     """Record the current findings in a baseline file.
 

@@ -9,6 +9,7 @@ import typer
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
     FilePaths,
+    Force,
     Output,
     Quiet,
     ShardSeconds,
@@ -108,6 +109,7 @@ def import_(
         typer.Option(metavar="NAME", help="The topology's name. Default: the graph's file name or the broker family."),
     ] = None,
     output: Output = None,
+    force: Force = False,
     topology: TopologyName = None,
     design: Annotated[
         bool, typer.Option("--design", help="Write a design, which check compares the broker files with.")
@@ -129,9 +131,13 @@ def import_(
 
         if label is not None:
             raise UsageError("--label is for graphs, and --design is for broker files")
-        raise typer.Exit(import_designs(paths or ["."], name=name, output=output, topology=topology, reading=reading))
+        raise typer.Exit(
+            import_designs(paths or ["."], name=name, output=output, topology=topology, reading=reading, force=force)
+        )
     raise typer.Exit(
-        import_files(paths=paths or ["."], label=label, name=name, output=output, topology=topology, reading=reading)
+        import_files(
+            paths=paths or ["."], label=label, name=name, output=output, topology=topology, reading=reading, force=force
+        )
     )
 
 
@@ -160,6 +166,7 @@ def render(
     ] = None,
     topology: TopologyName = None,
     output: Output = None,
+    force: Force = False,
 ) -> None:
     """Write the brokers' files for a design, or export a topology for a solver or a graph tool.
 
@@ -172,7 +179,8 @@ def render(
     from momlint.cli.converting.render import RenderArguments
     from momlint.cli.converting.render import render as run_render
 
-    raise typer.Exit(run_render(RenderArguments(path, to, dest, model, all_pairs, literal, topology, output, reading)))
+    arguments = RenderArguments(path, to, dest, model, all_pairs, literal, topology, output, reading, force=force)
+    raise typer.Exit(run_render(arguments))
 
 
 @help_layout("output", "spark", "spark_conf", "force")

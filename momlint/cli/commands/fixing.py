@@ -8,6 +8,7 @@ import typer
 
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
+    Force,
     Paths,
     TopologyName,
     TopologyPath,
@@ -52,6 +53,7 @@ def plan(
     output: Annotated[
         str | None, typer.Option("--output", "-o", metavar="FILE", help="Write to this file: .yaml, .csv or .parquet.")
     ] = None,
+    force: Force = False,
     show: Annotated[
         str | None,
         typer.Option(
@@ -97,6 +99,7 @@ def plan(
     from momlint.cli.recovery.plan import PlanningArguments
     from momlint.cli.recovery.plan import plan as run_plan
 
-    raise typer.Exit(
-        run_plan(PlanningArguments(path, output, show, broker, sets, topology, spark, jobs, names, in_place, reading))
+    arguments = PlanningArguments(
+        path, output, show, broker, sets, topology, spark, jobs, names, in_place, reading, force=force
     )
+    raise typer.Exit(run_plan(arguments))

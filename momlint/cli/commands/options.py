@@ -50,6 +50,10 @@ Timeout = Annotated[
 Output = Annotated[
     str | None, typer.Option("--output", "-o", metavar="FILE", help="Write to this file instead of standard output.")
 ]
+Force = Annotated[
+    bool,
+    typer.Option("--force", help="Let the output replace a topology file, a broker's file or a file of another kind."),
+]
 TextOrJson = Annotated[str, typer.Option("--format", "-f", **words("text|json"), help="The output format.")]
 Jobs = Annotated[
     str | None, typer.Option("--jobs", "-j", metavar="N|auto", help="The number of processes, or auto for one per CPU.")

@@ -8,6 +8,7 @@ import typer
 
 from momlint.cli.commands.options import (
     ConfigFile,
+    Force,
     Output,
     TextOrJson,
 )
@@ -63,6 +64,7 @@ def show_settings(
 
 def schema(
     output: Output = None,
+    force: Force = False,
     of: Annotated[str, typer.Option(**words(KINDS), help="The format to describe.")] = "topology",
 ) -> None:
     """Print the JSON Schema of an input or output format."""
@@ -71,4 +73,4 @@ def schema(
     from momlint.cli.console import write
     from momlint.cli.information.schema import schema_of
 
-    write(json.dumps(schema_of(of), ensure_ascii=False, indent=2) + "\n", output)
+    write(json.dumps(schema_of(of), ensure_ascii=False, indent=2) + "\n", output, force=force)

@@ -8,6 +8,7 @@ import typer
 
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
+    Force,
     Jobs,
     Output,
     TopologyName,
@@ -51,6 +52,7 @@ def simulate(
     form: Annotated[str, typer.Option("--format", "-f", **words("text|json|csv"), help="The output format.")] = "text",
     log: Annotated[bool, typer.Option("--log", help="List every message that is sent.")] = False,
     output: Output = None,
+    force: Force = False,
     plot: Annotated[str | None, typer.Option(metavar="FILE", help="Write an SVG chart to this file.")] = None,
     jobs: Jobs = None,
     spark: Annotated[str | None, typer.Option(metavar="MASTER", help="Run on this Spark master.")] = None,

@@ -11,6 +11,7 @@ from momlint.cli.commands.options import (
     Colour,
     Destination,
     Fail,
+    Force,
     Output,
     Source,
     TextOrJson,
@@ -145,6 +146,7 @@ def diff(
         str, typer.Option("--format", "-f", **words("text|json|markdown"), help="The output format.")
     ] = "text",
     output: Output = None,
+    force: Force = False,
     topology: TopologyName = None,
     message: _Message = None,
     allow_empty: Annotated[
@@ -171,6 +173,7 @@ def diff(
                 form=form,
                 topology=topology,
                 output=output,
+                force=force,
                 strict=strict,
                 reading=reading,
                 colour=colour,

@@ -9,6 +9,7 @@ import typer
 from momlint.cli.commands.help_pages import help_layout
 from momlint.cli.commands.options import (
     Fail,
+    Force,
     Output,
     Paths,
 )
@@ -24,6 +25,7 @@ def view(
     arguments: Arguments,
     paths: Paths = None,
     output: Output = None,
+    force: Force = False,
     svg: Annotated[bool, typer.Option("--svg", help="Write an SVG diagram of one topology instead of HTML.")] = False,
     fail: Fail = None,
     topology: Annotated[

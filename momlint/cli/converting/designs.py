@@ -24,7 +24,13 @@ from momlint.units.opening import open_unit
 
 
 def import_designs(
-    paths: Sequence[str], name: str | None, output: str | None, topology: str | None, reading: ReadingOptions
+    paths: Sequence[str],
+    name: str | None,
+    output: str | None,
+    topology: str | None,
+    reading: ReadingOptions,
+    *,
+    force: bool = False,
 ) -> int:
     """Write a document for each topology of each deployment. Raise `UsageError` for invalid input.
 
@@ -33,8 +39,6 @@ def import_designs(
     path = paths[0]
     if len(paths) > 1 or path == STDIN:
         raise UsageError("--design takes one folder or file, which the design names as its `deployment`")
-    if output is not None and os.path.isfile(output) and os.path.getsize(output):
-        raise UsageError(f"--output: {output} already exists, and a design replaces no file; choose another name")
     run = topologies.run_of(paths, reading)
     if run.inputs.failures:
         raise UsageError(*run.inputs.failures)
@@ -66,7 +70,7 @@ def import_designs(
             joined = part.opened.joined[part.loaded.index]
             kinds = kind_lines(joined, masked_yaml_name)
             documents.append("".join(design_lines(joined, title, key, masked_yaml_name, kinds)))
-    write("---\n".join(documents), output)
+    write("---\n".join(documents), output, force=force)
     return exits.OK
 
 

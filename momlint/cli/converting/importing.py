@@ -37,6 +37,8 @@ def import_files(
     output: str | None,
     topology: str | None = None,
     reading: ReadingOptions | None = None,
+    *,
+    force: bool = False,
 ) -> int:
     """Write a topology for each deployment, or for one graph file. Raise `UsageError` for invalid input."""
     outputs = [("--output", output)]
@@ -48,12 +50,12 @@ def import_files(
         if not (kind_of(topologies.shown(path), data) or classify(path, data)):
             if topology is not None:
                 raise UsageError("--topology does not apply to a graph; --name sets the topology's name")
-            write(_graph(path, data, label, name), output)
+            write(_graph(path, data, label, name), output, force=force)
             return exits.OK
     reading = reading or ReadingOptions()
     run = topologies.run_of(paths, reading)
     units = topologies.open_run(run, reading, stdin=data)
-    # A topology file without broker files is skipped, so the result of an earlier import may be replaced.
+    # A topology file without broker files is skipped, so `force` may replace the result of an earlier import.
     converted = [unit for unit in units if unit.deployment or unit.joined]
     refuse_input(outputs, [*run.inputs.option_files(), *topologies.input_files(converted)])
     selected = deployments(units, paths, topology)
@@ -73,7 +75,7 @@ def import_files(
         kinds = kind_lines(joined, masked_yaml_name)
         documents.append("".join(topology_lines(joined, title, masked_yaml_name, codes, kinds)))
         problems += joined.problems
-    write("---\n".join(documents), output)
+    write("---\n".join(documents), output, force=force)
     for problem in problems[:_MAX_NOTES]:
         start = problem.span.start
         complain(f"momlint: note: {problem.file}:{start.line}:{start.column}: {problem.code} {problem.message}")

@@ -70,6 +70,7 @@ class RenderArguments(NamedTuple):
     topology: str | None = None
     output: str | None = None
     reading: ReadingOptions = ReadingOptions()
+    force: bool = False
 
 
 def render(arguments: RenderArguments) -> int:
@@ -86,7 +87,7 @@ def render(arguments: RenderArguments) -> int:
     outputs = [("--output", arguments.output)]
     loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section=section, outputs=outputs)
     assert loaded.topology is not None
-    write(_text(loaded, loaded.topology, arguments), arguments.output)
+    write(_text(loaded, loaded.topology, arguments), arguments.output, force=arguments.force)
     return exits.OK
 
 
@@ -118,6 +119,7 @@ def _reject_unused_options(arguments: RenderArguments) -> None:
     where = f"--to {arguments.to}" + (f" --model {model}" if smv else "")
     effect = {
         "--dest": (arguments.dest is not None, arguments.to == "smt2"),
+        "--force": (arguments.force, arguments.to != "compose"),
         "--model": (arguments.model is not None, smv),
         "--all-pairs": (arguments.all_pairs, smv and model != "takeover"),
         "--literal": (arguments.literal, smv and model != "addresses"),

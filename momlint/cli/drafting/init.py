@@ -12,7 +12,7 @@ from momlint.base.access import reason
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import joined
 from momlint.base.shell_words import shell_path
-from momlint.base.writing import Rewrite, current_content, rewrite_files, write_file
+from momlint.base.writing import Rewrite, current_content, rewrite_files
 from momlint.cli import topologies
 from momlint.cli.console import complain, write
 from momlint.cli.drafting.starters import STARTERS, starter
@@ -106,10 +106,7 @@ def _has_design(path: str) -> bool:
 def _write_schema(folder: str) -> str:
     """Write the JSON Schema into a folder, and return its path."""
     schema = os.path.join(folder, SCHEMA)
-    try:
-        write_file(schema, (json.dumps(schema_of("topology"), ensure_ascii=False, indent=2) + "\n").encode("utf-8"))
-    except OSError as error:
-        raise UsageError(f"{schema} cannot be written: {error.strerror or error}") from error
+    write(json.dumps(schema_of("topology"), ensure_ascii=False, indent=2) + "\n", schema)
     return schema
 
 

@@ -115,7 +115,7 @@ def view(arguments: Arguments, drawing: Drawing | None, fail: Sequence[str] = ()
     if arguments.output is None and sys.stdout is not None and not sys.stdout.closed and sys.stdout.isatty():
         _write_temporary(text, ".html" if drawing is None else ".svg")
     else:
-        write(text, arguments.output)
+        write(text, arguments.output, force=arguments.force)
     for warning in dict.fromkeys(drawn.warning for drawn in gathered.pictures if drawn.warning):
         complain(f"momlint: warning: {warning}")
     for error in gathered.report.failures:

@@ -71,6 +71,7 @@ class DiffArguments(NamedTuple):
     colour: str | None = None
     message: str | None = None
     allow_empty: bool = False
+    force: bool = False
 
 
 class _Input(NamedTuple):
@@ -99,10 +100,10 @@ def diff(arguments: DiffArguments) -> int:
             topologies.note_errors(topology)
     if comparison is not None:
         routed = {"text": routed_report.text, "json": routed_report.json_text, "markdown": routed_report.markdown}
-        write(routed[form](comparison), arguments.output)
+        write(routed[form](comparison), arguments.output, force=arguments.force)
     else:
         general = {"text": review_report.text, "json": review_report.json_text, "markdown": review_report.markdown}
-        write(general[form](result), arguments.output)
+        write(general[form](result), arguments.output, force=arguments.force)
     if result.breaking:
         return exits.FINDINGS
     strict = arguments.strict or config.find(arguments.paths[-1] if arguments.paths else os.curdir).strict

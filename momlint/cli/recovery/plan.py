@@ -18,6 +18,7 @@ from momlint.base.shell_words import shell_path
 from momlint.base.writing import Rewrite, require_unchanged, rewrite_files
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, complain, write
+from momlint.cli.output_files import FileKind, require_replaceable
 from momlint.cli.outputs import require_writable
 from momlint.cli.recovery.proof_guard import ProofGuard
 from momlint.readers.inputs.discovery import discover
@@ -58,6 +59,7 @@ class PlanningArguments:
     names: bool = False
     in_place: bool = False
     reading: ReadingOptions = field(default_factory=ReadingOptions)
+    force: bool = False
 
 
 def plan(arguments: PlanningArguments) -> int:
@@ -91,7 +93,7 @@ def plan(arguments: PlanningArguments) -> int:
         _section(arguments, loaded, topology, planned, form).text(loaded) if output is not None or view is None else ""
     )
     if output is not None and ending in _YAML:
-        write(section, output)
+        write(section, output, force=arguments.force, kind=FileKind.PLAN)
         _note_written(output, planned)
     elif view is None:
         write(section)
@@ -330,6 +332,7 @@ def _section(
             return PlanSections(topology, planned.plan.colours, planned.table, form=form)
         section = PlanSections(topology, planned.plan.colours, None, _reference(arguments.path, loaded, output))
         colours = [colour.name for colour in planned.plan.colours]
+        require_replaceable(output, force=arguments.force)
         write_recovery(output, planned.table, [broker.id for broker in topology.brokers], colours, form)
     if is_announced:
         _note_written(output, planned)

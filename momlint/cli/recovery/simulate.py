@@ -48,6 +48,7 @@ class Arguments(NamedTuple):
     spark: str | None = None
     topology: str | None = None
     reading: ReadingOptions = ReadingOptions()
+    force: bool = False
 
 
 def simulate(arguments: Arguments) -> int:
@@ -117,13 +118,13 @@ def _scripted(arguments: Arguments, script: str) -> int:
     if arguments.plot is not None:
         from momlint.analysers.simulation.plots import plot_deliveries
 
-        write(plot_deliveries(results), arguments.plot)
+        write(plot_deliveries(results), arguments.plot, force=arguments.force)
     if arguments.form == "json":
-        write(reports.as_json(results, log=arguments.log), arguments.output)
+        write(reports.as_json(results, log=arguments.log), arguments.output, force=arguments.force)
     elif arguments.form == "csv":
-        write(reports.as_csv(results, arguments.seed), arguments.output)
+        write(reports.as_csv(results, arguments.seed), arguments.output, force=arguments.force)
     else:
-        write(reports.as_text(results, log=arguments.log), arguments.output)
+        write(reports.as_text(results, log=arguments.log), arguments.output, force=arguments.force)
     return exits.OK
 
 
@@ -170,13 +171,13 @@ def _failing(arguments: Arguments, script: str) -> int:
     if arguments.plot is not None:
         from momlint.analysers.simulation.plots import plot_recovery
 
-        write(plot_recovery(results), arguments.plot)
+        write(plot_recovery(results), arguments.plot, force=arguments.force)
     if arguments.form == "json":
-        write(recovery_reports.as_json(results), arguments.output)
+        write(recovery_reports.as_json(results), arguments.output, force=arguments.force)
     elif arguments.form == "csv":
-        write(recovery_reports.as_csv(results, arguments.seed), arguments.output)
+        write(recovery_reports.as_csv(results, arguments.seed), arguments.output, force=arguments.force)
     else:
-        write(recovery_reports.as_text(results), arguments.output)
+        write(recovery_reports.as_text(results), arguments.output, force=arguments.force)
     return exits.OK
 
 
@@ -213,7 +214,7 @@ def _report(arguments: Arguments, file: str, text: str, problems: Sequence[Probl
     rendered = render(
         form, report, colour=to_terminal and coloured(), width=columns() if to_terminal else None, fail_on="error"
     )
-    write(rendered.text, arguments.output)
+    write(rendered.text, arguments.output, force=arguments.force)
     return exits.FINDINGS
 
 

@@ -44,6 +44,11 @@ _JOINED_LINE = re.compile(
     r"(?m)^[ \t]*+(?:[a-z_]++ [^\n=]{0,300}?_|(?:topic|address(?:es)?|connection|username|clientid) [^\n=]{0,300}?)"
     r"password[ \t]++(?!(?:in|out|both)\b)([^\s=:]\S*+)[ \t\r]*+$"
 )
+#: A secret's key in YAML that has lost its colon, as in `{external: true, password sesame}`.
+_WITHOUT_COLON = re.compile(
+    r"(?im)(?:[{,]|^[ \t]*+-?)[ \t]*+[\w-]{0,40}?(?:password|passwd|secret|token)[ \t]++"
+    r"([^\s,}:=#{$][^\s,}]*+)[ \t\r]*+(?:[,}#]|$)"
+)
 #: A value such as `${PASSWORD}`, `${USER}:${PASSWORD}` or `{{ password | quote }}`, which reveals nothing.
 _PLACEHOLDERS = re.compile(r"\$\{[\w.]++\}(?::\$\{[\w.]++\})?|\{\{-? *+\.?[A-Za-z_][\w.]*+(?: *+\| *+\w++)*+ *+-?\}\}")
 _VARIABLE = re.compile(r"\$\{?([A-Za-z_][\w.]*+)")
@@ -58,6 +63,8 @@ def scan(text: str, *, prose: bool) -> list[Range]:
     secrets += [*webhook_paths(text), *nats_tokens(text)]
     if not prose and "password" in text:
         secrets += [match.span(1) for match in _JOINED_LINE.finditer(text)]
+    if not prose:
+        secrets += [match.span(1) for match in _WITHOUT_COLON.finditer(text)]
     for literal, pattern in _PATTERNS:
         if literal in text:
             secrets += [match.span(1) for match in re.finditer(pattern, text)]

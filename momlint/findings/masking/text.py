@@ -201,5 +201,5 @@ def mask_lines(lines: Sequence[str]) -> MaskedLines:
 
 
 def unmasked(lines: Sequence[str]) -> Sequence[str]:
-    """Return the original lines behind a result of `mask_lines`. Use them for fingerprints, never for output."""
+    """Return the original lines behind a result of `mask_lines`. Never use them for output or in a hash."""
     return lines.original if isinstance(lines, MaskedLines) else lines

@@ -141,6 +141,7 @@ class DocumentReader:
             return
 
         self._loaded.sources.append(source)
+        self._loaded.includes.append(source)
         for problem in source.problems:
             self._loaded.problems.append(replace(problem, file=problem.file or source.file))
             if problem.code != "MOM103":  # Only a repeated key leaves the rest of the file readable.

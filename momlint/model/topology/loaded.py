@@ -51,6 +51,8 @@ class LoadedTopology:
     topology: Topology | None = None
     problems: list[Problem] = field(default_factory=list)
     sources: list[Source] = field(default_factory=list)
+    #: The included files among the `sources`, also those without a readable document.
+    includes: list[Source] = field(default_factory=list, kw_only=True)
     documents: list[tuple[Source, Document]] = field(default_factory=list)
     checked: list[ValidatedDocument] = field(default_factory=list)
     #: The product or packaging format of each file that is not in the topology language.

@@ -40,6 +40,7 @@ _TOPOLOGY_NAMES = ("topology.yaml", "topology.yml")
 TOPOLOGY_SUFFIXES = (".mom.yaml", ".mom.yml")
 # The first line with content. It sets the indentation of the top level.
 _FIRST = re.compile(rb"^([ ]*)(?!---(?:\s|$)|%|#)[^\s#]", re.MULTILINE)
+_SARIF = re.compile(rb'\s*\{\s*"\$schema": *"[^"]*sarif')
 _KEY = rb"(?:momlint|'momlint'|\"momlint\")[ \t]*:(?:\s|$)"
 _SECTION = rb"['\"]?(?:momlint|brokers|links|topics|routing|failures|colours|groups|specs|include)['\"]?[ \t]*:(?:\s|$)"
 
@@ -75,6 +76,8 @@ def classify(path: str, data: bytes) -> str | None:
     name, data = path.lower(), as_utf8(data)
     if name.endswith(_YAML) and (_is_topology(path, data) or _is_unmarked_topology(path, data)):
         return TOPOLOGY
+    if _SARIF.match(data):  # A report describes the rules, and so names many products.
+        return None
     from momlint.readers.products.registry import PRODUCTS, kind_of, may_be_native  # A topology file needs no product.
 
     if (may_be_native(name) or name.endswith(_YAML)) and (kind := kind_of(path, data)) is not None:

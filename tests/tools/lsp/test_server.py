@@ -488,8 +488,10 @@ def test_a_written_folder_is_compared_with_its_design(tmp_path: Path) -> None:
         assert await editor.codes("topology.yaml") == []
         editor.change("topology.yaml", shops(3))
         assert await editor.codes("topology.yaml") == ["MOM855"]
-        editor.close("topology.yaml")
+
+    async def edit_bridge(editor: Editor) -> None:
         editor.open(bridge, (tmp_path / bridge).read_text().replace("topic sales/#", "topic stock/#"))
         assert await editor.codes(bridge) == ["MOM855"]
 
     run(tmp_path, scenario)
+    run(tmp_path, edit_bridge)

@@ -60,7 +60,7 @@ def _tops(design: str, workspace: Workspace) -> Iterator[str]:
     yield folder
     top = workspace.root or work_tree_of(folder) or os.curdir
     if Access(top).has(folder):
-        yield slashed(top if os.path.isabs(design) and os.path.isabs(top) else os.path.relpath(top))
+        yield slashed(os.path.abspath(top) if os.path.isabs(design) else os.path.relpath(top))
 
 
 @once_per_run
