@@ -30,6 +30,10 @@ class ConfiguredPasses(DeploymentPasses):
         """Add the claims about brokers and clients, and compare each topology with its design."""
         add_claims(result, opened)
         for loaded, part in topology_parts(result, opened):
+            if loaded.topology is not None and loaded.topology.topics and loaded.index in opened.joined:
+                from momlint.deployments.closed_topics import add_closed_topics
+
+                add_closed_topics(part, loaded, opened.joined[loaded.index].network, options)
             if loaded.topology is not None and loaded.design is not None and not part.is_only_delivery:
                 from momlint.deployments.designs.checking import compare
                 from momlint.deployments.designs.context import Sides

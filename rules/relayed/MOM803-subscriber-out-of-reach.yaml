@@ -10,6 +10,7 @@ reported_by:
   - analysers/bridged/deliveries/reach.py
   - analysers/bridged/deliveries/requirement_findings.py
   - analysers/content_routes.py
+  - deployments/closed_topics.py
   - lint/concerns.py
   - model/topology/resolution/clients.py
   - readers/checks/find_refused_publishers.py

@@ -268,6 +268,18 @@ class Sides:
                     omitted.append(OmittedLink(place, pairs))
         return omitted
 
+    def refused_right(self, ends: Ends) -> tuple[Place, str] | None:
+        """Return a line of a link between two units whose topics the other end refuses, with advice."""
+        name_of = self.joined.network.peers.name_of
+        if not all(end in self.nodes for end in ends):
+            return None
+        tail, head = (self.nodes[end][0] for end in ends)
+        for owner, peer, action in ((tail, head, "write"), (head, tail, "read")):
+            for login in owner.logins:
+                if login.peer == name_of(peer) and (missing := login.missing) and missing[0].actions == (action,):
+                    return self.topology.place.at_setting((owner.file_of(login.at), login.at.span)), missing[0].advice
+        return None
+
     def lines_of(self, ends: Ends) -> set[tuple[str, int]]:
         """Return the lines that declare the deployed links between two units, or their first addresses."""
         places = (place for link in self.design.deployed[ends] for place in (link.place, self.address_place(link)))

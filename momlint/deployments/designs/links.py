@@ -147,6 +147,10 @@ class LinkComparison:
 
     def _missing(self, ends: Ends) -> Difference:
         sides, designed = self._sides, self._design.designed[ends]
+        if (refused := sides.refused_right(ends)) is not None:
+            related = [RelatedDraft(designed[0].place, "designed here")]
+            draft = self._draft(ends, phrase("design-link-without-right"), *refused, related, "not permitted")
+            return self._difference(draft, [("missing", frozenset(ends)), ("missing", sides.source(refused[0]))], ends)
         places = {end: sides.config_place(end) for end in ends if end in sides.nodes}
         related = [RelatedDraft(place, f"`{sides.name(end)}` is configured here") for end, place in places.items()]
         help_ = "add the link to a broker's configuration; if it is made at run time, mark it `assumed: true`"

@@ -211,6 +211,17 @@ MOSQUITTO_PERSISTENCE: Final = ProductSetting(
     "a restart drops all sessions and queued messages that are not saved",
     only_with="restarts",
 )
+#: The seconds between two saves of a Mosquitto that keeps ``durable`` messages.
+MOSQUITTO_SAVE_SECONDS: Final = 10
+MOSQUITTO_SAVE_INTERVAL: Final = ProductSetting(
+    "mosquitto",
+    "autosave_interval",
+    1800,
+    "durable-sessions",
+    "a crash loses the messages of that many seconds",
+    accepts="lower",
+    only_with="persistence",
+)
 
 QPID_DISTRIBUTION: Final = ProductSetting(
     "qpid", "distribution", "balanced", "multicast", "otherwise the subscribers of an address compete for each message"

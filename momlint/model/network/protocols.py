@@ -87,6 +87,8 @@ class Family(NamedTuple):
     clusters: str | None = None
     #: ``(network) -> Callable[[Broker, ClientSession], Account | None]`` returns what applications may do.
     accounts: str | None = None
+    #: ``(network) -> Callable[[Broker, str], ClientRights | None]`` returns what any client may do at a node.
+    client_rights: str | None = None
     #: ``(broker) -> Iterable[LinkSession]`` returns the sessions of a broker whose links are clients at both ends.
     sessions: str | None = None
     #: ``(brokers, network) -> Iterable[Fact]`` describes the declared stores, rights and bindings, for ``diff``.

@@ -7,11 +7,13 @@ entries of its user.
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Sequence
 from typing import Final, Literal, NamedTuple, TypeAlias
 
+from momlint.model.facts.clients import Direction
 from momlint.model.network.addresses import Address
 from momlint.model.network.locations import At
+from momlint.model.network.topics import FilterSyntax
 from momlint.source.origin import Sourced
 
 #: How many of the names in a need are allowed. ``some`` also stands for an unknown share.
@@ -129,3 +131,24 @@ class Login(NamedTuple):
     def is_granted(self) -> bool:
         """Return whether the broker certainly allows all that the connection needs."""
         return all(self.extent(need) == "all" for need in self.needs)
+
+
+class ClientRights(NamedTuple):
+    """All the `logins` of a broker, virtual host or account. `at` locates the setting that restricts them."""
+
+    at: At
+    logins: Collection[str]
+    #: Returns the most that a login may do in one direction.
+    grants: Callable[[str, Direction], Sequence[Grant]]
+    syntax: FilterSyntax
+    #: The logins that links use, here or at other brokers.
+    of_links: Collection[str] = ()
+
+    def allows_some(self, direction: Direction, filter_: str) -> bool:
+        """Return whether some login may use some topic of a filter."""
+        for name in self.logins:
+            grants = tuple(self.grants(name, direction))
+            need = RequiredRight(tuple({grant.action for grant in grants}), filter_, "", "")
+            if not Login(self.at, "", (need,), grants, self.syntax.covers, self.syntax.intersection).missing:
+                return True
+        return False

@@ -22,6 +22,11 @@ from momlint.source.template_variables import unknown_names
 _SUFFIXES: Final = re.compile(r"(?:\.(?:pem|crt|cer|cert|der|p12|pfx|jks|keystore))+$", re.IGNORECASE)
 #: Tools give these names to the file of any certificate, as Kubernetes does with ``tls.crt``.
 _GENERIC_NAMES: Final = frozenset(("", "tls", "cert", "certificate", "fullchain", "keystore"))
+#: A file with such a name often holds a certificate with another.
+_ROLE: Final = re.compile(
+    r"(?:[._-]*(?:client|server|broker|bridge|leaf(?:node)?|remote|user|device|node|mqtt|mosquitto|nats|cert|tls|ssl))+",
+    re.IGNORECASE,
+)
 
 
 class CertificateName(NamedTuple):
@@ -36,6 +41,11 @@ class CertificateName(NamedTuple):
     emails: tuple[str, ...] = ()
     is_assumed: bool = False
 
+    @property
+    def is_only_role(self) -> bool:
+        """Return whether it comes from a file such as ``client.crt``, and so counts only if a user has that name."""
+        return self.is_assumed and _ROLE.fullmatch(self.common_name) is not None
+
 
 def certificate_name(builder: BrokerBuilder, context: ReaderContext, path: str) -> CertificateName | None:
     """Return the names of the certificate at a path of the configuration, or None if they are unknown.
@@ -43,9 +53,14 @@ def certificate_name(builder: BrokerBuilder, context: ReaderContext, path: str) 
     If the name is that of the file, the broker gets the assumption, which the verdict states once.
     """
     name = name_in(context, path)
+    rely_on(builder, name)
+    return name
+
+
+def rely_on(builder: BrokerBuilder, name: CertificateName | None) -> None:
+    """Record the assumption behind a name, if it is that of the file."""
     if name is not None and name.is_assumed:
         builder.assumed.add("certificate-names")
-    return name
 
 
 def name_in(context: ReaderContext, path: str) -> CertificateName | None:
@@ -55,6 +70,11 @@ def name_in(context: ReaderContext, path: str) -> CertificateName | None:
     content = _tracked_content(context, path)
     if content is not None and (name := _parsed(content)) is not None:
         return name
+    return name_of_file(path)
+
+
+def name_of_file(path: str) -> CertificateName | None:
+    """Return the name that a path suggests, for a certificate that is not read."""
     stem = _SUFFIXES.sub("", posixpath.basename(path.replace("\\", "/")))
     return None if stem.lower() in _GENERIC_NAMES else CertificateName(stem, f"CN={stem}", is_assumed=True)
 

@@ -1,25 +1,52 @@
-"""Prints the plan of a Mosquitto design. Each broker gets a folder with ``mosquitto.conf``, and perhaps ``acl``."""
+"""Prints the plan of a Mosquitto design. Each broker gets a folder with ``mosquitto.conf`` and ``acl``.
+
+Links and applications have a listener each. That of the links replaces each client id with the login, so that no link
+can take the session of another. Applications choose their client ids, so their listener must refuse every link. It
+therefore trusts two self-signed certificates, and not the project's authority.
+"""
 
 from __future__ import annotations
 
+import shlex
 from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.plan.design import Design
+from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, server_login
 from momlint.analysers.bridged.plan.mosquitto.brokers import MosquittoPlan, NamedBridge, PlannedBroker, mosquitto_plan
 from momlint.base.phrasing import counted, listed
 from momlint.base.progress import counting_in_step
-from momlint.base.search import reachable
 from momlint.base.versions import parse_version
+from momlint.model.facts.nats_names import UniqueNames
+from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
 from momlint.tools.compose.numbers import Numbers
-from momlint.tools.compose.project import Condition, Mount, Port, Project, Refused, Service
+from momlint.tools.compose.project import (
+    AUTHORITY_PATH,
+    Certificate,
+    Client,
+    Condition,
+    Mount,
+    Port,
+    Project,
+    Refused,
+    Service,
+    Trusted,
+)
+from momlint.tools.compose.start_order import start_order
 from momlint.tools.compose.text import rendered
 
-PORT: Final = 1883
+CLIENT_PORT, LINK_PORT = 8883, 8884
+#: The port without TLS of an external broker whose ``hosts`` state none.
+_PLAIN_PORT: Final = 1883
 #: A proof without ``version`` assumes a release before 2.1.
 DEFAULT_TAG: Final = "2.0.22"
 _CONFIG_FOLDER: Final = "/mosquitto/config"
 _DATA_FOLDER: Final = "/mosquitto/data"
+_OWNER_FOLDER: Final = Mount("overrides/mosquitto", "/mosquitto/overrides")
+_OWNER_FILE: Final = f"{_OWNER_FOLDER.path}/settings.conf"
+_SCRIPT, _BRIDGE_LIST = "wait-for-links.sh", "bridges.txt"
+_OPERATOR: Final = Certificate(OPERATOR, is_self_signed=True)
 
 
 class _PrintedLine(NamedTuple):
@@ -48,33 +75,125 @@ def project(design: Design, numbers: Numbers) -> Project:
     if plan.left_out:
         left_out = listed([link.shown_id for link in plan.left_out])
         result.notes.append(f"The files leave out the links that another program makes: {left_out}.")
+    result.owner_files[_OWNER_FILE] = rendered("mosquitto/overrides.conf.j2")
+    result.settings_file = _OWNER_FILE
     tolerate = design.topology.tolerate
-    reserved = _reserved_levels(design, plan)
-    started_after = _start_order(plan)
+    saves_each_change = bool(tolerate and tolerate.restarts)
+    if not saves_each_change and any(broker.is_persistent for broker in own):
+        result.notes.append(f"A broker that crashes loses the messages of its last {MOSQUITTO_SAVE_SECONDS} seconds.")
+    started_after = start_order(_first_addresses(plan))
     for broker in counting_in_step("broker", own):
         host = broker.server.host
+        secrets = _secrets(broker)
         result.files[f"{host}/mosquitto.conf"] = rendered(
             "mosquitto/mosquitto.conf.j2",
             broker=broker,
             bridges=[_printed_bridge(named, plan) for named in broker.bridges],
-            saves_each_change=bool(tolerate and tolerate.restarts),
+            secrets=secrets,
+            authority=AUTHORITY_PATH,
+            saves_each_change=saves_each_change,
+            save_seconds=MOSQUITTO_SAVE_SECONDS,
+            owner_file=_OWNER_FILE,
         )
-        if broker.restricted:
-            result.files[f"{host}/acl"] = rendered("mosquitto/acl.j2", bridges=broker.restricted, reserved=reserved)
-        result.services.append(_service(broker, numbers, started_after[host]))
+        result.files[f"{host}/acl"] = rendered(
+            "mosquitto/acl.j2",
+            application=secrets.application.login,
+            operator=OPERATOR,
+            client_grants=plan.client_grants,
+            bridges=broker.dialled_by,
+        )
+        result.services.append(_service(broker, secrets, numbers, started_after.get(host, {})))
+        result.clients.append(_client(secrets.application, numbers.port(host)))
+    for broker in plan.brokers:
+        if broker.server.is_external and broker.dialled_by:
+            result.clients.append(client := Client(_secrets(broker).server))
+            why = f"The external `{broker.server.name}` is an address of a bridge that uses TLS"
+            result.notes.append(f"{why}, so its listener needs the files in `{client.folder}`.")
+    if own:
+        result.publish_command = _publish_command(design, plan, numbers)
+        result.clients.append(_client(_OPERATOR))
+        _add_waiting_job(result, own)
     return result
 
 
-def _service(broker: PlannedBroker, numbers: Numbers, depends_on: dict[str, Condition]) -> Service:
+class _Secrets(NamedTuple):
+    """The certificates of one broker. Its listener for applications admits those in `trusted`."""
+
+    server: Certificate
+    application: Certificate
+    trusted: Trusted
+
+
+def _secrets(broker: PlannedBroker) -> _Secrets:
+    server = broker.server
+    application = Certificate(application_login(server.name), is_self_signed=True)
+    hosts = tuple(dict.fromkeys((server.host, *(host for host, _ in server.stated_hosts()))))
+    trusted = Trusted("clients.crt", [application, _OPERATOR])
+    return _Secrets(Certificate(server_login(server.host), hosts), application, trusted)
+
+
+def _service(broker: PlannedBroker, secrets: _Secrets, numbers: Numbers, depends_on: dict[str, Condition]) -> Service:
     host = broker.server.host
+    of_bridges = (Certificate(named.login) for named in broker.bridges if named.login is not None)
     return Service(
         name=host,
         image=f"eclipse-mosquitto:{_tag(broker.server.version)}",
-        ports=[Port(numbers.port(host), PORT)],
-        mounts=[Mount(host, _CONFIG_FOLDER)],
+        ports=[Port(numbers.port(host), CLIENT_PORT)],
+        mounts=[Mount(host, _CONFIG_FOLDER), _OWNER_FOLDER],
+        secrets=[secrets.server, secrets.trusted, *of_bridges],
         data_folder=_DATA_FOLDER if broker.is_persistent else None,
         depends_on=depends_on,
     )
+
+
+def _client_options(certificate: Certificate, port: int | None) -> dict[str, str]:
+    client = Client(certificate)
+    address = {} if port is None else {"-h": "127.0.0.1", "-p": str(port)}
+    files = {"--cafile": client.authority_file, "--cert": client.certificate_file, "--key": client.certificate_file}
+    return address | files
+
+
+def _client(certificate: Certificate, port: int | None = None) -> Client:
+    """Return a login with the files that Mosquitto's clients read from the folder in ``XDG_CONFIG_HOME``."""
+    options = "".join(f"{option} {value}\n" for option, value in _client_options(certificate, port).items())
+    return Client(certificate, dict.fromkeys(("mosquitto_pub", "mosquitto_sub"), options))
+
+
+def _publish_command(design: Design, plan: MosquittoPlan, numbers: Numbers) -> str:
+    """Return a command that publishes to the first required topic, or else to a topic of its own."""
+    own = (broker for broker in plan.brokers if not broker.server.is_external)
+    required = ((plan.brokers[number], topic.filter) for topic in design.topology.topics for number in topic.publishers)
+    usable = (pair for pair in required if not (pair[0].server.is_external or pair[1].startswith("$SYS")))
+    broker, filter_ = next(usable, (next(own), "#"))
+    options = _client_options(_secrets(broker).application, numbers.port(broker.server.host))
+    topic = "/".join("test" if level in ("+", "#") else level for level in filter_.split("/"))
+    words = [word for option in options.items() for word in option]
+    return shlex.join(["mosquitto_pub", *words, "-q", "1", "-t", topic, "-m", "hello"])
+
+
+def _add_waiting_job(project: Project, brokers: Sequence[PlannedBroker]) -> None:
+    project.files[_SCRIPT] = rendered(
+        "mosquitto/wait-for-links.sh.j2", certificate=_OPERATOR.path, authority=AUTHORITY_PATH, bridges=_BRIDGE_LIST
+    )
+    project.files[_BRIDGE_LIST] = "".join(
+        " ".join([broker.server.host, *(named.name for named in broker.bridges if named.login is not None)]) + "\n"
+        for broker in brokers
+    )
+    names = UniqueNames()
+    for service in project.services:
+        names.take(service.name)
+    job = Service(
+        name=names.take("wait-for-links"),
+        image=f"eclipse-mosquitto:{DEFAULT_TAG}",
+        comment="Ends once the brokers answer and their bridges have connected.",
+        working_dir="/setup",
+        command=["sh", f"/setup/{_SCRIPT}"],
+        mounts=[Mount(path, f"/setup/{path}") for path in (_SCRIPT, _BRIDGE_LIST)],
+        secrets=[_OPERATOR],
+        depends_on=dict.fromkeys((broker.server.host for broker in brokers), "service_started"),
+        runs_once=True,
+    )
+    project.services.append(job)
 
 
 def _tag(release: str | None) -> str:
@@ -88,13 +207,15 @@ def _tag(release: str | None) -> str:
 def _printed_bridge(named: NamedBridge, plan: MosquittoPlan) -> dict[str, object]:
     bridge = named.bridge
     remotes = [plan.brokers[remote].server for remote in bridge.remotes]
+    external_port = _PLAIN_PORT if named.login is None else CLIENT_PORT
     lines = _merged_lines(named)
     remote_filters: dict[str, set[str]] = defaultdict(set)
     for line in lines:
         remote_filters[line.direction].add(line.remote_prefix + line.pattern)
     return {
         "named": named,
-        "addresses": [server.addresses(PORT)[0] for server in remotes],
+        "addresses": [server.addresses(external_port if server.is_external else LINK_PORT)[0] for server in remotes],
+        "certificate": named.login and Certificate(named.login).path,
         "topics": [line.value() for line in lines],
         # A bridge unsubscribes from the remote filter of each outgoing line.
         "keeps_subscriptions": bool(remote_filters["out"] & (remote_filters["in"] | remote_filters["both"])),
@@ -113,25 +234,10 @@ def _merged_lines(named: NamedBridge) -> list[_PrintedLine]:
     return [*merged.values()]
 
 
-def _reserved_levels(design: Design, plan: MosquittoPlan) -> list[str]:
-    """Return the first levels with ``$`` that the design uses. An access list's ``#`` does not match them."""
-    filters = [topic.filter for topic in design.topology.topics]
-    filters += [topic.arrives_as for topic in design.topology.topics if topic.arrives_as]
+def _first_addresses(plan: MosquittoPlan) -> Iterator[tuple[str, str]]:
+    """Yield the host of each bridge with a standby, and the host in the project that it tries first."""
     for broker in plan.brokers:
-        filters += [line.remote_filter for named in broker.bridges for line in named.bridge.lines]
-    levels = {text.partition("/")[0] for text in filters if text.startswith("$")}
-    return sorted(level for level in levels if level.isprintable() and level != "$SYS")
-
-
-def _start_order(plan: MosquittoPlan) -> dict[str, dict[str, Condition]]:
-    """Let a bridge with a standby start after its first address, unless that would make a cycle of services."""
-    waits_for: dict[str, dict[str, Condition]] = defaultdict(dict)
-    for broker in plan.brokers:
-        host = broker.server.host
         for named in broker.bridges:
             first = plan.brokers[named.bridge.remotes[0]].server
-            if len(named.bridge.remotes) == 1 or first.is_external:
-                continue
-            if host not in reachable([first.host], lambda other: [*waits_for[other]]):
-                waits_for[host][first.host] = "service_started"
-    return waits_for
+            if len(named.bridge.remotes) > 1 and not first.is_external:
+                yield broker.server.host, first.host

@@ -237,6 +237,7 @@ topics:
         "consumer log/#: clean_session=false",
         "consumer log/#: session_expiry_interval=4294967295",
         "link ship->shore: qos-level=1",
+        "broker ship shore: autosave_interval=10",
         "broker ship shore: persistence=true",
     }
 

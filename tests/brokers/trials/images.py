@@ -144,7 +144,10 @@ def _mosquitto() -> Image:
         user=1883,
         client_path=str(server.parents[1] / "bin"),
         shared=(server.parents[1],),
-        files=dict.fromkeys(["/mosquitto/config", "/mosquitto/data", "/mosquitto/log"]),
+        files={
+            **dict.fromkeys(["/mosquitto/config", "/mosquitto/data", "/mosquitto/log"]),
+            f"{_PROGRAMS}/mosquitto_sub": _script(str(server.parents[1] / "bin" / "mosquitto_sub")),
+        },
     )
 
 

@@ -6,10 +6,17 @@ import re
 import struct
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from functools import partial
 
-from tests.brokers.trials.clients import Batch, Reader, SocketClients, Stream
+from tests.brokers.trials.clients import ANSWER_SECONDS, Attempt, Batch, Reader, SocketClients, Stream
+from tests.brokers.trials.credentials import Credentials
 
 _CONNECT, _CONNACK, _PUBLISH, _PUBACK, _SUBSCRIBE, _SUBACK, _PINGREQ, _PINGRESP = 1, 2, 3, 4, 8, 9, 12, 13
+_UNSUBSCRIBE, _UNSUBACK = 10, 11
+_LINK_PORT = 8884
+#: No design has this topic.
+_UNDECLARED = "undeclared/by-the-design"
 #: Mosquitto 2.0 before 2.0.12 refuses a client without a keep-alive.
 _KEEP_ALIVE_SECONDS = 65535
 
@@ -42,6 +49,20 @@ class _MqttConnection:
         body = b"\0\1" + _text(reader.filter or "#") + bytes([self._qos])
         self._stream.socket.sendall(_packet(_SUBSCRIBE, body, flags=2))
         self._await(_SUBACK)
+
+    def unsubscribe(self, filter_: str) -> None:
+        self._stream.socket.sendall(_packet(_UNSUBSCRIBE, b"\0\1" + _text(filter_), flags=2))
+        self._await(_UNSUBACK)
+
+    def ping(self) -> None:
+        """Wait for an answer, and so for the messages that the broker has sent before it."""
+        self._stream.socket.sendall(_packet(_PINGREQ, b""))
+        self._await(_PINGRESP)
+
+    def has_got(self, topic: str) -> bool:
+        """Return whether a message has arrived. Acknowledge none, so that the session keeps them."""
+        self.ping()
+        return any(arrived == topic for arrived, _, _ in self._arrived)
 
     def publish(self, batch: Batch) -> Iterator[str]:
         packets = b""
@@ -85,7 +106,8 @@ class _MqttConnection:
 
 
 class MosquittoClients(SocketClients):
-    port = 1883
+    port = 8883
+    uses_tls = True
     patience_seconds = 45.0
     outage_seconds = 6.0
 
@@ -93,14 +115,90 @@ class MosquittoClients(SocketClients):
         client_id = f"reader {reader.generation} of {reader.filter}" if reader else ""
         return _MqttConnection(stream, settings, client_id.encode().hex())
 
+    def attempts(self) -> Iterator[Attempt]:
+        yield from super().attempts()
+        # One bridge for each broker that is dialled.
+        dialling = {
+            host: (service, bridge)
+            for service in self._brokers()
+            for bridge in self._bridges(service)
+            for host in re.findall(rf"(\S+):{_LINK_PORT}", bridge)
+        }
+        for service, broker in self._brokers().items():
+            own = self.application(broker)
+            yield Attempt(
+                f"an application at {service} uses an undeclared topic",
+                partial(self._reads, service, own, own, self.port),
+                is_allowed=True,
+            )
+            if service in dialling:
+                yield from self._attempts_of_link(service, broker, *dialling[service])
+
+    def _attempts_of_link(self, service: str, broker: str, sender: str, bridge: str) -> Iterator[Attempt]:
+        login = re.search(r"(?m)^bridge_certfile .*/(.+)\.pem$", bridge)[1]
+        link, own = self.project.credentials(login), self.application(broker)
+        log_in = partial(self.logs_in, service, broker)
+        for who, credentials in (
+            ("a client without a certificate", self.project.anonymous()),
+            (f"another project's {login}", self.project.stranger(login)),
+            ("an application", own),
+        ):
+            yield Attempt(f"{who} logs in as a link at {service}", partial(log_in, credentials, _LINK_PORT))
+        other = self.application(self._brokers()[sender])
+        yield Attempt(f"the application of {sender} logs in at {service}", partial(log_in, other))
+        yield Attempt(f"{login} logs in as an application at {service}", partial(log_in, link))
+        yield Attempt(f"{login} takes another's session at {service}", partial(self._takes_session, service, link, own))
+        if not re.search(r'(?m)^topic [#+]\S* (?:in|both) \d(?: \S+ "")?$', bridge):
+            reads = partial(self._reads, service, link, own, _LINK_PORT)
+            yield Attempt(f"{login} reads a topic outside its link at {service}", reads)
+
+    def _session(
+        self, stack: ExitStack, service: str, credentials: Credentials, port: int, client_id: str = ""
+    ) -> _MqttConnection:
+        """Log in. A link keeps its session, which has the backlog and the subscriptions of its bridge."""
+        stream = stack.enter_context(closing(self.dial(service, credentials, port)))
+        stream.socket.settimeout(6 * ANSWER_SECONDS)
+        settings = {"qos": "1", "clean_session": "false" if port == _LINK_PORT else "true"}
+        return _MqttConnection(stream, settings, client_id)
+
+    def _reads(self, service: str, reading: Credentials, application: Credentials, port: int) -> bool:
+        """Return whether a login gets an undeclared topic that an application publishes."""
+        with ExitStack() as stack:
+            publisher = self._session(stack, service, application, self.port)
+            reader = self._session(stack, service, reading, port, "reader-of-undeclared")
+            reader.subscribe(Reader(service, _UNDECLARED))
+            list(publisher.publish(Batch(service, _UNDECLARED, _UNDECLARED, ["undeclared"])))
+            reader.unsubscribe(_UNDECLARED)
+            return reader.has_got(_UNDECLARED)
+
+    def _takes_session(self, service: str, link: Credentials, application: Credentials) -> bool:
+        """Return whether a link ends the connection of a client by using its id. All listeners share the ids."""
+        with ExitStack() as stack:
+            owner = self._session(stack, service, application, self.port, "owner")
+            self._session(stack, service, link, _LINK_PORT, "owner")
+            try:
+                owner.ping()
+            except TimeoutError:
+                raise
+            except OSError:
+                return True
+        return False
+
+    def _brokers(self) -> dict[str, str]:
+        """Return the broker that each service runs."""
+        return {service: broker for broker in self.promises.brokers for service in self.services_of(broker)}
+
+    def _bridges(self, service: str) -> list[str]:
+        texts = [path.read_text() for path in self.project.mounted_files(service) if path.suffix == ".conf"]
+        return re.split(r"(?m)^connection ", "".join(texts))[1:]
+
     def is_settled(self) -> bool:
-        return super().is_settled() and all(map(self._has_all_bridges, self.project.services))
+        return super().is_settled() and all(map(self._has_all_bridges, self._brokers()))
 
     def _has_all_bridges(self, service: str) -> bool:
         """Return whether each bridge of a broker is connected, and has returned to its first address if it does so."""
-        texts = [path.read_text() for path in self.project.mounted_files(service) if path.suffix == ".conf"]
-        bridges = re.split(r"(?m)^connection ", "".join(texts))[1:]
+        bridges = self._bridges(service)
         returning = [bridge for bridge in bridges if "round_robin true" not in bridge]
         first_hosts = Counter(re.search(r"(?m)^address(?:es)? ([^:\s]+)", bridge)[1] for bridge in returning)
-        peers = Counter(self.project.sandbox.peers(service, self.port))
+        peers = Counter(self.project.sandbox.peers(service, _LINK_PORT))
         return peers.total() == len(bridges) and first_hosts <= peers

@@ -114,7 +114,7 @@ DESIGNS = {
         '  - {from: spare, to: office, topics: ["sales/+"]}\n',
         "",
         "MOM502",
-        [Edit("spare/*.conf", r"(?s)\nconnection .*", "\n")],
+        [Edit("spare/*.conf", r"(?s)\nconnection .*", "\n"), Edit("bridges.txt", " spare-to-office", "")],
         ("without hub", "undelivered"),
     ),
     "mosquitto-unwanted-prefix": Rejected(
@@ -122,7 +122,7 @@ DESIGNS = {
         'to: office, topics: ["sales/#"]',
         'to: office, topics: [{filter: "sales/#", add: "eu/"}]',
         "MOM803",
-        [Edit("hub/*.conf", "out 0", 'out 0 "" eu/')],
+        [Edit("hub/*.conf", "out 0", 'out 0 "" eu/'), Edit("office/acl", "write sales/#", "write eu/sales/#")],
         ("", "undelivered"),
     ),
     "mosquitto-no-filter": Rejected(
@@ -130,7 +130,7 @@ DESIGNS = {
         ', topics: ["sales/#"]}\n  - {from: hub',
         "}\n  - {from: hub",
         "MOM819",
-        [Edit("shop/*.conf", "topic sales/#", "topic #")],
+        [Edit("shop/*.conf", "topic sales/#", "topic #"), Edit("hub/acl", "write sales/#", "write #")],
         ("", "leaked"),
     ),
     "mosquitto-not-durable": Rejected(

@@ -54,7 +54,12 @@ topics:
 colours:
   offline: [uplink]  # momlint: ignore[MOM506]
 """
-SECOND_BRIDGE = "\nconnection second\naddress office:1883\ntopic sales/# out\n"
+#: It logs in with the certificate of the shop's server.
+SECOND_BRIDGE = "\nconnection second\naddress office:8884\n{}topic sales/# out\n".format(
+    "bridge_cafile /run/secrets/ca.crt\n"
+    "bridge_certfile /run/secrets/server-shop.pem\nbridge_keyfile /run/secrets/server-shop.pem\n"
+)
+OPEN_LISTS = Edit("*/acl", r"\Z", "pattern readwrite #\n")
 #: Each edit, with the stage and the kind of the fault that the trial must report.
 PLANTED = {
     "missing-replica": (
@@ -62,9 +67,15 @@ PLANTED = {
         ("without hub-", "undelivered"),
     ),
     "wrong-filter": (Case(SHOP, Edit("shop/*.conf", "topic sales/#", "topic sale/#")), ("start", "undelivered")),
-    "wide-filter": (Case(SHOP, Edit("shop/*.conf", "topic sales/#", "topic #")), ("", "leaked")),
-    "second-path": (Case(SHOP, Edit("shop/*.conf", r"\Z", SECOND_BRIDGE)), ("", "duplicated")),
-    "lost-standby-address": (Case(SHOP, Edit("shop/*.conf", " spare:1883", "")), ("without hub", "undelivered")),
+    "wide-filter": (Case(SHOP, [Edit("shop/*.conf", "topic sales/#", "topic #"), OPEN_LISTS]), ("", "leaked")),
+    "second-path": (Case(SHOP, [Edit("shop/*.conf", r"\Z", SECOND_BRIDGE), OPEN_LISTS]), ("", "duplicated")),
+    "lost-standby-address": (Case(SHOP, Edit("shop/*.conf", " spare:8884", "")), ("without hub", "undelivered")),
+    "missing-grant": (Case(SHOP, Edit("office/acl", "topic write #", "")), ("start", "undelivered")),
+    "wide-grant": (Case(SHIP, OPEN_LISTS), ("refusals", "admitted")),
+    "chosen-client-id": (
+        Case(SHIP, Edit("shore/*.conf", "use_username_as_clientid true", "")),
+        ("refusals", "admitted"),
+    ),
     "short-queue": (Case(SHIP, Edit("ship/*.conf", "messages 2500", "messages 1250")), ("outage", "not durable")),
     "no-qos": (Case(SHIP, Edit("ship/*.conf", "out 1", "out 0")), ("outage", "not durable")),
     "no-persistence": (

@@ -35,17 +35,14 @@ def _mosquitto_password(user):
     return f"{user}:$7$101${base64.b64encode(salt).decode()}${base64.b64encode(digest).decode()}\n"
 
 
-def secure_mosquitto(files):
-    listener = "listener 8883\ncafile /certs/ca.pem\ncertfile /certs/server.pem\nkeyfile /certs/server.key\n"
-    listener += "allow_anonymous false\npassword_file /mosquitto/config/passwords\n"
-    files = _edited(files, ".conf", r"listener 1883\nallow_anonymous true\n", listener)
-    login = rf"\g<0>\nremote_username \1\nremote_password {PASSWORD}\nbridge_cafile /certs/ca.pem"
-    files = _edited(files, ".conf", r"^remote_clientid (.*)", login)
-    files = _edited(files, (".conf", ".yaml"), ":1883", ":8883")
-    users = re.findall(r"remote_username (.*)", "".join(files.values()))
-    passwords = "".join(map(_mosquitto_password, sorted({"app", *users})))
-    folders = [name.removesuffix("mosquitto.conf") for name in files if name.endswith("mosquitto.conf")]
-    return _with_certificates(files) | {f"{folder}passwords": passwords for folder in folders}
+def mosquitto_passwords(files):
+    """Let every peer log in with a password in place of its certificate."""
+    files = _edited(files, ".conf", r"require_certificate true\nuse_identity_as_username true\n", "")
+    files = _edited(files, ".conf", r"^acl_file .*\n", r"\g<0>password_file /mosquitto/config/passwords\n")
+    login = rf"remote_username \1\nremote_password {PASSWORD}\n"
+    files = _edited(files, ".conf", r"^bridge_certfile /run/secrets/(.*)\.pem\nbridge_keyfile .*\n", login)
+    lists = {name: re.findall(r"(?m)^user (.*)", text) for name, text in files.items() if name.endswith("/acl")}
+    return files | {name[:-3] + "passwords": "".join(map(_mosquitto_password, lists[name])) for name in lists}
 
 
 def rename_mosquitto(files):
@@ -107,7 +104,7 @@ def rename_nats(files):
 
 #: The edits of each product, in the order in which they combine.
 EDITS = {
-    "mosquitto": (rename_mosquitto, secure_mosquitto, moved),
+    "mosquitto": (rename_mosquitto, mosquitto_passwords, moved),
     "kafka": (rename_kafka, secure_kafka, moved),
     "rabbitmq": (rename_rabbitmq, moved),
     "nats": (rename_nats, secure_nats, moved),

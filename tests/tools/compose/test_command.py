@@ -16,7 +16,7 @@ COMPARED = "deployment: deploy\ndesign: true\n"
 def test_the_output_says_what_was_written(run):
     code, output, _ = render(run, shops())
     assert code == 0
-    assert "Wrote 4 files for 3 Mosquitto brokers and 2 links to `deploy`, and checked them against" in output
+    assert "Wrote 9 files for 3 Mosquitto brokers and 2 links to `deploy`, and checked them against" in output
 
 
 @pytest.mark.parametrize(
@@ -100,7 +100,7 @@ def test_an_assumed_link_is_left_out(run):
 def test_an_external_broker_is_dialled_without_the_login_of_its_address(run):
     external = '  hub: {external: true, hosts: ["mqtt://shop:sesame-42@mq.example.net:8883"]}\n'
     ran = render(run, shops(1).replace("  hub:\n", external))
-    assert [*yaml.safe_load(contents()["compose.yaml"])["services"]] == ["shop-1"]
+    assert [*yaml.safe_load(contents()["compose.yaml"])["services"]] == ["shop-1", "wait-for-links", "ready"]
     assert b"address mq.example.net:8883\n" in contents()["shop-1/mosquitto.conf"]
     assert "sesame-42" not in ran.out + ran.err + str(contents())
 
@@ -108,7 +108,7 @@ def test_an_external_broker_is_dialled_without_the_login_of_its_address(run):
 def test_hosts_names_the_service_of_another_name(run):
     design = shops().replace("hub", "main_hub").replace("  main_hub:\n", "  main_hub: {hosts: [hub]}\n")
     assert "and checked them" in render(run, design).out
-    assert b"address hub:1883" in contents()["shop-1/mosquitto.conf"]
+    assert b"address hub:8884" in contents()["shop-1/mosquitto.conf"]
 
 
 def test_wrong_files_are_not_written(run, monkeypatch):

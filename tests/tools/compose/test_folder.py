@@ -35,13 +35,19 @@ def test_an_added_broker_changes_no_other_brokers_file_or_port(run):
     design = shops().replace("  hub:\n", "  shop-0:\n  hub:\n")
     assert render(run, design).code == 0
     after = contents()
-    assert {path for path in after if after[path] != before.get(path)} == {
+    changed = {path for path in after if after[path] != before.get(path)}
+    assert {path for path in changed if not (path.startswith("secrets/") and "shop-0" in path)} == {
+        "bridges.txt",
         "compose.yaml",
+        "hub/acl",
         "momlint-files.json",
+        "secrets/settings.json",
+        "shop-0/acl",
         "shop-0/mosquitto.conf",
     }
     old, new = (yaml.safe_load(files["compose.yaml"]) for files in (before, after))
     assert new["name"] == old["name"]
+    del old["services"]["wait-for-links"]
     assert old["services"].items() < new["services"].items()
 
 
@@ -79,6 +85,7 @@ def test_a_removed_broker_loses_only_its_written_files(run):
     code, output, _ = render(run, shops(1))
     assert code == 0
     assert {path for path in contents() if path.startswith("shop")} == {
+        "shop-1/acl",
         "shop-1/mosquitto.conf",
         "shop-2/mosquitto.conf",
         "shop-3/notes.txt",

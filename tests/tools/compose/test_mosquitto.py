@@ -58,7 +58,7 @@ def test_the_dialled_brokers_deny_a_topic_under_their_own_name_for_it(run, keys,
     text = design(f"from: shop, to: hub, {keys}", topics='"pos/card/#": {publishers: [shop], never: [hub, spare]}')
     assert render(run, text).code == 0
     written = {path.split("/")[0]: lines(path, "topic deny") for path in contents() if path.endswith("/acl")}
-    assert written == {broker: [f"topic deny {topic}"] for broker, topic in denied.items()}
+    assert written == {"shop": [], "hub": [], "spare": []} | {name: [f"topic deny {denied[name]}"] for name in denied}
     (setting,) = momlint.check_text(text).verdict.settings
     assert dict.fromkeys(setting.where.at, setting.value) == denied
 
@@ -113,6 +113,48 @@ def test_the_sender_and_the_subscribers_broker_have_room_for_the_backlog(run, st
     assert lines("hub/mosquitto.conf", "max_queued") == [f"max_queued_messages {8 * 60 * 30}"]
 
 
+def grants(broker, user):
+    """Return the lines of a user in an access list, without the one for the state of its bridge."""
+    section = contents()[f"{broker}/acl"].decode().partition(f"\nuser {user}\n")[2].partition("\n\n")[0]
+    return [line for line in section.splitlines() if not line.endswith("/state")]
+
+
+@pytest.mark.parametrize(
+    ("link", "dialled", "user", "expected"),
+    [
+        ('from: shop, to: hub, topics: [{filter: "a/#", add: x/}]', "hub", "shop-to-hub", ["topic write x/a/#"]),
+        ("between: [shop, hub], topics: [a/+]", "hub", "shop-with-hub", ["topic write a/+", "topic read a/+"]),
+        (f"from: hub, to: shop, {STANDBY}, topics: [{{filter: a, add: x/}}]", "spare", "hub-to-shop", ["topic read a"]),
+        ("id: operator, from: shop, to: hub, topics: [a]", "hub", "link-operator", ["topic write a"]),
+    ],
+)
+def test_the_login_of_a_bridge_has_only_its_own_topics(run, link, dialled, user, expected):
+    assert "and checked them" in render(run, design(link)).out
+    assert grants(dialled, user) == expected
+    assert lines("shop/acl", "user ") == ["user app-shop", "user operator"]
+    assert lines("shop/mosquitto.conf", "listener") == ["listener 8883"]
+
+
+def test_applications_may_use_the_reserved_levels_of_the_design(run):
+    render(run, design('from: shop, to: hub, topics: ["$aws/#"]'))
+    assert grants("shop", "app-shop") == ["topic readwrite #", "topic readwrite $aws/#", "topic read $SYS/#"]
+
+
+def test_the_start_waits_for_each_bridge_that_dials_the_project(run):
+    links = "from: shop, to: hub", "from: hub, to: cloud"
+    render(run, design(*links, brokers="{shop: , hub: , cloud: {external: true, hosts: [mq.example.net]}}"))
+    assert contents()["bridges.txt"] == b"shop shop-to-hub\nhub\n"
+    assert lines("hub/mosquitto.conf", "address", "bridge_") == ["address mq.example.net:1883"]
+
+
+def test_an_external_standby_gets_a_certificate(run):
+    brokers = "{shop: , hub: , spare: {external: true, hosts: [mq.example.net]}}"
+    ran = render(run, design(f"from: shop, to: hub, {STANDBY}", brokers=brokers))
+    assert lines("shop/mosquitto.conf", "address") == ["addresses hub:8884 mq.example.net:8883"]
+    assert "`secrets/clients/server-spare`" in ran.out
+    assert "secrets/clients/server-spare/server-spare.pem" in contents()
+
+
 @pytest.mark.parametrize(("version", "tag"), [("2.0", "2.0.22"), ("2.0.18", "2.0.18"), ("2.1", "2.1-alpine")])
 def test_the_version_selects_the_image(run, version, tag):
     render(run, design("from: shop, to: hub", brokers=f'{{shop: {{version: "{version}"}}, hub: }}'))
@@ -144,5 +186,9 @@ def test_a_name_is_refused_or_reads_back_unchanged(run, broker, has_host, level,
     (config,) = (content for content in files.values() if b"\nconnection " in content)
     # Mosquitto splits a line at spaces, and has no escapes.
     settings_lines = [line.split(" ") for line in config.decode().split("\n") if line and not line.startswith("#")]
-    assert [words[0] for words in settings_lines[2:]] == ["connection", "address", "remote_clientid", "topic"]
-    assert settings_lines[-1] == ["topic", f"t/{level}/#", "out", "0", '""', f"{prefix}/"]
+    assert [words[0] for words in settings_lines].count("connection") == 1
+    assert settings_lines[-2:] == [
+        ["topic", f"t/{level}/#", "out", "0", '""', f"{prefix}/"],
+        ["include_dir", "/mosquitto/overrides"],
+    ]
+    assert f"\ntopic write {prefix}/t/{level}/#\n" in files["hub/acl"].decode()

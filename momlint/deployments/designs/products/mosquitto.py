@@ -56,6 +56,13 @@ def unconfirmed(sides: Sides, settings: Iterable[Setting]) -> Iterator[Setting]:
     stores = {cluster.name: cluster.subscriber_store for cluster in sides.topology.clusters}
     persistent = {name for name, store in stores.items() if store is not None and store.medium == "disk"}
 
+    def saves_often(name: str) -> bool:
+        store = stores.get(name)
+        if store is None or name not in persistent:
+            return False
+        seconds = store.save_interval.value if store.save_interval else "1"
+        return seconds.isdecimal() and 0 < int(seconds) <= facts.MOSQUITTO_SAVE_SECONDS
+
     def holds(condition: Callable[[Durability], bool], link_id: str) -> bool:
         for link, position in links.filters(link_id):
             known = sides.durability.get(link.id)
@@ -65,6 +72,7 @@ def unconfirmed(sides: Sides, settings: Iterable[Setting]) -> Iterator[Setting]:
 
     is_shown: dict[str, Callable[[str], bool]] = {
         facts.MOSQUITTO_PERSISTENCE.name: persistent.__contains__,
+        facts.MOSQUITTO_SAVE_INTERVAL.name: saves_often,
         facts.MOSQUITTO_BRIDGE_QOS.name: partial(holds, lambda durability: not durability.lowers_qos),
         facts.MOSQUITTO_CLEAN_BRIDGE.name: partial(holds, lambda durability: durability.is_absent),
         # The comparison of the filters reports each denied topic that a deployed link passes.

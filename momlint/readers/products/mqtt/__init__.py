@@ -70,6 +70,7 @@ FAMILY = Family(
     facts=f"{__name__}.facts:facts",
     clusters=f"{__name__}.stores:clusters",
     accounts=f"{__name__}.applications:accounts",
+    client_rights=f"{__name__}.client_rights:client_rights",
     client_protocols=("mqtt",),
 )
 _SUFFIXES = (".conf", ".config")

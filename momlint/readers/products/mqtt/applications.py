@@ -41,7 +41,8 @@ def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | No
         access = server.access_at(port)
         is_shown = broker.kind == "mosquitto" and server.has_final_listeners and broker.is_fully_read
         # The rights are unknown if the settings, the mount point or the rules of the access control are unknown.
-        if not is_shown or mount is None or (access.at is not None and access.rules is None):
+        # So is the user, if a certificate decides it.
+        if not is_shown or mount is None or (access.at and (access.rules is None or access.user_is_common_name)):
             return lambda _user: Account(node)
         return cache(
             _Listener(

@@ -12,6 +12,7 @@ from momlint.model.network.addresses import Address
 from momlint.model.network.model import Filter, Route
 from momlint.model.network.rights import Grant, Login, RouteVia
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.certificates import rely_on
 from momlint.readers.products.mqtt.acl import permissions, refusing_rule, restrict
 from momlint.readers.products.mqtt.connections import refuses_user
 from momlint.readers.products.mqtt.filters import covers, published
@@ -62,6 +63,8 @@ def with_acls(
             # The connection succeeds, so the bridge does not leave its first address for a standby.
             stopped = RouteVia(route.id, None if target.address == route.remote.addresses[0] else target.address)
         broker.logins += _logins(broker, route, target, stopped)
+        if target.access.user_is_common_name and allowed.most is not None:
+            rely_on(broker, server_of(broker).certificates[route.connection])
     limits = [(target, allowed) for target, allowed in limits if allowed.least != route.filters]
     if limits and common is not None:
         route = route._replace(filters=common, unmodelled="is restricted by the remote broker's ACL")
@@ -75,12 +78,15 @@ def _allowed(broker: BrokerBuilder, route: Route, access: ListenerAccess) -> All
     if access.at is None:
         return Allowed(route.filters, route.filters)
     action = "write" if route.outward else "read"
-    narrow, wide = (_grants(broker, route, access, action, widen=widen) for widen in (False, True))
+    narrow = wide = _grants(broker, route, access, action, widen=False)
+    if _client_id(broker, route, access) is None:
+        wide = _grants(broker, route, access, action, widen=True)
     if narrow is None or wide is None:
         return Allowed()
     if any(map(has_sample, route.filters)):
         return Allowed(route.filters, route.filters) if _allows_any_value(route, narrow) else Allowed()
-    return Allowed(restrict(route, narrow), restrict(route, wide))
+    least = restrict(route, narrow)
+    return Allowed(least, least if wide == narrow else restrict(route, wide))
 
 
 def _allows_any_value(route: Route, grants: list[Grant]) -> bool:
@@ -94,21 +100,32 @@ def _grants(
     broker: BrokerBuilder, route: Route, access: ListenerAccess, action: str, *, widen: bool
 ) -> list[Grant] | None:
     """Return the rights of a route's user at the remote broker, or None if they are unknown."""
-    user = server_of(broker).users.get(route.connection)
+    user = _user(broker, route, access)
     if access.rules is None or user is None:
         return None
-    return permissions(access.rules, user, _client_id(broker, route, access), action, widen=widen)
+    return permissions(access.rules_of(user), user, _client_id(broker, route, access), action, widen=widen)
+
+
+def _user(broker: BrokerBuilder, route: Route, access: ListenerAccess) -> str | None:
+    """Return the user that a listener gives a route, or None if it is unknown. An anonymous one is empty."""
+    if not access.user_is_common_name:
+        return server_of(broker).users.get(route.connection)
+    name = server_of(broker).certificates.get(route.connection)
+    if name is None or (name.is_only_role and name.common_name not in access.rules_by_user):
+        return None
+    return name.common_name or None
 
 
 def _client_id(broker: BrokerBuilder, route: Route, access: ListenerAccess) -> str | None:
-    server = server_of(broker)
-    return (server.users if access.user_is_client_id else server.client_ids).get(route.connection)
+    if access.user_is_client_id:
+        return _user(broker, route, access)
+    return server_of(broker).client_ids.get(route.connection)
 
 
 def _logins(broker: BrokerBuilder, route: Route, target: BridgeTarget, stopped: RouteVia | None) -> Iterator[Login]:
     """Yield what a route and the will of its bridge need from an ACL, if its rights are known."""
     server, remote, access = server_of(broker), server_of(target.broker), target.access
-    user = server.users.get(route.connection)
+    user = _user(broker, route, access)
     # A start script may change the ACL.
     if access.at is None or user is None or not remote.has_final_listeners or _lacks_user(target, user):
         return

@@ -232,6 +232,8 @@ def _report_access_control(target: BridgeTarget, *, is_evaluated: bool) -> None:
     help_ = NOT_MODELLED
     if is_evaluated:
         help_ = "include the broker at each address of the bridge, and give the bridge the same rights at all of them"
+    elif target.access.user_is_common_name and target.access.rules is not None:
+        help_ = "commit the bridge's certificate without its key, or name that file after its common name"
     elif target.broker.kind == "mosquitto":
         help_ = "provide an `acl_file`, and set the bridge's `remote_username` and `remote_clientid`"
     _report_once(target.broker, target.access.at, phrase("access-control"), help_, Effect.FILTER)

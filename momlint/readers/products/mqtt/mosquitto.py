@@ -18,6 +18,7 @@ from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At, Token
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.certificates import name_in
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.executable_launch import Program, Startup, options, start
 from momlint.readers.products.mqtt import MOSQUITTO
@@ -333,6 +334,8 @@ class _Reader:
             is_sent = flag_of(lines, "notifications", default=True) and "notifications_local_only" not in lines
             if will and is_sent and not unknown_names(will.text):
                 self.server.wills[bridge.name] = will
+            if "bridge_certfile" in lines and (name := name_in(self.context, lines["bridge_certfile"].value)):
+                self.server.certificates[bridge.name] = name
             if "bridge_protocol_version" in bridge.values:
                 levels = [topic.qos for topic in bridge.topics if topic.inward]
                 check_session(self.broker, bridge.values, levels, self.context.version)

@@ -55,6 +55,13 @@ class Admission(NamedTuple):
             return True
         return None if None in flags else False
 
+    @property
+    def uses_common_name(self) -> bool:
+        """Return whether the user of each client is certainly the common name in its certificate."""
+        keys = ("require_certificate", "use_identity_as_username")
+        is_on = all(flag_of(self.settings, key, default=False) for key in keys)
+        return is_on and self.has_certificate and "psk_hint" not in self.settings
+
     def users(self, read: Callable[[MosquittoLine], bytes | None]) -> UserList | None:
         """Return the users of a listener without plugins. `read` returns a file if it is known to be final."""
         settings = self.settings

@@ -23,7 +23,7 @@ from momlint.model.network.model import Listener
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.container_files import may_change_files
 from momlint.readers.products.context import ReaderContext
-from momlint.readers.products.mqtt.acl import first_invalid_line, first_refused_rule, read_acl, read_user_names
+from momlint.readers.products.mqtt.acl import AclRule, first_invalid_line, first_refused_rule, read_acl, read_user_names
 from momlint.readers.products.mqtt.connections import SERVES_MQTT, SERVES_WEBSOCKETS
 from momlint.readers.products.mqtt.mosquitto_admission import CERTIFICATE_LOGINS, Admission
 from momlint.readers.products.mqtt.mosquitto_connections import size_limit
@@ -68,6 +68,8 @@ class Listeners:
         #: Each file starts with the default listener, which ``port`` configures.
         self.current = self.default = _Listener(1883)
         self.has_gap = False
+        #: The ACL files by their path in the configuration, each with its rules. Several listeners may share one.
+        self._acls: dict[str, tuple[File | None, list[AclRule] | None]] = {}
         #: Whether the plugin of Mosquitto 2.1 reads a password file.
         self.has_password_plugin = False
 
@@ -202,11 +204,11 @@ class Listeners:
 
     def _acl_needs(self, line: MosquittoLine) -> Iterator[Prerequisite]:
         """Yield the need for a valid ACL file, if the file has a fault or momlint cannot evaluate it."""
-        file = self._file(line)
+        file, rules = self._acl(line)
         if file is None:
             return
         fault = first_refused_rule(file, self.version)
-        has_fault_of_keyword = self.files is not None and first_invalid_line(file.data) is not None
+        has_fault_of_keyword = fault and self.files is not None and first_invalid_line(file.data) is not None
         if fault is not None and not has_fault_of_keyword and self._read_final(line) is not None:
             yield Prerequisite(
                 self.broker.at(fault.text),
@@ -215,7 +217,7 @@ class Listeners:
                 fault=phrase("acl-refused", why=fault.why),
                 advice=fault.advice,
             )
-        elif self.files is not None and (fault is not None or read_acl(file.data) is None):
+        elif self.files is not None and (fault is not None or rules is None):
             yield self.files.of_acl(line, file.data)
 
     def _need(self, *needs: Prerequisite) -> None:
@@ -251,18 +253,28 @@ class Listeners:
         line = plugin or settings.get("acl_file")
         if line is None:
             return ListenerAccess()
-        by_certificate = _flag(settings, "use_identity_as_username") or _flag(settings, "use_subject_as_username")
+        by_common_name = Admission(settings, self.version, self._is_local_mode()).uses_common_name
+        has_unknown_users = not by_common_name and any(_flag(settings, key) for key in CERTIFICATE_LOGINS)
         has_unknown_scope = (scope := settings.get("per_listener_settings")) and unknown_names(scope.value)
-        if plugin or by_certificate or has_unknown_scope or self.has_gap:
+        if plugin or has_unknown_users or has_unknown_scope or self.has_gap:
             return ListenerAccess(line.at)
-        file = self._file(line)
-        rules = None if file is None else read_acl(file.data)
+        file, rules = self._acl(line)
         has_scopes = _flag(settings, "per_listener_settings") and len(self._active()) > 1
-        passwords = None if rules is None or has_scopes else self._read(settings.get("password_file"))
-        user_is_client_id = bool(_flag(settings, "use_username_as_clientid"))
+        passwords = None if rules is None or has_scopes or by_common_name else self._read(settings.get("password_file"))
         return ListenerAccess(
-            line.at, rules, user_is_client_id, read_user_names(passwords or b""), None if rules is None else file
+            line.at,
+            rules,
+            user_is_client_id=bool(_flag(settings, "use_username_as_clientid")),
+            user_is_common_name=by_common_name,
+            users=read_user_names(passwords or b""),
+            file=None if rules is None else file,
         )
+
+    def _acl(self, line: MosquittoLine) -> tuple[File | None, list[AclRule] | None]:
+        if line.value not in self._acls:
+            file = self._file(line)
+            self._acls[line.value] = file, None if file is None else read_acl(file.data)
+        return self._acls[line.value]
 
     def _read(self, line: MosquittoLine | None) -> bytes | None:
         file = self._file(line)

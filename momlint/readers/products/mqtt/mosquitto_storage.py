@@ -89,9 +89,13 @@ def _folder(
 
 def _save_interval(startup: Startup, lines: Mapping[str, MosquittoLine], switch: StoreSetting) -> StoreSetting | None:
     interval = lines.get("autosave_interval")
-    if interval is not None and interval.value == "1" and flag_of(lines, "autosave_on_changes", default=False):
+    if interval is None:
+        return StoreSetting(switch.location, _SAVE_OFTEN)
+    counts_changes = flag_of(lines, "autosave_on_changes", default=False)
+    if interval.value == "1" and counts_changes:
         return None
-    return StoreSetting(location_of(startup.broker, interval.at) if interval else switch.location, _SAVE_OFTEN)
+    seconds = interval.value if counts_changes is False else ""
+    return StoreSetting(location_of(startup.broker, interval.at), _SAVE_OFTEN, value=seconds)
 
 
 def _unsaved_backlogs(startup: Startup, bridges: Sequence[BridgeSettings]) -> Iterator[tuple[str, MessageStorage]]:

@@ -13,6 +13,7 @@ from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Listener, Node
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.certificates import CertificateName
 from momlint.readers.products.mqtt.acl import AclRule
 from momlint.readers.products.mqtt.storage import Storage
 from momlint.source.files import File
@@ -33,10 +34,23 @@ class ListenerAccess:
     at: At | None = None
     rules: list[AclRule] | None = None
     user_is_client_id: bool = False
+    #: Whether the user is the common name in the client's certificate, whatever name the client sends.
+    user_is_common_name: bool = False
     #: The users in the listener's password file.
     users: list[str] = field(default_factory=list, compare=False)
     #: The ACL file that has the `rules`.
     file: File | None = field(default=None, compare=False, repr=False)
+    #: The `rules` by `AclRule.user`. A hub may have thousands of users.
+    rules_by_user: dict[str | None, list[AclRule]] = field(init=False, compare=False, repr=False)
+
+    def __post_init__(self) -> None:
+        self.rules_by_user = {}
+        for rule in self.rules or ():
+            self.rules_by_user.setdefault(rule.user, []).append(rule)
+
+    def rules_of(self, user: str) -> list[AclRule]:
+        """Return the lines of a user, and the patterns."""
+        return [*self.rules_by_user.get(user, ()), *self.rules_by_user.get(None, ())]
 
 
 @dataclass(slots=True)
@@ -87,6 +101,8 @@ class MqttServer(Settings):
     #: The known remote user names and client ids, by connection. An anonymous bridge has an empty user name.
     users: dict[str | None, str] = field(default_factory=dict)
     client_ids: dict[str | None, str] = field(default_factory=dict)
+    #: The known names of the bridges' certificates, by connection.
+    certificates: dict[str | None, CertificateName] = field(default_factory=dict)
     #: The ``notification_topic`` of each Mosquitto bridge that also publishes it at the remote broker.
     wills: dict[str, Token] = field(default_factory=dict)
     #: The bridges that depend on ``try_private`` to prevent echoes, and those that use MQTT 5.

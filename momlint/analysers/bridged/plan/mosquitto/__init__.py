@@ -11,7 +11,8 @@
 2. `topic_lines` gives it the line ``topic pos/# out 0 "" shop/``. No such line can exclude a topic, so both hubs deny
    ``shop/pos/card/#`` to the bridge's user in their access lists.
 3. `sessions` would raise the QoS to 1 if the link were ``durable``, or led to a ``durable`` one.
-4. `brokers` collects the bridges, the access list and the limits of each broker, for its files.
+4. `grants` lets the bridge's login write ``shop/pos/#`` at both hubs, and read nothing.
+5. `brokers` collects the bridges, the access list and the limits of each broker, for its files.
 
 `settings` lists the parts that differ from Mosquitto's defaults.
 """

@@ -13,7 +13,9 @@ from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.foreign_keys import broker_refusals, foreign_keys, is_left_out
+from momlint.analysers.bridged.plan.logins import OPERATOR, Login, is_login_name, link_login
 from momlint.analysers.bridged.plan.mosquitto.bridges import Bridge, bridge_of, connections_of
+from momlint.analysers.bridged.plan.mosquitto.grants import Grant, bridge_grants, unrestricted_grants
 from momlint.analysers.bridged.plan.mosquitto.sessions import Sessions, sessions_of
 from momlint.analysers.bridged.plan.mosquitto.topic_lines import Unbridgeable
 from momlint.analysers.bridged.plan.servers import Server, servers_of
@@ -27,7 +29,7 @@ _UNWRITABLE: Final = re.compile(r'\s|^"|^\$[^/]*%')
 
 
 class NamedBridge(NamedTuple):
-    """A bridge with its `name`, which is also its client id and its user. A clean session keeps no backlog."""
+    """A bridge with its `name`, which is also its client id. A clean session keeps no backlog."""
 
     name: str
     bridge: Bridge
@@ -36,16 +38,23 @@ class NamedBridge(NamedTuple):
     #: The session at the remote broker holds the incoming messages, and the local one the outgoing messages.
     has_clean_remote_session: bool
     has_clean_local_session: bool
+    #: It is None if the bridge dials only external brokers, and so uses no TLS.
+    login: Login | None
+
+    @property
+    def grants(self) -> list[Grant]:
+        """Return the lines of its login at each broker that it dials."""
+        return bridge_grants(self.bridge, self.name)
 
 
 @dataclass(slots=True)
 class PlannedBroker:
-    """One broker. `restricted` has the bridges that dial it, and to which its access list denies some topics."""
+    """One broker. `dialled_by` has the bridges of other brokers that log in to it."""
 
     server: Server
     is_persistent: bool
     bridges: list[NamedBridge] = field(default_factory=list)
-    restricted: list[NamedBridge] = field(default_factory=list)
+    dialled_by: list[NamedBridge] = field(default_factory=list)
     #: Its ``max_queued_messages``, or None for the default.
     queue_limit: str | None = None
 
@@ -58,6 +67,8 @@ class MosquittoPlan:
     #: The links that another program makes.
     left_out: list[Link] = field(default_factory=list)
     refusals: list[Refusal] = field(default_factory=list)
+    #: The lines of the applications and of the operator, which are the same at each broker.
+    client_grants: list[Grant] = field(default_factory=list)
 
 
 def mosquitto_plan(design: Design) -> MosquittoPlan:
@@ -71,15 +82,24 @@ def mosquitto_plan(design: Design) -> MosquittoPlan:
         bridge = _bridge_or_none(design, links, sessions, plan)
         if bridge is None:
             continue
-        named = _named(bridge, sessions, names)
+        named = _named(design, bridge, sessions, names)
         plan.brokers[bridge.local].bridges.append(named)
-        if bridge.denials:
+        if named.login is not None:
             for remote in bridge.remotes:
-                plan.brokers[remote].restricted.append(named)
+                plan.brokers[remote].dialled_by.append(named)
+    plan.client_grants = unrestricted_grants(_used_filters(design, plan))
     plan.refusals += _transit_refusals(design, plan)
     for broker, limit in _queue_limits(design).items():
         plan.brokers[broker].queue_limit = limit
     return plan
+
+
+def _used_filters(design: Design, plan: MosquittoPlan) -> Iterator[str]:
+    for topic in design.topology.topics:
+        yield from filter(None, (topic.filter, topic.arrives_as))
+    for named in (named for planned in plan.brokers for named in planned.bridges):
+        for line in named.bridge.lines:
+            yield from (line.sent_filter, line.received_filter)
 
 
 def _bridge_or_none(design: Design, links: Sequence[Link], sessions: Sessions, plan: MosquittoPlan) -> Bridge | None:
@@ -150,7 +170,7 @@ def _session_clashes(bridge: Bridge, sessions: Sessions) -> Iterator[Refusal]:
             yield Refusal(line.link.place.below("connection"), reason, "give it a `connection` of its own")
 
 
-def _named(bridge: Bridge, sessions: Sessions, taken: set[str]) -> NamedBridge:
+def _named(design: Design, bridge: Bridge, sessions: Sessions, taken: set[str]) -> NamedBridge:
     """Name a bridge after its first link, so that it keeps its sessions when other links change."""
     link_id = bridge.links[0].shown_id
     spelt = link_id.replace("->", "-to-").replace("--", "-with-")
@@ -166,7 +186,14 @@ def _named(bridge: Bridge, sessions: Sessions, taken: set[str]) -> NamedBridge:
         with_qos=frozenset(link.shown_id for link in bridge.links if link.shown_id in sessions.with_qos),
         has_clean_remote_session=bool(clean) and "in" not in keeping,
         has_clean_local_session=bool(clean) and "out" not in keeping,
+        login=None if all(design.topology.brokers[remote].external for remote in bridge.remotes) else _login(name),
     )
+
+
+def _login(client_id: str) -> Login:
+    """Return the login of a bridge. The dialled broker uses it as the client id, so it is that id if possible."""
+    is_free = client_id.lower() != OPERATOR.name and not client_id.lower().startswith(("app-", "server-", "link-"))
+    return Login(client_id, "link", client_id) if is_free and is_login_name(client_id) else link_login(client_id)
 
 
 def _queue_limits(design: Design) -> dict[int, str]:

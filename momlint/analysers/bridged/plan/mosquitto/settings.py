@@ -26,6 +26,7 @@ def session_settings(design: Design) -> Iterator[Setting]:
         yield from facts.MOSQUITTO_CLEAN_BRIDGE.needed(SettingScope("link", tuple(sessions.clean)), "true")
     if names := tuple(design.net.names[broker] for broker in sessions.persistent):
         yield from facts.MOSQUITTO_PERSISTENCE.needed(SettingScope("broker", names), "true")
+        yield from facts.MOSQUITTO_SAVE_INTERVAL.needed(SettingScope("broker", names), facts.MOSQUITTO_SAVE_SECONDS)
 
 
 def filter_needs(design: Design) -> tuple[list[Setting], set[str]]:

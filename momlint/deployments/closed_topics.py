@@ -1,0 +1,90 @@
+"""Reports a required topic that no login may publish or receive at its broker (MOM803).
+
+An entry of ``topics`` that names only a broker does not say who its clients are, so any login may serve. The files of
+a design have separate logins for the links and for the operator, and no application uses those.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import cache
+from typing import TYPE_CHECKING
+
+from momlint.analysers.bridged.plan.logins import OPERATOR
+from momlint.base.loading import load
+from momlint.base.phrasing import phrase
+from momlint.findings import Affected, Problem
+from momlint.lint.results import FileResult, TopologyFindings, add_problem
+from momlint.model.network.protocols import translated
+
+if TYPE_CHECKING:
+    from momlint.lint.options import Options
+    from momlint.model.facts.clients import Direction
+    from momlint.model.network.broker import Broker
+    from momlint.model.network.network import Network
+    from momlint.model.network.rights import ClientRights
+    from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.resolved import Topic, Topology
+
+
+def add_closed_topics(part: TopologyFindings, loaded: LoadedTopology, network: Network, options: Options) -> None:
+    """Add a finding for each access list that refuses required topics, and for each direction."""
+    assert loaded.topology is not None
+    is_design = loaded.design is not None and loaded.design.is_whole
+    refused: dict[tuple[object, ...], tuple[Problem, dict[str, None]]] = {}
+    for topic, direction, problem in _refusals(loaded.topology, network, is_design=is_design):
+        _, topics = refused.setdefault((problem.file, problem.span, direction), (problem, {}))
+        topics[topic.name] = None
+    for problem, topics in refused.values():
+        located = FileResult()
+        add_problem(located, problem, loaded.source.file, options)
+        concerns = frozenset(requirement.id for requirement in part.requirements if requirement.topic in topics)
+        part.findings += (replace(each, affected=Affected((*topics,)), concerns=concerns) for each in located.findings)
+
+
+def _refusals(topology: Topology, network: Network, *, is_design: bool) -> Iterator[tuple[Topic, Direction, Problem]]:
+    peers = network.peers
+    known = (broker for broker in network.brokers.values() if broker.family.client_rights)
+    nodes = {peers.name(broker.id, node.key): (broker, node.key) for broker in known for node in broker.nodes}
+
+    @cache
+    def reader(name: str) -> Callable[[Broker, str], ClientRights | None]:
+        return load(name)(network)
+
+    @cache
+    def rights_at(name: str) -> ClientRights | None:
+        broker, key = nodes[name]
+        rights = reader(broker.family.client_rights)(broker, key)
+        if rights is None or not (is_design and OPERATOR.name in rights.logins):
+            return rights
+        others = (login for login in rights.logins if login != OPERATOR.name and login not in rights.of_links)
+        return rights._replace(logins=[*others])
+
+    for topic, number, direction, filter_ in _uses(topology) if nodes else ():
+        name = topology.brokers[number].id
+        if name not in nodes or (rights := rights_at(name)) is None:
+            continue
+        broker = nodes[name][0]
+        own_filter = translated(peers.prefix(broker) + filter_, peers.syntax, broker.family.syntax)
+        if not rights.allows_some(direction, own_filter):
+            why = phrase("no-login-may", action="publish" if direction == "writes" else "receive", broker=name)
+            problem = Problem(
+                "MOM803",
+                rights.at.span,
+                phrase("publisher-refused", key=topic.filter, why=why),
+                f"allow `{own_filter}` to the login of the applications at `{name}`",
+                file=broker.file_of(rights.at),
+                label="grants no application the topic",
+                data={"broker": name},
+            )
+            yield topic, direction, problem
+
+
+def _uses(topology: Topology) -> Iterator[tuple[Topic, int, Direction, str]]:
+    """Yield each end of a required delivery that is named only by its broker, with the filter that it uses."""
+    for topic in topology.topics:
+        if topic.publishers and (topic.subscribers or topic.queues):
+            yield from ((topic, broker, "writes", topic.filter) for broker in topic.named_publishers)
+            subscribed = topic.arrives_as or topic.filter
+            yield from ((topic, broker, "reads", subscribed) for broker in topic.named_subscribers)
