@@ -37,10 +37,10 @@ def codes(report: momlint.Report) -> list[tuple[str, str, int]]:
 def test_a_path_and_several(capfd: pytest.CaptureFixture[str]) -> None:
     assert codes(momlint.check("bad.yaml", ignore=["MOM501"])) == [("MOM303", "bad.yaml", 21)]
     assert codes(momlint.check(Path("bad.yaml"), ignore="MOM501")) == [("MOM303", "bad.yaml", 21)]
-    both = momlint.check((name for name in ("bad.yaml", "warning.mom.yaml")), select=["MOM303,MOM201"])
-    assert codes(both) == [("MOM303", "bad.yaml", 21), ("MOM201", "warning.mom.yaml", 9)]
+    both = momlint.check((name for name in ("bad.yaml", "warning.mom.yaml")), select=["MOM303,MOM203"])
+    assert codes(both) == [("MOM303", "bad.yaml", 21), ("MOM203", "warning.mom.yaml", 3)]
     assert (both.summary.files, both.summary.errors, both.summary.warnings) == (2, 1, 1)
-    assert codes(momlint.check(".", exclude=["bad.yaml"], ignore=["MOM201"])) == []
+    assert codes(momlint.check(".", exclude=["bad.yaml"], ignore=["MOM203"])) == []
     assert momlint.check("*.mom.yaml").summary.files == 2
     assert capfd.readouterr() == ("", "")
 
@@ -70,7 +70,7 @@ def test_text_under_a_name() -> None:
 
 @pytest.mark.slow
 def test_configuration_and_baselines_apply(folder: Path) -> None:
-    Path("momlint.toml").write_text('ignore = ["MOM501"]\n[severity]\nMOM201 = "error"\n')
+    Path("momlint.toml").write_text('ignore = ["MOM501"]\n[severity]\nMOM203 = "error"\n')
     (finding,) = momlint.check("warning.mom.yaml").findings
     assert finding.severity is momlint.Severity.ERROR
     subprocess.run(
@@ -80,7 +80,7 @@ def test_configuration_and_baselines_apply(folder: Path) -> None:
     )
     report = momlint.check(".", baseline=folder / "momlint-baseline.json")
     assert report.findings == []
-    assert {finding.code for finding in report.known} >= {"MOM303", "MOM201"}
+    assert {finding.code for finding in report.known} >= {"MOM303", "MOM203"}
 
 
 def test_an_unreadable_path_is_a_failure() -> None:

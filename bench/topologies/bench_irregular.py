@@ -116,8 +116,8 @@ class Benchmark:
     def time_mesh(self) -> None:
         """Time the deduplicated mesh without and with z3. Its one plain link brings a duplicate."""
         path = self.save((CHECKOUT / "bench/estates/deduplicated-mesh.yaml").read_text(encoding="utf-8"))
-        graph = self.record("mesh, graph engine", check(CHECKOUT, path, self.limit, "--engine", "graph"), "not-proved")
-        self.record("mesh", check(CHECKOUT, path, self.limit), "not-proved", graph=graph)
+        graph = self.record("mesh, graph engine", check(CHECKOUT, path, self.limit, "--engine", "graph"), "failed")
+        self.record("mesh", check(CHECKOUT, path, self.limit), "failed", graph=graph)
 
 
 def main() -> int:

@@ -10,9 +10,9 @@ from momlint.findings.verdict import Condition, Property
 
 #: An entry of ``by_reason`` that has one of these keys replaces all of them.
 _EFFECT_KEYS: Final = ("refutes", "doubts", "unaffected", "role", "link")
-_KEYS: Final = frozenset(
-    {*_EFFECT_KEYS, "fault", "faults", "condition", "obstacle", "withdrawn_by", "monotone", "accepted_as", "by_reason"}
-)
+_WORDING_KEYS: Final = ("fault", "faults", "obstacle")
+_OTHER_KEYS: Final = ("condition", "withdrawn_by", "monotone", "accepted_as", "shows_loss", "uncertain", "by_reason")
+_KEYS: Final = frozenset({*_EFFECT_KEYS, *_WORDING_KEYS, *_OTHER_KEYS})
 #: ``doubts: all`` is for a fault in a topology file, which says nothing about the connections of real links.
 _ALL_CLAIMS: Final = frozenset(Property) - {Property.LINKS}
 
@@ -45,6 +45,8 @@ def _meaning(section: Mapping[str, Any]) -> Meaning:
         link=LinkEffect(section["link"]) if "link" in section else None,
         withdrawn_by=frozenset(map(Hypothesis, section.get("withdrawn_by", ()))),
         accepted_as=section.get("accepted_as", ""),
+        shows_loss=section.get("shows_loss", False),
+        is_uncertain=section.get("uncertain", False),
         is_monotone=section.get("monotone", True),
         condition=Condition(section.get("condition", Condition.START)),
     )

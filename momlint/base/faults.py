@@ -58,6 +58,8 @@ class FaultTrait(enum.StrEnum):
     REFUSED_BY_COMPOSE = "refused-by-compose"
     #: The broker closes the connection, although the fault's kind is about an object.
     REFUSED_SESSION = "refused-session"
+    #: It reports a change of momlint's own settings, so the new settings cannot hide it.
+    ABOUT_SETTINGS = "about-settings"
 
 
 class DeclaredFault(NamedTuple):

@@ -8,7 +8,7 @@ OK = 0
 FINDINGS = 1
 #: Invalid usage, an unreadable file or an internal error.
 FAULT = 2
-#: A check is undecided, or the input is incomplete under ``--strict``.
+#: A check is undecided, a guess or a gap leaves a requirement unproved, or any input is incomplete under ``--strict``.
 UNDECIDED = 3
 #: Interrupted by Ctrl-C (128 + SIGINT).
 INTERRUPTED = 130

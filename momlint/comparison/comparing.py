@@ -199,6 +199,11 @@ class BaseComparison:
             for _, result in checked:
                 if id(result) in proofs.lost_routes:
                     self._accept_lost_routes(result, versions, options)
+            compare = partial(self._find_looser_settings, [entry.result for entry in checked], texts, options)
+            looser = guarded(compare, self.arguments.paths[0], options)
+            own.findings += _unaccepted(looser.findings, versions, options)
+            own.sources |= _missing_sources(own, versions)
+            results.append(replace(looser, findings=[]))
         return merge([*results, own], options)
 
     def _with_changed_rows(self, results: Sequence[FileResult], options: Options) -> tuple[Options, set[str]]:
@@ -322,6 +327,26 @@ class BaseComparison:
             paths = [os.curdir] if self.arguments.changed else self.arguments.paths
             dropped += checks.of_settings(settings_files, paths)
         return notes_of(dropped, options)
+
+    def _find_looser_settings(self, results: Sequence[FileResult], texts: ChangedTexts, options: Options) -> FileResult:
+        """Return a note for each new setting that hides a lost proof. The base's settings select these notes."""
+        rule_files = {relative_name(policy.file) for policy in options.policies}
+        has_other_settings = self._edited_settings(texts.edited, options) or not rule_files.isdisjoint(self._edited)
+        has_baseline = options.baseline.known and any(result.findings for result in results)
+        if not (has_other_settings or has_baseline or (rule_files and texts.edited.deleted)):
+            return FileResult()
+        from momlint.comparison.promises.check import notes_of
+        from momlint.comparison.promises.looser_settings import LooserSettings
+
+        new = self.arguments.read_gate(self.arguments.paths, str)
+        if not (has_other_settings or texts.edited.deleted or relative_name(new.baseline_file or "") in self._edited):
+            return FileResult()
+        try:
+            old = self._copied().gate()
+        except UsageError:
+            return FileResult()  # The base checked nothing.
+        former_options = replace(options, select=old.select, ignore=old.ignore, per_file_ignores=old.per_file_ignores)
+        return notes_of(LooserSettings(old, new, results, texts, options).found(), former_options)
 
     def _move_weaker_promises(
         self, own: FileResult, versions: FileVersions, texts: ChangedTexts, options: Options

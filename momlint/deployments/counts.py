@@ -74,6 +74,7 @@ def count_unchecked_promises(
             Property.DESIGN: model.design,
         }
         result.proof.skipped |= {name for name, section in stated.items() if section}
+        result.proof.with_requirements += any(stated.values())
     return result
 
 

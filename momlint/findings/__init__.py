@@ -27,6 +27,7 @@ from momlint.findings.routes import RoutePart, RouteSet
 from momlint.findings.settings import Acknowledgement, Setting
 from momlint.findings.summary import Summary as Summary
 from momlint.findings.verdict import (
+    STATED,
     AssumedDetail,
     Coverage,
     EngineUse,
@@ -199,6 +200,8 @@ class Draft:
     #: The key inside `place` that `label` means. It is ignored if the file does not have it.
     label_place: Place | None = field(default=None, hash=False, compare=False)
     faults: Sequence[RouteSet] = field(default=(), hash=False, compare=False)
+    #: The keys of the entries whose subscribers get this duplicate. An empty key stands for ``subscriptions``.
+    duplicated: frozenset[str] = field(default=frozenset(), hash=False, compare=False)
 
 
 #: The released names of some rules, which `Finding.rule` keeps, and their names in text and in the manual.
@@ -262,7 +265,8 @@ class Finding:
     meaning: Meaning = field(default=Meaning(), hash=False, compare=False, repr=False)
     #: Whether the finding counts only for the verdict, because it is disabled, ignored or superseded.
     is_hidden: bool = field(default=False, hash=False, compare=False, repr=False)
-    #: The requirements that the finding refutes or doubts. None means that its doubts apply to all of them.
+    #: The requirements that the finding refutes or doubts. None means that its doubts apply to all of them, and that
+    #: its duplicate reaches no required subscriber. The listed ``subscriptions`` have no entries here.
     concerns: frozenset[RequirementId] | None = field(default=None, hash=False, compare=False, repr=False)
     #: The code, file and span of the findings that this one follows from. It is hidden if they all are.
     causes: tuple[tuple[str, str, Span], ...] = field(default=(), hash=False, compare=False, repr=False)
@@ -293,6 +297,8 @@ class Finding:
     lost_proof: LostProof | None = field(
         default=None, hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}
     )
+    #: Whether it would be a warning, if it did not break a requirement.
+    is_enforced: bool = field(default=False, hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True})
     #: Whether ``--base`` has found the changed line that causes it. Reports put it before the others of its severity.
     is_at_change: bool = field(
         default=False, hash=False, compare=False, repr=False, metadata={"is_set_by_driver": True}
@@ -318,6 +324,16 @@ class Finding:
     def reason(self) -> str:
         """Return the name of the message's template. It is internal, and empty if the finding was imported."""
         return reason_of(self.phrase)
+
+    @property
+    def is_guess(self) -> bool:
+        """Return whether the files only suggest the fault. No requirement then makes it an error."""
+        return self.meaning.is_uncertain or bool(self.doubts)
+
+    @property
+    def is_loss_warning(self) -> bool:
+        """Return whether it is a warning that messages are lost, or that a link does not work."""
+        return self.severity is Severity.WARNING and self.meaning.warns_of_loss
 
     @property
     def stable_location(self) -> tuple[str, Span]:
@@ -558,6 +574,15 @@ class Proof:
     #: The settings that the claims need, and that the input does not settle.
     settings: frozenset[Setting] = frozenset()
     acknowledgements: frozenset[Acknowledgement] = frozenset()
+    #: The number of topologies that have a requirement; see `momlint.lint.enforcement.has_requirements`.
+    with_requirements: int = 0
+
+    @property
+    def states_requirements(self) -> bool:
+        """Return whether a topology file or a custom rule requires something. Broker files alone do not."""
+        # The routers of broker files deliver between all pairs, although nothing requires that.
+        stated = (STATED - {Property.DELIVERY}) & (self.checked | self.skipped)
+        return bool(self.with_requirements or self.with_subscriptions or self.requirements or stated)
 
 
 @dataclass(frozen=True, slots=True)
@@ -579,7 +604,8 @@ class Report:
     `sources` maps each readable file to its lines, without line endings. `failures` describes unreadable files (exit
     code 2). If a certificate is requested, each topology has a record in `certificates` or a reason in `uncertified`.
     `known` holds the findings that the baseline hides, and `outdated` counts unmatched baseline entries for the checked
-    files. `idle_rules` lists the custom rules that match nothing.
+    files. `idle_rules` lists the custom rules that match nothing. With `has_open_requirement`, a guess or input that
+    could not be analysed prevents the proof of a requirement, and the user has not accepted that (exit code 3).
     """
 
     findings: list[Finding] = field(default_factory=list)
@@ -594,3 +620,4 @@ class Report:
     outdated: int = 0
     idle_rules: list[str] = field(default_factory=list)
     verdict: Verdict = field(default_factory=Verdict)
+    has_open_requirement: bool = False

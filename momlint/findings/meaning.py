@@ -8,6 +8,7 @@ from typing import NamedTuple
 from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, Condition, Property
 
 _REPEATS = frozenset({Property.LOOP_FREEDOM, Property.DUPLICATE_FREEDOM})
+_ARRIVAL = frozenset({Property.DELIVERY, Property.LINKS, Property.CLIENT_ACCESS})
 
 
 class FindingRole(enum.StrEnum):
@@ -65,6 +66,10 @@ class Meaning(NamedTuple):
     obstacle: str = "a link may not connect"
     #: The condition that the verdict assumes if the user accepts the finding, by hiding it or lowering its severity.
     accepted_as: str = ""
+    #: Whether it says that messages are lost or that a link does not work, even if no checked property depends on it.
+    shows_loss: bool = False
+    #: Whether the files only suggest the fault, or momlint could not analyse the part that decides it.
+    is_uncertain: bool = False
 
     @property
     def is_acceptable(self) -> bool:
@@ -85,6 +90,11 @@ class Meaning(NamedTuple):
     def is_about_repeats(self) -> bool:
         """Return whether the finding shows that a message reaches a broker twice, or would without loop prevention."""
         return not _REPEATS.isdisjoint(self.refutes) or (bool(self.doubts) and self.doubts <= _REPEATS)
+
+    @property
+    def warns_of_loss(self) -> bool:
+        """Return whether a passing status would contradict the finding, if it is reported as a warning."""
+        return self.shows_loss or not _ARRIVAL.isdisjoint(self.doubts)
 
     def as_note(self) -> Meaning:
         """Return the meaning of a finding that its check has lowered to a note, because it is harmless."""

@@ -85,6 +85,8 @@ class Property(enum.StrEnum):
 REQUIRED = frozenset(
     {Property.DELIVERY, Property.DURABILITY, Property.FORBIDDEN_DELIVERY, Property.FAULT_TOLERANCE, Property.BUDGETS}
 )
+#: A check covers these properties only if a topology file states a requirement, a specification or a design.
+STATED = REQUIRED | {Property.SPECIFICATIONS, Property.DESIGN, Property.ORDERING, Property.CLIENT_PROPERTIES}
 
 
 class Evidence(NamedTuple):
@@ -221,6 +223,14 @@ class RequirementState(NamedTuple):
     clients: tuple[RequiredClient, ...] = ()
     #: The number of requirements that it stands for, which is more than 1 for a class of topics. The counts cover all.
     alike: int = 1
+    #: Whether it fails only because a subscriber gets a second copy.
+    has_only_duplicates: bool = False
+
+    def apart_from_duplicates(self) -> RequirementState:
+        """Return the state for a claim that says nothing about duplicates, such as a certificate."""
+        if not self.has_only_duplicates:
+            return self
+        return self._replace(state=State.HOLDS, reason="", findings=(), has_only_duplicates=False)
 
 
 #: Why a route is exempt: one of its ends is down without a failover target, no path joins its ends, or a failure that

@@ -31,6 +31,7 @@ from momlint.findings import (
 from momlint.findings.citations import citation
 from momlint.findings.verdict import Limit, Property
 from momlint.lint.accepted_loops import accepted_loops
+from momlint.lint.enforcement import has_requirements
 from momlint.lint.errors import ReportedErrors
 from momlint.lint.options import Options
 from momlint.lint.precedence import CandidateFinding, settle
@@ -85,6 +86,7 @@ def analyse_topologies(
                 result.proof.limits |= unselected_rows(count_unselected(loaded.origins.row_accounts))
             topics = loaded.topology.topics
             result.matched_rules += [policy.code for policy in options.policies if policy.speaks_of(topics)]
+            result.proof.with_requirements += has_requirements(loaded, options)
             errors = ReportedErrors(loaded, options, result.suppressions)
             request = replace(
                 options.request(services.spread, only_delivery),
@@ -267,6 +269,10 @@ def _add_draft(
     _mark_last(result, loaded.shared_entry(draft.place))
     if draft.label_place is not None:
         result.findings[-1] = replace(result.findings[-1], label_location=loaded.locate_written(draft.label_place))
+    if draft.duplicated and loaded.topology is not None:
+        entries = (topic for topic in loaded.topology.topics if topic.name in draft.duplicated)
+        concerns = frozenset((*loaded.locate(topic.place.key)[:2], topic.name) for topic in entries)
+        result.findings[-1] = replace(result.findings[-1], concerns=concerns)
 
 
 def _anchor(loaded: LoadedTopology, draft: Draft) -> tuple[str, Span] | None:

@@ -53,6 +53,8 @@ def with_concerns(
     has_subscriptions = bool(loaded.topology and loaded.topology.links and loaded.topology.subscriptions)
     concerned = [_with_named(finding, by_topic, has_subscriptions=has_subscriptions) for finding in findings]
     concerned = _with_refusals(_with_unnamed(concerned, requirements))
+    if loaded.topology is not None and any(map(_is_duplicate_of_reader, concerned)):
+        concerned = _with_duplicates_of_readers(concerned, requirements, loaded, selection)
     about_links = [index for index, finding in enumerate(concerned) if finding.meaning.link is not None]
     if not about_links or not any(entry.routes for entry in requirements):
         return concerned
@@ -61,6 +63,7 @@ def with_concerns(
             concerned[index] = replace(concerned[index], concerns=frozenset())
         return concerned
     from momlint.lint.working_links import working_links_of
+    from momlint.model.network.faulty_links import LinkPart
 
     if (links := working_links_of(loaded)) is None:
         return concerned
@@ -68,6 +71,12 @@ def with_concerns(
     causes = search.causes({index: concerned[index] for index in about_links})
     for cause in causes:
         concerned[cause.position] = replace(cause.finding, concerns=frozenset())
+    broken = {part.link for cause in filter(_is_broken, causes) for part in cause.parts if isinstance(part, LinkPart)}
+    for position, finding in enumerate(concerned):
+        if finding.concerns and Property.DUPLICATE_FREEDOM in finding.meaning.refutes:
+            crossed = {part.link for part in links.parts_of(finding) if isinstance(part, LinkPart)}
+            if not broken.isdisjoint(crossed):  # The second copy arrives only once that link is repaired.
+                concerned[position] = replace(finding, concerns=None)
     for suspects, lost, fails in search.blame(causes):
         for cause in suspects:
             finding = concerned[cause.position]
@@ -102,6 +111,37 @@ def _with_named(finding: Finding, by_topic: Mapping[str, CheckedRequirement], *,
     impact = finding.affected or Affected()
     is_about_subscriptions = has_subscriptions and impact.pairs > 0 and not impact.topics
     return replace(finding, concerns=_ids(affected)) if affected or is_about_subscriptions else finding
+
+
+def _is_duplicate_of_reader(finding: Finding) -> bool:
+    """Return whether a broker's settings make a second copy that the search of the links does not see."""
+    return Property.DUPLICATE_FREEDOM in finding.meaning.refutes and finding.witness is None
+
+
+def _with_duplicates_of_readers(
+    findings: Sequence[Finding],
+    requirements: Sequence[CheckedRequirement],
+    loaded: LoadedTopology,
+    selection: FindingFilter,
+) -> list[Finding]:
+    """Relate each such duplicate to the entries that list its queue, or that need its link."""
+    from momlint.lint.working_links import working_links_of
+
+    assert loaded.topology is not None
+    refusing = [topic for topic in loaded.topology.topics if not topic.allows_duplicates]
+    by_topic = {requirement.topic: requirement for requirement in requirements}
+    links = working_links_of(loaded)
+    search = None if links is None else _Search(loaded, links, requirements, selection)
+
+    def with_entries(finding: Finding) -> Finding:
+        queue = fields_of(finding.phrase).get("other")
+        keys = {topic.name for topic in refusing if any(own.name == queue for own in topic.queues)}
+        if search is not None:
+            keys.update(key for _, _, key in search.needing(finding))
+        entries = [by_topic[topic.name] for topic in refusing if topic.name in keys and topic.name in by_topic]
+        return replace(finding, concerns=_ids(entries) or None)
+
+    return [with_entries(finding) if _is_duplicate_of_reader(finding) else finding for finding in findings]
 
 
 def _with_unnamed(findings: list[Finding], requirements: Sequence[CheckedRequirement]) -> list[Finding]:
@@ -175,6 +215,11 @@ class _Search:
             if parts := self._links.parts_of(finding):
                 causes.append(_Cause(index, finding, parts))
         return sorted(causes, key=self._rank) if len(causes) > 1 else causes
+
+    def needing(self, finding: Finding) -> set[RequirementId]:
+        """Return the requirements that fail without the links of a finding."""
+        causes = self.causes({0: finding})
+        return self._recheck(causes)[0] if causes else set()
 
     def _rank(self, cause: _Cause) -> tuple[bool, bool, int, int]:
         condition = [*Condition].index(self._links.condition_of(cause.finding))

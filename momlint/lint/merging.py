@@ -25,6 +25,7 @@ from momlint.findings.masking.text import remember_secrets, remembering_secrets
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, AssumedDetail, Assumption, Property, Status, Verdict
 from momlint.lint.consequences import with_merged_evidence
+from momlint.lint.enforcement import has_open_requirement, with_requirements_enforced
 from momlint.lint.environments import (
     count_services_once,
     deployment_states,
@@ -89,8 +90,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     unsearched = {file for result in checked if result.is_stopped for file in result.sources}
     kept = apply_suppressions(findings, FindingFilter(options, suppressions), unsearched)
     kept.sort(key=lambda finding: finding.sort_key)
-    if options.severities:
-        kept = [with_severity(finding, options.severities) for finding in kept]
+    kept = _with_final_severities(kept, checked, options)
     report.summary.files += len(inputs)
     report.summary.complete &= not report.failures
     report.sources = _masked_sources(report.sources, results, options)
@@ -106,6 +106,7 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     report.proof.accepted = tuple(sorted({mask(finding.message) for finding in exemptions}))
     report.proof.assumed_details |= {*_accepted_labels(accepted)}
     verdicts = [_verdict_of(result, accepted, has_links=bool(report.summary.links)) for result in checked]
+    report.has_open_requirement = has_open_requirement(zip(checked, verdicts, strict=True), report.findings, options)
     named = named_results(checked, verdicts, report.findings)
     verdicts.append(Verdict(assumptions=_assumed_for_run(report.proof, report.summary)))
     census = in_order(entry for result in checked for entry in result.census)
@@ -122,6 +123,14 @@ def merge(results: Iterable[FileResult], options: Options) -> Report:
     )
     _count_findings(report)
     return report
+
+
+def _with_final_severities(
+    findings: Iterable[Finding], results: Iterable[FileResult], options: Options
+) -> list[Finding]:
+    """Raise the warnings that break a requirement of the `results`, and then apply the configured severities."""
+    findings = with_requirements_enforced(findings, results, options)
+    return [with_severity(finding, options.severities) for finding in findings] if options.severities else findings
 
 
 def _count_findings(report: Report) -> None:
@@ -148,10 +157,10 @@ def _masked_sources(
 
 
 def reported_alone(result: FileResult, options: Options) -> list[Finding]:
-    """Return the findings of one input that the user has not hidden, with their configured severities."""
+    """Return the findings of one input that the user has not hidden, with their final severities."""
     selection = FindingFilter(options, result.suppressions)
     shown = [finding for finding in result.findings if not selection.hides(finding) and is_kept(finding, selection)]
-    return without_hidden_causes([with_severity(finding, options.severities) for finding in shown], options.select)
+    return without_hidden_causes(_with_final_severities(shown, [result], options), options.select)
 
 
 def verdict_alone(result: FileResult, options: Options) -> Verdict:

@@ -23,7 +23,7 @@ from momlint.findings import (
     Summary,
 )
 from momlint.findings.census import CensusEntry
-from momlint.findings.verdict import Property, add_engine_uses, total_coverage
+from momlint.findings.verdict import STATED, Property, add_engine_uses, total_coverage
 from momlint.lint.options import Options
 from momlint.model.read_names import is_no_topology, with_private_words
 
@@ -168,6 +168,10 @@ def make_finding(
         anchor, (file, span) = (file, span), about.blame
     meaning = rule.meaning(reason_of(message))
     kind = kind_of(about) if about else rule.kind_of(message)
+    is_lowered = severity is Severity.WARNING and rule.kind(kind).severity is Severity.ERROR
+    # A reader lowers an error if something outside the files may repair it. A mistake in a topology doubts every claim.
+    if is_lowered and isinstance(about, Problem) and not meaning.doubts >= STATED:
+        meaning = meaning._replace(is_uncertain=True)
     return Finding(
         code,
         rule=next((old for old, new in RENAMED_RULES.items() if new == rule.id), rule.id),

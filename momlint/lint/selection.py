@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.analysers.catalogue import built_in_names, selector_named, selector_of
+from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.phrasing import phrase
 from momlint.base.rule_files import codes_in
 from momlint.compat.wording import quotable, replaced_code
@@ -129,7 +130,7 @@ def _is_ignored_by_settings(finding: Finding, options: Options) -> bool:
 
     The checks apply the settings too, but they know only the present code and the name of the embedded text.
     """
-    if finding.code in NEVER:
+    if finding.code in NEVER or FaultTrait.ABOUT_SETTINGS in fault_of(finding.phrase).traits:
         return False
     if replaced_code(finding.phrase) in options.ignore and finding.code not in options.select:
         return True

@@ -26,6 +26,7 @@ from momlint.findings.meaning import FindingRole
 from momlint.findings.settings import merged_settings
 from momlint.findings.verdict import (
     REQUIRED,
+    STATED,
     Assumption,
     EngineUse,
     Evidence,
@@ -44,6 +45,8 @@ from momlint.findings.verdict import (
 _STATUS_ORDER: Final = (Status.UNDECIDED, Status.INCOMPLETE, Status.NOT_PROVED, Status.PROVED, Status.NOTHING_TO_PROVE)
 #: A doubt about delivery extends to these properties.
 _NEED_DELIVERY: Final = {Property.DURABILITY, Property.FAULT_TOLERANCE, Property.BUDGETS, Property.SPECIFICATIONS}
+#: The statuses that a reader takes to mean that all is well.
+_PASSING: Final = (Status.PROVED, Status.NOTHING_TO_PROVE)
 #: The record keeps this many findings for each state. The reported ones come first.
 MAX_EVIDENCE: Final = 20
 
@@ -172,6 +175,7 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
         is_cut = is_known and any(finding.meaning.fails_unless_accepted for finding in own)
         if (entry.undecided or entry.unchecked or depends_on_gap) and not is_cut:
             doubting = [finding for finding in doubting if not finding.meaning.is_acceptable]
+        duplicates = [finding for finding in own if Property.DUPLICATE_FREEDOM in finding.meaning.refutes]
         if is_violated and not refuting and entry.unchecked:
             is_violated = False  # The finding was withdrawn, because the unread part may repair the route.
         if refuting and all(finding.doubts for finding in refuting):
@@ -190,6 +194,10 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
             state, reason, evidence = State.UNCHECKED, entry.unchecked, ()
         else:
             state, reason, evidence = State.HOLDS, "", ()
+        has_only_duplicates = bool(duplicates) and state is State.HOLDS
+        if has_only_duplicates:
+            state = State.DOUBTED if all(finding.doubts for finding in duplicates) else State.FAILS
+            reason, evidence = _reason(duplicates, by_code), _evidence(duplicates)
         yield RequirementState(
             topic=entry.topic,
             file=entry.file,
@@ -202,6 +210,7 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
             exempt=entry.exempt,
             clients=entry.clients,
             alike=entry.alike,
+            has_only_duplicates=has_only_duplicates,
         )
 
 
@@ -211,6 +220,18 @@ def _may_affect(finding: Finding, entry: CheckedRequirement) -> bool:
     if Property.FORBIDDEN_DELIVERY in doubts and entry.forbidden:
         return True
     return bool(entry.routes and doubts - {Property.FORBIDDEN_DELIVERY})
+
+
+def against_requirements(proof: Proof, findings: Iterable[Finding]) -> Iterator[Finding]:
+    """Yield the findings that refute a stated requirement, put it in doubt, or explain why it cannot be checked."""
+    unchecked = {entry.id for entry in proof.requirements if entry.unchecked and entry.input_error is None}
+    for finding in findings:
+        meaning = finding.meaning
+        is_required_duplicate = Property.DUPLICATE_FREEDOM in meaning.refutes and finding.concerns is not None
+        is_at_unchecked = (finding.file, finding.span, finding.data.get("topic")) in unchecked
+        doubts = meaning.doubts if meaning.doubts >= STATED else _doubted(finding, proof)
+        if is_required_duplicate or is_at_unchecked or not STATED.isdisjoint(meaning.refutes | doubts):
+            yield finding
 
 
 def _reason(findings: Sequence[Finding], by_code: Mapping[str, Sequence[Finding]]) -> str:
@@ -338,6 +359,7 @@ def _reported_status(status: Status, reported: Sequence[Finding], *, fails_on_wa
 
     A bug in momlint makes the result not proved, and an error makes it fail. With `fails_on_warnings`, a warning also
     makes it fail if some reported finding refutes a property. The severity of an undecided check does not count.
+    No status passes beside a warning that messages are lost, or that a link does not work.
     """
     if any(finding.meaning.role is FindingRole.BUG for finding in reported):
         return Status.NOT_PROVED
@@ -346,13 +368,15 @@ def _reported_status(status: Status, reported: Sequence[Finding], *, fails_on_wa
         return Status.FAILED
     if fails_on_warnings and Severity.WARNING in severities and any(finding.meaning.refutes for finding in reported):
         return Status.FAILED
+    if status in _PASSING and any(finding.is_loss_warning for finding in reported):
+        return Status.NOT_PROVED
     return status
 
 
 def why_uncertifiable(requirements: Iterable[RequirementState]) -> str:
     """Describe the first requirement that a finding keeps from holding. Return an empty string if there is none."""
     outcomes = {State.FAILS: "fails", State.DOUBTED: "is in doubt", State.UNCHECKED: "was not checked"}
-    for entry in requirements:
+    for entry in map(RequirementState.apart_from_duplicates, requirements):
         is_acceptable = bool(entry.findings) and all(evidence.is_acceptable for evidence in entry.findings)
         has_no_check = entry.state is State.UNCHECKED and not entry.findings
         if entry.state in outcomes and not (is_acceptable or has_no_check):

@@ -113,7 +113,7 @@ def _other_claims(report: Report, *, has_entries: bool) -> Iterator[str]:
     if proof.bridged and is_free_of_loops_and_duplicates(verdict):
         yield _no_loops(proof) if has_entries else no_loops_or_duplicates(proof)
     if holds(verdict, Property.INTERNAL_ROUTING):
-        yield f"no fault in {settings_inside(proof)}"
+        yield f"{'no fault in' if proof.states_requirements else 'checked'} {settings_inside(proof)}"
 
 
 def _no_loops(proof: Proof) -> str:

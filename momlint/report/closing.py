@@ -30,7 +30,7 @@ from momlint.report.worded import (
 )
 
 #: The words that begin the verdict. Scripts search for them, so they never change and begin no other line.
-FIRST_WORDS: Final = {
+_FIRST_WORDS: Final = {
     Status.PROVED: "Proved:",
     Status.FAILED: "Failed:",
     Status.NOT_PROVED: "Not proved:",
@@ -38,6 +38,8 @@ FIRST_WORDS: Final = {
     Status.UNDECIDED: "Undecided:",
     Status.NOTHING_TO_PROVE: "Nothing to prove:",
 }
+#: These replace "Proved" if the run has no stated requirement.
+_WITHOUT_REQUIREMENTS: Final = "No faults found:"
 #: Short claims share a line up to this many characters.
 _LINE_LENGTH: Final = PAGE_WIDTH - 2
 
@@ -48,6 +50,13 @@ _OBSTACLES: Final = {
     Status.UNDECIDED: obstacles.undecided,
     Status.NOTHING_TO_PROVE: obstacles.nothing_to_prove,
 }
+
+
+def first_words(report: Report) -> str:
+    """Return the words that begin the verdict, with their colon."""
+    if report.verdict.status is Status.PROVED and not report.proof.states_requirements:
+        return _WITHOUT_REQUIREMENTS
+    return _FIRST_WORDS[report.verdict.status]
 
 
 def totals_line(report: Report, *, by_cause: bool = False) -> str:
@@ -83,7 +92,7 @@ def worded_verdict(report: Report, *, verbose: bool) -> WordedVerdict:
     most = len(verdict.deployments) if verbose else DEPLOYMENTS_SHOWN
     worded = worded._replace(
         checked=checked_line(report, verbose=verbose),
-        outcome=f"{FIRST_WORDS[verdict.status]} {worded.outcome}.",
+        outcome=f"{first_words(report)} {worded.outcome}.",
         deployments=tuple(deployment_items(report, most)) if len(verdict.deployments) > 1 else (),
         remarks=_items(remarks),
         lists=tuple(titled for titled in worded.lists if titled.items),

@@ -66,7 +66,8 @@ def proved_share(report: Report) -> str:
     deployments = report.verdict.deployments
     proved = sum(entry.status is Status.PROVED for entry in deployments)
     total = f"{len(deployments):,} {_nouns(report)[1]}"
-    return f"{proved:,} of {total} {'is' if proved == 1 else 'are'} proved" if proved else ""
+    one, many = ("is proved", "are proved") if report.proof.states_requirements else ("has no faults", "have no faults")
+    return f"{proved:,} of {total} {one if proved == 1 else many}" if proved else ""
 
 
 def _nouns(report: Report) -> tuple[str, str]:
@@ -85,6 +86,9 @@ def deployment_items(report: Report, most: int) -> Iterator[Item]:
         yield Item("The same." if has_same_step else entry.result, entry.name)
         previous = entry.result
     if counts := Counter(entry.status for entry in others):
-        states = [f"{counts[status]:,} {adjective}" for status, adjective in _ADJECTIVES.items() if counts[status]]
+        adjectives = (
+            _ADJECTIVES if report.proof.states_requirements else _ADJECTIVES | {Status.PROVED: "without faults"}
+        )
+        states = [f"{counts[status]:,} {adjective}" for status, adjective in adjectives.items() if counts[status]]
         count = counted(len(others), *(f"more {noun}" for noun in _nouns(report)))
         yield Item(f"{count}: {joined(states)}. `--verbose` lists all.")

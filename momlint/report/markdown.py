@@ -13,7 +13,7 @@ from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, listed
 from momlint.report.brief import Folded, by_entry
 from momlint.report.causes import by_cause, verdict_by_cause
-from momlint.report.closing import FIRST_WORDS, totals_line
+from momlint.report.closing import first_words, totals_line
 from momlint.report.requirements import state_counts, worst_first
 from momlint.report.row_names import topics_by_key
 from momlint.report.wording import by_severity, details, see, shown_verdict
@@ -45,7 +45,7 @@ def render(report: Report, advice: Sequence[str] = (), *, verbose: bool = False)
 
     The lines of `advice` follow the verdict. Rows beyond `MOST` characters are omitted and counted.
     """
-    status = FIRST_WORDS[report.verdict.status].removesuffix(":")
+    status = first_words(report).removesuffix(":")
     head = f"### momlint: {status}\n\n{plain(totals_line(report, by_cause=True))}\n\n"
     head += _verdict(shown_verdict(report, advice, verbose=verbose))
     head += "".join(f"\n- **could not be checked:** {_text(sentence)}\n" for sentence in report.failures)

@@ -65,7 +65,7 @@ def not_proved(report: Report) -> tuple[str, list[str]]:
 
 def _obstacle(report: Report) -> str:
     """Return the most important reason why a run without reported faults is no proof."""
-    proof = report.proof
+    proof, verdict = report.proof, report.verdict
     if hidden := _hidden_faults(proof):
         return f"ignored or suppressed findings show {hidden}"
     if proof.faulty_links:
@@ -98,7 +98,11 @@ def _obstacle(report: Report) -> str:
     if doubted:
         name, codes = next(iter(doubted.items()))
         return f"a finding puts {name.replace('-', ' ')} in doubt ({codes})"
-    return _unmet_property(report.verdict)
+    warned = sorted({finding.code for finding in report.findings if finding.is_loss_warning})
+    states = {entry.state for entry in verdict.properties} | {entry.state for entry in verdict.requirements}
+    if warned and states <= {State.HOLDS}:
+        return f"some messages may be lost or may not be forwarded ({joined(warned)})"
+    return _unmet_property(verdict)
 
 
 def _unmet_property(verdict: Verdict) -> str:

@@ -15,7 +15,7 @@ from momlint.findings import Related, Severity
 from momlint.findings.verdict import BASE_RUNS, Status
 from momlint.report import brief
 from momlint.report.causes import by_cause, cause_notes
-from momlint.report.closing import FIRST_WORDS, totals_line
+from momlint.report.closing import first_words, totals_line
 from momlint.report.folding import folded
 from momlint.report.worded import PAGE_WIDTH, text_lines
 from momlint.report.wording import (
@@ -105,7 +105,7 @@ def _closing(report: Report, advice: Sequence[str], painter: _Painter, width: in
     status = report.verdict.status
     lines = [totals_line(report, by_cause=True)]
     for line in text_lines(shown_verdict(report, advice, verbose=verbose), width or PAGE_WIDTH, width):
-        lines.append(painter(line, _STATUS[status] if line.startswith(FIRST_WORDS[status]) else ""))
+        lines.append(painter(line, _STATUS[status] if line.startswith(first_words(report)) else ""))
     return "".join(f"{line}\n" for line in lines)
 
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
+
+from momlint.findings.baseline import Baseline
 
 
 class ReadingSettings(NamedTuple):
@@ -12,6 +14,23 @@ class ReadingSettings(NamedTuple):
     variables: dict[str, str]
     images: tuple[tuple[str, str], ...]
     exclude: tuple[tuple[str, str], ...]
+
+
+class GateSettings(NamedTuple):
+    """The settings that decide which findings fail a run. Most are as in `momlint.lint.options.Options`.
+
+    `file` is the settings file, and `custom_rules` has the codes of the custom rules whose findings are errors.
+    """
+
+    file: str | None
+    fail_on: str
+    select: tuple[str, ...]
+    ignore: tuple[str, ...]
+    per_file_ignores: Mapping[str, tuple[str, ...]]
+    severities: tuple[tuple[str, str], ...]
+    baseline: Baseline
+    baseline_file: str | None
+    custom_rules: frozenset[str]
 
 
 class ComparisonArguments(NamedTuple):
@@ -31,3 +50,5 @@ class ComparisonArguments(NamedTuple):
     #: Returns the settings for some paths. Its second argument locates the files that the options name. It raises
     #: `UsageError` if the settings are invalid.
     read_settings: Callable[[Sequence[str], Callable[[str], str]], ReadingSettings]
+    #: Likewise.
+    read_gate: Callable[[Sequence[str], Callable[[str], str]], GateSettings]

@@ -13,7 +13,7 @@ from momlint.base.read_cache import ReadCache
 from momlint.base.recording import paused
 from momlint.base.tracing import STORE
 from momlint.readers.inputs.discovery import discover
-from momlint.revisions.arguments import ComparisonArguments
+from momlint.revisions.arguments import ComparisonArguments, GateSettings
 from momlint.revisions.revision import Revision
 from momlint.source.decoding import Text, decode
 from momlint.source.workspace import Workspace, attempt
@@ -115,6 +115,13 @@ class BaseCopy:
         with self.entered():
             variables, images, exclude = arguments.read_settings(arguments.paths, named.__getitem__)
         return self.workspace._replace(variables=variables, images=images, exclude=exclude)
+
+    def gate(self) -> GateSettings:
+        """Return the base's settings about findings. This may raise `UsageError`."""
+        arguments = self._arguments
+        former = arguments.config and self._former(arguments.config)
+        with self.entered():
+            return arguments.read_gate(arguments.paths, lambda file: former or file)
 
     def mirrored(self, path: str) -> str:
         """Return the path that stands for one of the work tree inside `entered`."""

@@ -153,7 +153,7 @@ def json_schema() -> dict[str, Any]:
         },
         "strict": {
             "type": "boolean",
-            "description": "Exit with 3 if a required route is not proved, or the input is incomplete.",
+            "description": "Exit with 3 if any input is incomplete, even if no requirement depends on it.",
         },
         "allow-empty": {"type": "boolean", "description": "Exit with 0 if a folder has no broker or topology."},
         "vars": {

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from momlint.analysers.custom_rules.form import CustomRule
     from momlint.findings.baseline import Baseline
     from momlint.lint import Options
-    from momlint.revisions.arguments import ComparisonArguments, ReadingSettings
+    from momlint.revisions.arguments import ComparisonArguments, GateSettings, ReadingSettings
     from momlint.run.config import Config, EngineName
     from momlint.run.workers.choose import RunnerOptions
 
@@ -167,6 +167,7 @@ def comparison_arguments_of(arguments: Arguments) -> ComparisonArguments:
         read_variables=lambda files: variables_of(config.Config(), files, ()),
         config=arguments.config,
         read_settings=partial(_reading_settings, arguments),
+        read_gate=partial(_gate_settings, arguments),
     )
 
 
@@ -176,6 +177,29 @@ def _reading_settings(arguments: Arguments, paths: Sequence[str], path_of: Calla
     settings = config_of(arguments._replace(paths=paths, config=arguments.config and path_of(arguments.config)))
     variables = variables_of(settings, [*map(path_of, arguments.var_file)], arguments.var)
     return ReadingSettings(variables, settings.images, _exclusion_patterns(arguments.exclude, settings))
+
+
+def _gate_settings(arguments: Arguments, paths: Sequence[str], path_of: Callable[[str], str]) -> GateSettings:
+    from momlint.analysers.catalogue import rule_names
+    from momlint.findings import Severity
+    from momlint.revisions.arguments import GateSettings
+
+    settings = config_of(arguments._replace(paths=paths, config=arguments.config and path_of(arguments.config)))
+    own = Arguments(paths, select=arguments.select, ignore=arguments.ignore, render=False)
+    if arguments.baseline is not None and os.path.isfile(arguments.baseline):
+        own = own._replace(baseline=arguments.baseline)
+    options = build_options(own, settings._replace(engine=None, solver=None), rule_names())
+    return GateSettings(
+        file=settings.file,
+        fail_on=arguments.fail_on or settings.fail_on or "error",
+        select=options.select,
+        ignore=options.ignore,
+        per_file_ignores=options.per_file_ignores,
+        severities=options.severities,
+        baseline=options.baseline,
+        baseline_file=baseline_path(own, settings),
+        custom_rules=frozenset(policy.code for policy in options.policies if policy.rule.severity is Severity.ERROR),
+    )
 
 
 def runner_options_of(arguments: Arguments, jobs: int) -> RunnerOptions | None:

@@ -86,3 +86,8 @@ def _yaml_character(character: str) -> str:
     if code < 0x10000:
         return f"\\u{code:04x}"
     return f"\\U{code:08x}"
+
+
+def commented(text: str) -> str:
+    """Return lines of YAML as comments. An editor's command to uncomment them restores the text."""
+    return "".join(f"# {line}\n" for line in text.splitlines())

@@ -8,6 +8,7 @@ reported_by:
   - deployments/changes/effects/findings.py
 verdict:
   fault: recreated store
+  shows_loss: true
   unaffected: The proofs cover the messages that are published after the change.
 why: >-
   Terraform tracks a topic, queue or stream by its address. If the address changes, it destroys the old object. It

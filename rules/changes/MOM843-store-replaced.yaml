@@ -8,6 +8,7 @@ reported_by:
   - deployments/changes/effects/findings.py
 verdict:
   fault: replaced store
+  shows_loss: true
   unaffected: The proofs cover the messages that are published after the change.
 why: >-
   A broker cannot rename a store, so Terraform deletes the old one with its messages. An operator deletes a store when

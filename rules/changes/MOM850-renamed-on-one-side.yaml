@@ -10,6 +10,7 @@ traits:
   reports_one_sided_change: true
 verdict:
   fault: one-sided rename
+  shows_loss: true
   unaffected: No requirement names this client and the old name.
   by_reason:
     required-name-renamed:

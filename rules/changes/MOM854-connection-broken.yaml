@@ -10,6 +10,7 @@ traits:
   reports_one_sided_change: true
 verdict:
   fault: broken connection
+  shows_loss: true
   unaffected: The proofs cover the clients that momlint knows.
 why: >-
   An address led to a broker at the base, and this change edits only one of the two sides. The broker loses a name, a port

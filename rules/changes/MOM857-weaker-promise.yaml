@@ -11,7 +11,8 @@ verdict:
 why: >-
   A topology that requires less is still proved. A mistyped tag, a deleted row or a renamed include can therefore drop
   routes unnoticed. The rule also reports a looser budget, a lower `tolerate`, a dropped scenario or check, a new exception,
-  a deleted `durable`, and an `arrives_as` or a specification that may require less. The
+  a deleted `durable`, and an `arrives_as` or a specification that may require less. It reports a new setting or
+  baseline entry that hides a lost proof, such as `fail-on = "never"`. The
   note is at the edited line or cell. Only `check --base` runs this rule.
 remedy: >-
   Restore the requirement if the edit was a mistake. Otherwise do nothing. The note disappears once the base has the

@@ -38,8 +38,8 @@ why: >-
   With `uplinks: one`, a broker with `transit: false` keeps its uplink until that link or its hub fails. It does not
   notice a failure behind the hub, and it does not return to a better uplink. Qpid edge routers and Zenoh clients behave
   so. Delivery and budgets must therefore hold over each working uplink. Between the hubs, a message follows the routes
-  for the hub of its destination. The finding is a warning if only one of several equally short paths between the hubs
-  loses the message or exceeds a budget.
+  for the hub of its destination. The rule also reports a loss or an exceeded budget on only one of several equally
+  short paths between the hubs.
 remedy: >-
   Link the hubs of the broker to each other, so that each of them reaches the rest of the network. In a table, name the
   hubs and not the edge. For a budget, shorten the path over the slowest uplink, or raise the budget.

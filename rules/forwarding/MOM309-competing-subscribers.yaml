@@ -20,12 +20,13 @@ verdict:
       refutes: []
       doubts: [delivery]
     distribution-unknown:
+      uncertain: true
       refutes: []
       doubts: [delivery]
 why: >-
   Every subscriber of a topic must get each message. A Qpid router makes copies only for an address whose distribution
   is `multicast`. With `closest`, or with the default `balanced`, it picks one subscriber for each message. The
-  distribution matters at each router where the paths to two subscribers part. The finding is a warning if it takes a
+  distribution matters at each router where the paths to two subscribers part. The requirement is only in doubt if it takes a
   failure or a tie to make them part there, if a pattern is unknown, or if the other subscribers belong to other
   matches of a `for_each`.
 remedy: >-

@@ -21,8 +21,8 @@ why: >-
   A proof holds only for brokers that forward as the topology says. Kafka, Mosquitto, NATS and RabbitMQ relay messages
   and compute no routes. Qpid and Zenoh route them. NATS also closes any leaf connection that completes a cycle,
   whatever its filters are. A Qpid network has at most 128 interior routers. The `kind` of a link must be one that the
-  product has, and fit the link's ends. A contradiction in a broker's `kind` is a warning, but it withholds the proof
-  too. JetStream refuses a stream whose subject overlaps that of another stream, or its own API. Entries whose subjects
+  product has, and fit the link's ends. A contradiction in a broker's `kind` puts every requirement in
+  doubt. JetStream refuses a stream whose subject overlaps that of another stream, or its own API. Entries whose subjects
   overlap therefore share one stream, and must agree on `replicas` and `placement`. RabbitMQ's default exchange puts a
   message into one queue, so only one link or subscriber can read a topic `amq.default.QUEUE` at each broker.
 remedy: >-

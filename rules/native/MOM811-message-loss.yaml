@@ -23,6 +23,7 @@ traits:
 verdict:
   fault: message loss
   faults: message losses
+  shows_loss: true
   refutes: [internal-routing]
   withdrawn_by: [wider-filters]
   condition: accept
@@ -57,7 +58,8 @@ verdict:
       link: doubted
     bridge-not-rebuilt:
       refutes: []
-      doubts: [delivery]
+      doubts: [links, delivery]
+      obstacle: a link stops forwarding after a failover
       link: doubted
       condition: connect
     checkpoint-policy-differs:

@@ -8,6 +8,7 @@ reported_by:
   - readers/products/rabbitmq/linking/queues.py
 verdict:
   fault: configuration error
+  shows_loss: true
   unaffected: The delivery check follows each shovel, and fails a requirement that only some of them meet.
 why: >-
   A shovel is an ordinary consumer, and a queue gives each message to one consumer. Each destination therefore receives

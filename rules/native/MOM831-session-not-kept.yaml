@@ -10,6 +10,7 @@ reported_by:
   - readers/products/mqtt/sessions.py
 verdict:
   fault: configuration error
+  shows_loss: true
   unaffected: The check of `durable` reports the requirements that need the session.
 why: >-
   In MQTT 5, a session outlives its connection only if the client sends an expiry interval. A Mosquitto bridge sends

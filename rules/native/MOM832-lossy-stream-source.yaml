@@ -8,6 +8,7 @@ reported_by:
   - readers/products/nats/jetstream/routes.py
 verdict:
   fault: configuration error
+  shows_loss: true
   unaffected: The check of `durable` reports the requirements that need the source.
 why: >-
   Before nats-server 2.14, a source or mirror does not acknowledge what it copies. An origin with `workqueue` or

@@ -8,6 +8,7 @@ reported_by:
   - readers/checks/find_lost_data.py
 verdict:
   fault: configuration error
+  shows_loss: true
   unaffected: Messages are lost only in a restart. If `tolerate` covers restarts, MOM836 reports the requirement.
 why: >-
   The files declare a lasting volume for the broker's data, but a new container still starts empty. Either the data

@@ -20,6 +20,7 @@ verdict:
     written-setting-not-in-files:
       doubts: [links, delivery, forbidden-delivery, loop-freedom, duplicate-freedom]
     design-link-not-compared:
+      uncertain: true
       doubts: [design-conformance]
     written-files-not-compared:
       doubts: [design-conformance]

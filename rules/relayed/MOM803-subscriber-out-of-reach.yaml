@@ -41,7 +41,7 @@ verdict:
       withdrawn_by: []
 why: >-
   Brokers report no error when a message misses a subscriber. This rule follows each required message from its
-  publisher, and reports where it stops. The finding is a warning if a subscription misses only a part of a wider
+  publisher, and reports where it stops. Delivery is only in doubt if a subscription misses only a part of a wider
   publication, because its clients may never publish that part. Narrow the publication if they do not.
 remedy: >-
   Make the edit that the finding points to, such as a corrected word or direction. Otherwise widen a filter, raise a hop

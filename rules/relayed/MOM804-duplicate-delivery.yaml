@@ -24,7 +24,7 @@ why: >-
   The message arrives over several paths, and subscribers receive every copy. Loop detection stops loops, but does not
   remove duplicates. A declared subscriber also gets the copies with other names that match its subscription. Copies
   also arise if every node of a cluster runs the same bridge, or if a RabbitMQ retry returns a message to queues that
-  already have it. A note marks a link for which two hubs queue one message, so that it arrives again after a failover.
+  already have it. The finding is an error if `topics` or `subscriptions` lists the subscriber. A note marks a link for which two hubs queue one message, so that it arrives again after a failover.
 remedy: >-
   Remove one path, narrow a filter, or lower the hop limit. Use a limit of 1 in a full mesh. If the paths are deliberate
   and the subscribers discard repeats, give their entry of `topics` the key `duplicates: allow`.

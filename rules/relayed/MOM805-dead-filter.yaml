@@ -51,6 +51,23 @@ verdict:
       withdrawn_by: []
     unmatched-filter:
       withdrawn_by: [more-routes, wider-filters, real-filters]
+    # With these, a link carries nothing at all.
+    enabled-with-space: {shows_loss: true}
+    flow-disabled: {shows_loss: true}
+    fragment-not-loaded: {shows_loss: true}
+    identity-with-one-alias: {shows_loss: true}
+    no-advisories: {shows_loss: true}
+    no-key-crosses: {shows_loss: true}
+    no-upstreams: {shows_loss: true}
+    policy-misses-exchange: {shows_loss: true}
+    policy-misses-queue: {shows_loss: true}
+    policy-without-include: {shows_loss: true}
+    shovel-without-key: {shows_loss: true}
+    stream-without-policy: {shows_loss: true}
+    unused-upstream: {shows_loss: true}
+    upstream-pulls: {shows_loss: true}
+    zero-max-hops: {shows_loss: true}
+    zero-ttl: {shows_loss: true}
 why: >-
   The broker accepts a filter, setting, file or grant, but never uses it. The messages that it was meant for take
   another route, or none.

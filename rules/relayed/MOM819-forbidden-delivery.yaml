@@ -25,8 +25,8 @@ why: >-
   `never` keeps a topic inside a site or away from a third party. A wide link filter forwards such messages silently,
   and a remapping can hide them under another name. `never` binds every declared publisher of its topics, also one
   that only another entry names. It can also name a client, whose user must then be unable to
-  read the topic under any name that reaches its broker. A leak that arises only when a link moves to its standby
-  address is a warning, unless a failure scenario or `tolerate` covers that failure.
+  read the topic under any name that reaches its broker. The rule also reports a leak that arises only when a link
+  moves to its standby address, even if no failure scenario or `tolerate` covers that failure.
 remedy: >-
   Narrow the filter of the marked link, narrow the client's grants, or remove the entry from `never`. The marked link is
   the last one on the path that no required route needs for the topic.

@@ -13,7 +13,7 @@ verdict:
 why: >-
   No link forwards a misspelt topic, so `never` holds for it while the real topic reaches the forbidden broker. momlint
   respells the key like the filters of the links: in letter case, in separators, or by one typing error in a word of
-  five letters or more. It warns only if the respelt key would violate `never`. A key differs on purpose if a filter
+  five letters or more. It reports the key only if the respelt key would violate `never`. A key differs on purpose if a filter
   has the same word, if only a number differs, as in `site1/#` and `site2/#`, or if the other spelling is also a key of
   `topics`. momlint tries at most 200 spellings and scenarios, and fewer if there are more than 1,000 links.
 remedy: >-

@@ -15,8 +15,8 @@ verdict:
 why: >-
   An open route proves nothing if no message takes it. A required client may name only other topics, subscribe to only
   a part of the required ones, or share its group or queue with a client outside the requirement. A key may match no
-  topic, because the product allows no such name, or because a Kafka cluster neither declares nor creates one. This is
-  a warning, because application code may use or create further topics.
+  topic, because the product allows no such name, or because a Kafka cluster neither declares nor creates one. The
+  requirement is only in doubt, because application code may use or create further topics.
 remedy: >-
   Correct the client's setting or the key. If application code has the name, suppress the finding.
 mend: >-

@@ -20,8 +20,8 @@ why: >-
   it exempts them all, no message needs to arrive, so the scenario proves nothing. The same holds for a `tolerate` whose
   failures each stop one end of every route, or cut off an `unprotected` end.
   Declared subscriptions count as routes. A file that has only `never`
-  requires no route, and gets no warning. In a routed topology, a scenario that `tolerate` covers is judged together
-  with the other tolerated failures. The finding is an error if the scenario cuts a route between working brokers, as
+  requires no route, and gets no finding. In a routed topology, a scenario that `tolerate` covers is judged together
+  with the other tolerated failures. The requirement fails if the scenario cuts a route between working brokers, as
   for MOM506.
 remedy: >-
   If the clients of the failed broker move to another one, say so with `failures.takeover`. Their routes are then

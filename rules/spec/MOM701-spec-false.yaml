@@ -30,8 +30,8 @@ why: >-
   A formula under `specs` is false for some message or failover. The finding shows the states of the first
   counterexample, ordered by failure scenario, source and destination. A specification describes either a message's path
   (`src`, `dest`, `loc`, `colour`, `topic`) or the clients' connections during failover. It must hold for every pair of
-  brokers, even pairs that no topic uses, over each uplink and after a failover. The finding is a warning if only a
-  tolerated failure, or one of several equally short paths, violates the formula.
+  brokers, even pairs that no topic uses, over each uplink and after a failover. It must also hold in each
+  tolerated failure, and on each of several equally short paths.
   In a bridged topology, each copy of a message is one path, `topic`
   is compared with filters, and there is no `dest`. A syntax error or an undeclared name is reported as MOM102.
 remedy: >-

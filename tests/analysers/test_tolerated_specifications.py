@@ -90,11 +90,11 @@ def advised(finding):
         ("bridged", "EF loc = hub | EF loc = lab", "hub"),
     ],
 )
-def test_a_violation_in_a_tolerated_failure_is_a_warning_whose_advice_restores_the_proof(kind, formula, failed):
+def test_a_violation_in_a_tolerated_failure_is_an_error_whose_advice_restores_the_proof(kind, formula, failed):
     report = check(TEXTS[kind], formula)
     (finding,) = faults(report)
-    assert (finding.code, finding.severity, finding.witness.cut) == ("MOM701", "warning", (failed,))
-    assert report.verdict.status == "not-proved"
+    assert (finding.code, finding.severity, finding.witness.cut) == ("MOM701", "error", (failed,))
+    assert report.verdict.status == "failed"
     assert check(TEXTS[kind], advised(finding)).verdict.status == "proved"
 
 
@@ -122,10 +122,10 @@ def test_a_formula_holds_if_only_exempt_routes_break_it(kind, formula):
 
 
 @pytest.mark.parametrize(("kind", "formula"), [("routed", STAYS), ("bridged", "AG loc != cloud")])
-def test_such_a_violation_fails_a_run_only_on_request(kind, formula, run, tmp_path):
+def test_such_a_violation_fails_the_run(kind, formula, run, tmp_path):
     file = tmp_path / "topology.yaml"
     file.write_text(f"{TEXTS[kind]}specs: [{{ctl: '{formula}'}}]\n")
-    assert [run("check", str(file), *flags).code for flags in ([], ["--fail-on", "warning"])] == [0, 1]
+    assert [run("check", str(file), *flags).code for flags in ([], ["--ignore", "MOM701"])] == [1, 0]
 
 
 @pytest.mark.parametrize(("zone", "is_violated"), [("z{n}", False), ("z1", True)])

@@ -9,6 +9,7 @@ import pytest
 import momlint
 from tests.brokers.kafka import cluster, running
 from tests.brokers.mirrormaker import MIRROR, SETTINGS, run_mirrormaker
+from tests.support.verdicts import own_severity
 
 pytestmark = [pytest.mark.slow, pytest.mark.release]
 
@@ -55,7 +56,7 @@ def properties() -> str:
 def test_only_the_proved_standby_has_the_earlier_records() -> None:
     assert SOUND.check().verdict.status == "proved"
     for design in (REVERSED, OTHER_NAME):
-        assert {finding.code for finding in design.check().findings if finding.severity == "error"} == {"MOM820"}
+        assert {finding.code for finding in design.check().findings if own_severity(finding) == "error"} == {"MOM820"}
 
     with running(cluster("east") | cluster("west") | MIRROR) as console:
         for host in ("east", "west"):

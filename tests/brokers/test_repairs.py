@@ -13,6 +13,7 @@ from tests.deployments.designs.kind_estates import ClusteredEstate, design_of, t
 from tests.reference.nats import faults_of
 from tests.support.budget import seeds
 from tests.support.repositories import check, write
+from tests.support.verdicts import own_severity
 
 pytestmark = pytest.mark.slow
 
@@ -85,7 +86,7 @@ def failures_named(report, design, topic):
     """Return the failed hubs that the findings about a topic name, or all if another topic's finding stands for it."""
     named = []
     for finding in report.findings:
-        if finding.severity == "error" and finding.affected and topic in finding.affected.topics:
+        if own_severity(finding) == "error" and finding.affected and topic in finding.affected.topics:
             named.append(finding.witness.cut[0] if finding.witness.cut else None)
     return [*dict.fromkeys(named)] or [None, *design.failing]
 

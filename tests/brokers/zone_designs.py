@@ -7,6 +7,7 @@ from typing import NamedTuple
 import yaml
 
 import momlint
+from tests.support.verdicts import own_severity
 
 
 class Design(NamedTuple):
@@ -62,7 +63,7 @@ def trials_of(product: str, sound: Design, broken: Design) -> tuple[Trial, Trial
     Without racks, the broken design gets the placement of the finding, and the sound one fills that zone first.
     """
     assert sound.check(product).verdict.status == "proved"
-    errors = [finding for finding in broken.check(product).findings if finding.severity == "error"]
+    errors = [finding for finding in broken.check(product).findings if own_severity(finding) == "error"]
     assert {finding.code for finding in errors} == {"MOM504"}
     failed = sorted(errors[0].data["failed"])
     (zone,) = {zone for zone in broken.zones if broken.members_in(zone) == failed}

@@ -94,7 +94,7 @@ def test_the_six_broker_fault(run: Run) -> None:
 @pytest.mark.parametrize(("fail_on", "code"), [("error", 0), ("warning", 1), ("note", 1), ("never", 0)])
 def test_fail_on(run: Run, fail_on: str, code: int) -> None:
     ran = run("check", "warning.mom.yaml", "--fail-on", fail_on)
-    assert (ran.code, "warning[MOM201]" in ran.out) == (code, True)
+    assert (ran.code, "warning[MOM203]" in ran.out) == (code, True)
 
 
 # -- which files --

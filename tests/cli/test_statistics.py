@@ -13,7 +13,7 @@ from tests.support.commands import Run
 pytestmark = pytest.mark.usefixtures("folder")
 
 #: bad.yaml is a tree with one wrong row. Topic A goes from 1 to 2 and 5, and so over links 1--2, 2--4 and 4--5, and
-#: brokers 2 and 4; warning.mom.yaml has a topic without subscribers.
+#: brokers 2 and 4; warning.mom.yaml has a broker without a link.
 EXPECTED_NOTES = 5
 
 
@@ -23,15 +23,15 @@ def test_counts_replace_the_findings(run: Run) -> None:
     assert ran.code == 1
     assert ran.out.splitlines() == [
         f"{EXPECTED_NOTES}  MOM501  note     single-point-of-failure",
-        "1  MOM201  warning  topic-without-subscriber",
+        "1  MOM203  warning  isolated-broker",
         "1  MOM303  error    black-hole",
         f"Found 1 error, 1 warning and {EXPECTED_NOTES} notes in 3 files.",
     ]
 
 
 def test_quiet_omits_the_totals(run: Run) -> None:
-    ran = run("check", "--statistics", "-q", "-f", "concise", "--select", "MOM303,MOM201")
-    assert ran.out == "1  MOM201  warning  topic-without-subscriber\n1  MOM303  error    black-hole\n"
+    ran = run("check", "--statistics", "-q", "-f", "concise", "--select", "MOM303,MOM203")
+    assert ran.out == "1  MOM203  warning  isolated-broker\n1  MOM303  error    black-hole\n"
 
 
 def test_nothing_found(run: Run) -> None:
@@ -47,7 +47,7 @@ def test_as_json(run: Run) -> None:
     assert (report["version"], report["summary"]) == (whole["version"], whole["summary"])
     assert [(row["code"], row["count"]) for row in report["statistics"]] == [
         ("MOM501", EXPECTED_NOTES),
-        ("MOM201", 1),
+        ("MOM203", 1),
         ("MOM303", 1),
     ]
     assert report["statistics"][2] == {"code": "MOM303", "rule": "black-hole", "severity": "error", "count": 1}
@@ -57,8 +57,8 @@ def test_as_json(run: Run) -> None:
 
 def test_configured_severities_apply(run: Run) -> None:
     with open("momlint.toml", "w") as stream:
-        stream.write('[severity]\nMOM201 = "note"\n')
-    assert "1  MOM201  note     topic-without-subscriber" in run("check", "--statistics", "warning.mom.yaml").out
+        stream.write('[severity]\nMOM203 = "note"\n')
+    assert "1  MOM203  note     isolated-broker" in run("check", "--statistics", "warning.mom.yaml").out
 
 
 @pytest.mark.parametrize("form", ["sarif", "github", "gitlab", "junit", "markdown"])

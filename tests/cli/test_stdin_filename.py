@@ -35,7 +35,7 @@ def test_include_starts_from_its_folder(run: Run) -> None:
     Path("lab/topics.yaml").write_text("momlint: 1\ntopics:\n  weather: {publishers: [1], subscribers: []}\n")
     topology = GOOD.partition("topics:")[0] + "include: [topics.yaml]\nrouting: {protocol: shortest-path}\n"
     ran = run("check", "--stdin-filename", "lab/main.yaml", *QUIET, stdin=topology.encode())
-    assert ran.out == "lab/topics.yaml:3:3: MOM201 warning topic `weather` has no subscriber\n"
+    assert ran.out == "lab/topics.yaml:3:3: MOM201 error topic `weather` has no subscriber\n"
 
 
 @pytest.mark.slow

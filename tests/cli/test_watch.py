@@ -94,9 +94,9 @@ def test_every_dependency_is_watched(start: Start, folder: Path) -> None:
     (folder / "topics" / "a.yaml").write_text(TOPIC.format("a", ""))
     said = program.next()
     assert f"momlint: topics{os.sep}a.yaml changed\n" in said.replace("/", os.sep)
-    assert "topics/a.yaml:3:3: MOM201 warning" in said
+    assert "topics/a.yaml:3:3: MOM201 error" in said
     (folder / "topics" / "b.yaml").write_text(TOPIC.format("b", ""))
-    assert "topics/b.yaml:3:3: MOM201 warning" in program.next()
+    assert "topics/b.yaml:3:3: MOM201 error" in program.next()
     (folder / "momlint.toml").write_text('extend-ignore = ["MOM201"]\n')
     said = program.next()
     assert ("momlint: momlint.toml changed\n" in said, "MOM201" in said) == (True, False)
@@ -108,11 +108,11 @@ def test_every_dependency_is_watched(start: Start, folder: Path) -> None:
 @pytest.mark.slow
 def test_an_invalid_configuration_does_not_stop_watching(start: Start, folder: Path) -> None:
     program = start("warning.mom.yaml")
-    assert "MOM201" in program.next()
+    assert "MOM203" in program.next()
     (folder / "momlint.toml").write_text("engin = 3\n")
     assert "momlint: error: momlint.toml: unknown setting `engin`; did you mean `engine`?" in program.next()
     (folder / "momlint.toml").write_text('engine = "graph"\n')
-    assert "MOM201" in program.next()
+    assert "MOM203" in program.next()
 
 
 @pytest.mark.slow

@@ -44,8 +44,8 @@ routing:
     6: {4: [1, 2, 3, 4]}
 """
 
-#: A topic without a subscriber (MOM201), which gives one warning.
-WARNING = GOOD.replace("subscribers: [2, 3]", "subscribers: []")
+#: A broker without a link (MOM203), which gives one warning.
+WARNING = GOOD.replace("{1: , 2: , 3: }", "{1: , 2: , 3: , 4: }")
 
 #: A message from 1 to 3 goes to 2 and back (MOM302).
 LOOP = """\

@@ -47,7 +47,7 @@ def test_an_example_is_proved(place: str, tmp_path: Path) -> None:
         ("failure: 25", "normal: 15", "normal: 13", "failed", "MOM601"),
         ("md/eurex", "max_hops: 2", "max_hops: 1", "failed", "MOM602"),
         ("min_matches", "1..30", "1..29", "failed", "MOM104"),
-        ("hops: 1", "hops: 1", "hops: 2", "not-proved", "MOM804"),
+        ("hops: 1", "hops: 1", "hops: 2", "failed", "MOM804"),
         ("hops: 1", ", hops: 1", "", "failed", "MOM801"),
         ("clusters: 1", "subscribers: [east]", "subscribers: [east, west]", "failed", "MOM409"),
         ("group: hubs", "subscribers: [cloud]", "subscribers: [hub-a]", "failed", "MOM803"),

@@ -28,7 +28,7 @@ WITHOUT_FAILURES = FIRST.partition("colours:")[0]
 def test_a_budget_needs_latencies_on_its_routes(text, is_warned, is_assumed):
     report = momlint.check_text(text)
     assert [finding.code for finding in report.findings] == ["MOM603"] * is_warned
-    assert report.verdict.status == ("not-proved" if is_warned else "proved")
+    assert report.verdict.status == ("failed" if is_warned else "proved")
     assert ("missing-latencies" in dict(report.verdict.assumptions)) == is_assumed
 
 

@@ -76,7 +76,7 @@ def test_the_verdict_counts_in_the_users_words_and_claims_no_unrestricted_right(
     deploy(kafka(), gate=kafka_client(KAFKA_OUTPUT_TOPIC="passes"), tally=kafka_client(KAFKA_INPUT_TOPIC="passes"))
     assert run("check", ".")[1].splitlines()[1:] == [
         "Checked Kafka (1 broker), 1 topic and 2 services.",
-        "Proved: 2 services reach their brokers.",
+        "No faults found: 2 services reach their brokers.",
         "  To prove delivery and failover too, run `momlint init`.",
         "Assumed:",
         "  The brokers start with their settings.",

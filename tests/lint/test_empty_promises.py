@@ -1,4 +1,4 @@
-"""Tests the warnings for a key without a value, an impossible premise, a misspelt label and a list that only denies."""
+"""Tests the errors for a key without a value, an impossible premise, a misspelt label and a list that only denies."""
 
 from pathlib import Path
 
@@ -42,9 +42,9 @@ def check(kind, text, rules=""):
     return report.verdict.status, findings
 
 
-def only_warning(kind, text, rules=""):
+def only_error(kind, text, rules=""):
     status, ((code, marked, finding),) = check(kind, text, rules)
-    assert (status, finding.severity) == ("not-proved", "warning")
+    assert (status, finding.severity) == ("failed", "error")
     return code, marked, finding
 
 
@@ -62,18 +62,18 @@ def only_warning(kind, text, rules=""):
 )
 @pytest.mark.parametrize("kind", ROUTING)
 def test_a_key_without_a_value_withholds_the_proof(kind, text, key):
-    code, marked, finding = only_warning(kind, CHAIN + KEYS + text)
+    code, marked, finding = only_error(kind, CHAIN + KEYS + text)
     assert (code, marked, finding.message) == ("MOM205", key, f"`{key}` checks nothing, because it has no value")
 
 
 def test_an_empty_list_under_never_gets_one_finding():
-    assert only_warning("bridged", f"{CHAIN}{KEYS}    never: []\n")[:2] == ("MOM205", "never")
+    assert only_error("bridged", f"{CHAIN}{KEYS}    never: []\n")[:2] == ("MOM205", "never")
     assert [code for code, *_ in check("routed", f"{CHAIN}{KEYS}    never: []\n")[1]] == ["MOM102"]
 
 
 def test_one_of_two_latency_budgets_needs_a_value():
     chain = CHAIN.replace("lobby}", "lobby, latency_ms: 1}").replace("vault}", "vault, latency_ms: 1}")
-    assert only_warning("routed", chain + KEYS + "    max_latency_ms: {normal: 5, failure: }")[1] == "failure"
+    assert only_error("routed", chain + KEYS + "    max_latency_ms: {normal: 5, failure: }")[1] == "failure"
 
 
 @pytest.mark.parametrize("kind", ROUTING)
@@ -83,7 +83,7 @@ def test_tolerate_none_is_deliberate(kind):
 
 def test_a_key_without_a_value_is_found_in_an_included_file():
     Path("failures.yaml").write_text("failures:\n  tolerate:\n")
-    _, marked, finding = only_warning("routed", f"include: [failures.yaml]\n{CHAIN}{KEYS}")
+    _, marked, finding = only_error("routed", f"include: [failures.yaml]\n{CHAIN}{KEYS}")
     assert (marked, finding.file) == ("tolerate", "failures.yaml")
 
 
@@ -102,7 +102,7 @@ def test_a_key_without_a_value_is_found_in_an_included_file():
     ],
 )
 def test_an_impossible_premise_withholds_the_proof(kind, formula):
-    code, marked, finding = only_warning(kind, f"{CHAIN}{KEYS}specs: [{{name: safe, ctl: '{formula}'}}]")
+    code, marked, finding = only_error(kind, f"{CHAIN}{KEYS}specs: [{{name: safe, ctl: '{formula}'}}]")
     assert (code, marked.strip("'")) == ("MOM205", formula)
     assert finding.message == "specification `safe` checks nothing, because no message meets its premise"
 
@@ -113,11 +113,11 @@ def test_an_impossible_premise_withholds_the_proof(kind, formula):
     ["ctl: 'src = bank & src = vault -> AG loc != lobby'", "ctl: 'AG loc = bank & src = vault -> AF loc = lobby'"],
 )
 def test_an_empty_premise_doubts_no_topic(kind, spec):
-    assert only_warning(kind, f"{CHAIN}{KEYS}specs: [{{{spec}}}]")[0] == "MOM205"
+    assert only_error(kind, f"{CHAIN}{KEYS}specs: [{{{spec}}}]")[0] == "MOM205"
     verdict = momlint.check("topology.yaml", engine="graph").verdict
     assert [requirement.state for requirement in verdict.requirements] == ["holds"]
     assert [claim.name for claim in verdict.properties if claim.state != "holds"] == ["specifications"]
-    assert main(["check", "topology.yaml", "--engine", "graph", "--strict", "--quiet"]) == 3
+    assert main(["check", "topology.yaml", "--engine", "graph", "--quiet"]) == 1
 
 
 @pytest.mark.parametrize(
@@ -167,7 +167,7 @@ def test_a_misspelt_label_withholds_the_proof_until_it_is_confirmed(kind, key, f
     def star(selector):
         return STAR.format(key=key, right=form.format("south"), written=form.format("youth"), selector=selector)
 
-    code, marked, finding = only_warning(kind, star(f"{{{selector_key}: south}}"))
+    code, marked, finding = only_error(kind, star(f"{{{selector_key}: south}}"))
     assert (code, marked) == ("MOM113", "youth")
     exception = f"except: [{{{selector_key}: youth}}]"
     assert f"`{exception}`" in finding.help
@@ -202,7 +202,7 @@ topics: {delays: {publishers: [depot], subscribers: [{site: south}]}}
 @pytest.mark.parametrize("kind", ROUTING)
 def test_a_misspelt_tag_of_a_custom_rule_withholds_the_proof(kind):
     text, rule = f"{CHAIN}{KEYS}    tags: [secret]\n", RULE.format("{tags: [gold, secert]}", "{names: ['*']}")
-    code, marked, finding = only_warning(kind, text, rule)
+    code, marked, finding = only_error(kind, text, rule)
     assert (code, marked, finding.file) == ("MOM205", "secert", "rules.yaml")
     assert "per-file-ignores" in finding.help
     Path("momlint.toml").write_text('rules = ["rules.yaml"]\n[per-file-ignores]\n"topology.yaml" = ["ACME1"]\n')
@@ -218,7 +218,7 @@ def test_another_tag_of_a_custom_rule_may_select_nothing(tags):
 @pytest.mark.parametrize("kind", ROUTING)
 def test_a_misspelt_tag_takes_a_topic_out_of_a_custom_rule(kind):
     text = f"{CHAIN}{KEYS}    tags: [secret]\n  coins: {{publishers: [bank], subscribers: [lobby], tags: [secert]}}\n"
-    code, marked, _ = only_warning(kind, text, RULE.format("{tags: [secret]}", "{names: ['*']}"))
+    code, marked, _ = only_error(kind, text, RULE.format("{tags: [secret]}", "{names: ['*']}"))
     assert (code, marked) == ("MOM113", "secert")
 
 
@@ -232,7 +232,7 @@ def bridge(product, filters):
 @pytest.mark.parametrize(("product", "denied"), [("mosquitto", "debug/#"), ("rabbitmq", "debug.#")])
 def test_a_list_that_only_denies_withholds_the_proof(product, denied):
     denial, topics = f'{{filter: "{denied}", deny: true}}', "topics: {payroll: {publishers: [plant], never: [cloud]}}"
-    code, marked, finding = only_warning("routed", bridge(product, denial) + topics)
+    code, marked, finding = only_error("routed", bridge(product, denial) + topics)
     assert (code, marked) == ("MOM205", "topics")
     assert '`"#"`' in finding.help
     status, findings = check("routed", bridge(product, f'{denial}, "#"') + topics)
@@ -241,6 +241,6 @@ def test_a_list_that_only_denies_withholds_the_proof(product, denied):
 
 def test_a_kafka_flow_that_only_excludes_copies_the_other_topics():
     topics = "topics: {invoices: {publishers: [plant], subscribers: [cloud], arrives_as: plant.invoices}}"
-    code, _, finding = only_warning("routed", bridge("kafka", '{filter: "debug*", deny: true}') + topics)
+    code, _, finding = only_error("routed", bridge("kafka", '{filter: "debug*", deny: true}') + topics)
     assert (code, '`"*"`' in finding.help) == ("MOM205", True)
     assert check("routed", bridge("kafka", '{filter: "debug*", deny: true}, "*"') + topics) == ("proved", [])

@@ -38,7 +38,7 @@ def closing(*arguments):
 def test_a_proof_fits_a_screen(journey):
     copy(journey)
     lines = closing()
-    assert lines[2].startswith("Proved: ")
+    assert lines[2].startswith("No faults found: ")
     assert len(lines) <= 40 + len(check().verdict.deployments)
     assert max(map(len, lines)) <= 100
     assert " ".join(lines).count("persistent") <= 1
@@ -54,12 +54,12 @@ def test_a_gap_hides_no_proof_and_one_step_ends_it():
     write({"momlint.toml": "render = false\n"})
     lines = closing()
     assert lines[2:4] == [
-        "Incomplete: 1 of 3 deployments is proved.",
+        "Incomplete: 1 of 3 deployments has no faults.",
         "  compose.yaml             1 service reaches Kafka.",
     ]
     assert re.fullmatch(r"  charts/side +Not read\. Pass `--render`.*", lines[4])
     step = re.search(r"complete deployments, pass `(.*)`", "\n".join(lines))[1]
-    assert closing(*shlex.split(step))[2].startswith("Proved: ")
+    assert closing(*shlex.split(step))[2].startswith("No faults found: ")
 
 
 def test_failed_deployments_come_first_and_five_are_shown():
@@ -67,7 +67,7 @@ def test_failed_deployments_come_first_and_five_are_shown():
     write({"y/compose.yaml": compose(bus=kafka(), a=client(), b=client()), "z/compose.yaml": BROKEN})
     lines = closing()
     assert [line.split("/")[0].strip() for line in lines[3:8]] == ["z", "y", "site0", "site1", "site2"]
-    assert lines[8:] == ["  2 more deployments: 2 proved. `--verbose` lists all."]
+    assert lines[8:] == ["  2 more deployments: 2 without faults. `--verbose` lists all."]
     assert sum("compose.yaml" in line for line in closing("--verbose")) == 7
 
 

@@ -122,11 +122,11 @@ def test_a_clash_of_client_ids_doubts_only_the_requirements_over_its_links():
 
 
 @pytest.mark.slow
-def test_strict_fails_on_a_requirement_in_doubt():
+def test_a_requirement_in_doubt_fails_the_run():
     write(ON_A_REQUIRED_ROUTE["MOM817"])
     assert [run("check", ".", *flags)[0] for flags in ([], ["--strict"], ["--strict", "--ignore", "MOM817"])] == [
-        0,
-        3,
+        1,
+        1,
         0,
     ]
 

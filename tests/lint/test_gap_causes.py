@@ -46,4 +46,4 @@ def test_a_chart_of_topics_that_fails_to_render_is_a_gap():
     topic += "metadata:\n  name: {{ .Values.team.name }}\n"
     write({"Chart.yaml": "apiVersion: v2\nname: access\nversion: 1.0.0\n", "templates/topic.yaml": topic}, "access")
     write({"compose.yaml": compose(bus=kafka(), orders=client())})
-    assert "Incomplete: 1 of 2 deployments is proved" in run("check", "--render")[1]
+    assert "Incomplete: 1 of 2 deployments has no faults" in run("check", "--render")[1]

@@ -54,7 +54,7 @@ def test_unknown_topic_names_matter_only_on_a_cycle_or_a_second_path(flows, sett
 def test_only_inspect_lists_a_gap_that_cannot_matter():
     write({"edge.conf": mosquitto("hub", topic="${TOPIC} both"), "hub.conf": mosquitto()})
     code, output = run("check", "--strict")
-    assert (code, "MOM816" in output, "\nProved: " in output) == (0, False, True)
+    assert (code, "MOM816" in output, "\nNo faults found: " in output) == (0, False, True)
     assert [entry["status"] for entry in inspect()[0]["inputs"]] == ["partial", "read"]
 
 

@@ -34,6 +34,6 @@ def test_check_why_and_the_verdict_agree(tmp_path):
         }
         write(files, folder)
         assert [finding["severity"] for finding in source.findings(folder)] == [severity]
-        assert "Proved:" not in source.run("check", folder)
+        assert "No faults found:" not in source.run("check", folder)
         answer = source.run("why", folder, "--from", "edge", "--to", "hub", "--topic", "t")
         assert f"start {standing}" in " ".join(answer.split())

@@ -13,6 +13,7 @@ from tests.reference.bridged_comparison import check, is_undecided, reported_kin
 from tests.reference.bridged_generator import generate
 from tests.reference.bridged_levels import has_levels, with_levels
 from tests.support.repositories import run, write
+from tests.support.verdicts import own_severity
 
 FILE = "topology.yaml"
 #: The exit code of a command that cannot decide.
@@ -37,7 +38,7 @@ def agreement(document, seed, report):
 def _normal_faults(report, *codes):
     """Return the findings with one of the codes that need no failure, except for warnings about a lost part."""
     findings = [finding for finding in report.findings if finding.code in codes and finding.witness]
-    findings = [finding for finding in findings if finding.severity == "error" or finding.code == "MOM804"]
+    findings = [finding for finding in findings if own_severity(finding) == "error" or finding.code == "MOM804"]
     return [finding for finding in findings if not (finding.witness.colour or finding.witness.cut)]
 
 
@@ -93,7 +94,8 @@ def _diff(document, seed, report):
         return None
     write({f"old/{FILE}": text_of(old), f"new/{FILE}": text_of(document)})
     code, _ = run("diff", f"old/{FILE}", f"new/{FILE}")
-    if report.verdict.status == "failed" and code not in (1, UNDECIDED):
+    is_refuted = any(own_severity(finding) == "error" for finding in report.findings)  # `diff` only lists a doubt.
+    if report.verdict.status == "failed" and is_refuted and code not in (1, UNDECIDED):
         return [f"passes a new {' or '.join(sorted(reported_kinds(report)))}"]
     return ["fails a proved file"] if report.verdict.status == "proved" and code not in (0, UNDECIDED) else []
 

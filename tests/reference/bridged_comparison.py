@@ -11,6 +11,7 @@ import momlint
 from tests.reference.bridged import WARNINGS
 from tests.reference.clusters import all_faults
 from tests.support.reductions import forced_reductions
+from tests.support.verdicts import own_severity
 
 #: The code and severity of a finding → the kinds of fault that it can report.
 KINDS = {
@@ -120,7 +121,9 @@ def check(document, *, reduced=False, engine="auto"):
 
 
 def advice_of(report):
-    return {finding.code for finding in report.findings if finding.code in ADVICE and finding.severity == "warning"}
+    return {
+        finding.code for finding in report.findings if finding.code in ADVICE and own_severity(finding) == "warning"
+    }
 
 
 def kinds_of(finding):
@@ -128,7 +131,7 @@ def kinds_of(finding):
         return {"undeclared-loop"}
     if finding.code == "MOM816" and finding.reason not in ("durability-unknown", "backlog-unknown"):
         return set()
-    return KINDS.get((finding.code, finding.severity.value), set())
+    return KINDS.get((finding.code, own_severity(finding).value), set())
 
 
 def reported_kinds(report):
@@ -145,7 +148,10 @@ def omits_undeclared_loops(report):
 
 
 def entry_states(document, report):
-    """Return the states of each entry of ``topics``. An entry has a further state for each overlap."""
+    """Return the states of each entry of ``topics``. An entry has a further state for each overlap.
+
+    The reference relates a duplicate to no entry, so these states omit duplicates too.
+    """
     if not document.get("topics"):
         return {}
     first_line = text_of(document).splitlines().index("topics:") + 2
@@ -153,7 +159,7 @@ def entry_states(document, report):
     states = {key: set() for key in document["topics"]}
     for requirement in report.verdict.requirements:
         if requirement.line in keys:
-            states[keys[requirement.line]].add(requirement.state.value)
+            states[keys[requirement.line]].add(requirement.apart_from_duplicates().state.value)
     return states
 
 
@@ -169,7 +175,7 @@ def disagreements(document, report):
     if any(finding.code in LOOP_RULES and finding.reason == "after-failover" for finding in report.findings):
         reported.add("undeclared-loop")
     for finding in report.findings:
-        name = f"{finding.code} {finding.severity.value}"
+        name = f"{finding.code} {own_severity(finding).value}"
         if kinds_of(finding):
             lines += [] if kinds_of(finding) & expected else [f"false {name}"]
         elif finding.severity != "note" and finding.code not in (*advice_of(report), UNDECIDED):
@@ -185,6 +191,10 @@ def disagreements(document, report):
     # MOM503 reports a colour that cuts every route, and only puts the entries in doubt.
     cuts_all = any(finding.code == "MOM503" and kinds_of(finding) for finding in report.findings)
     warnings = WARNINGS | {"cut"} if cuts_all else WARNINGS
+    if "duplicate" not in expected and any(
+        requirement.has_only_duplicates for requirement in report.verdict.requirements
+    ):
+        lines.append("an entry fails without a duplicate")
     for key, states in entry_states(document, report).items():
         kinds = {fault.kind for fault in faults if fault.entry == key}
         # An entry has one state, so a doubt hides that it is also undecided.

@@ -15,6 +15,7 @@ from tests.reference.bridged_generator import is_reduced
 from tests.reference.bridged_levels import has_levels, subscribed_keys
 from tests.reference.bridged_networks import spelt
 from tests.reference.bridged_topics import Renaming, link_filters
+from tests.support.verdicts import own_severity
 
 
 def required_routes(document):
@@ -141,7 +142,7 @@ def one_scope(document, seed, report):
     after = check(other, reduced=is_reduced(seed))
     if is_undecided(after):
         return None
-    found = {(finding.code, finding.severity.value) for finding in after.findings}
+    found = {(finding.code, own_severity(finding).value) for finding in after.findings}
     lines = []
     for finding in after.findings:
         if finding.affected is None or key not in finding.affected.topics:
@@ -152,7 +153,9 @@ def one_scope(document, seed, report):
         if is_interrupted and "survives" in other["rules"] and (RULE_CODES["survives"], "error") not in found:
             lines.append("survives misses a fault of tolerate")
         if finding.code == "MOM819":
-            if found.isdisjoint((RULE_CODES["stays-within"], level) for level in ("error", finding.severity.value)):
+            if found.isdisjoint(
+                (RULE_CODES["stays-within"], level) for level in ("error", own_severity(finding).value)
+            ):
                 lines.append("stays-within misses a fault of never")
             is_normal = finding.data.keys().isdisjoint(("colour", "failed", "standby"))
             if is_normal and _is_specified(other, key, finding) and ("MOM701", "error") not in found:
@@ -228,10 +231,11 @@ def alone(document, seed, report):
 
 
 def exit_status(document, seed, report):
-    """With the default settings, a refuted requirement gives exit code 1. `WARNINGS` only put one in doubt."""
-    is_refuted = any(requirement.state == "fails" for requirement in report.verdict.requirements)
-    is_refuted |= any(kinds_of(finding) - WARNINGS for finding in report.findings)
-    if not is_refuted:
-        return None
+    """With the default settings, a refuted requirement gives exit code 1, and no unproved one gives 0."""
+    states = {requirement.state.value for requirement in report.verdict.requirements}
     code = exit_code(report, "error")
-    return [] if code == 1 else [f"a refuted requirement gives exit code {code}"]
+    if "fails" in states or any(kinds_of(finding) - WARNINGS for finding in report.findings):
+        return [] if code == 1 else [f"a refuted requirement gives exit code {code}"]
+    if states - {"holds"}:
+        return [] if code else ["an unproved requirement gives exit code 0"]
+    return None

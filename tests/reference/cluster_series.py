@@ -15,6 +15,7 @@ from tests.reference.cluster_generator import PRODUCTS, generate
 from tests.reference.cluster_stores import clusters_of, placements
 from tests.reference.clusters import faults_of
 from tests.reference.shrinking import shrunk
+from tests.support.verdicts import own_severity
 
 #: The code and severity of a finding → the kinds of fault that it can report.
 CLUSTER_KINDS = KINDS | {
@@ -53,11 +54,13 @@ def disagreements(design, report):
         solved = proof.decided_twice + sum(query in SOLVED_ALONE for query in proof.unconfirmed)
         return [] if solved == proof.questions else ["z3 did not confirm the proof"]
     lines = [f"failure: {failure}" for failure in report.failures]
-    findings = {(finding.code, finding.severity.value) for finding in report.findings if finding.severity != "note"}
+    findings = {
+        (finding.code, own_severity(finding).value) for finding in report.findings if finding.severity != "note"
+    }
     for finding, kinds in CLUSTER_KINDS.items():
         # Neither side defines the other results of a design whose streams are impossible or undecided.
         if kinds & expected & {"impossible-stream", "undecided"}:
-            is_reported = any((each.code, each.severity.value) == finding for each in report.findings)
+            is_reported = any((each.code, own_severity(each).value) == finding for each in report.findings)
             return lines if is_reported else [*lines, f"missed {min(kinds)}"]
     reported = set()
     for code, severity in sorted(findings - ADVICE):

@@ -21,6 +21,7 @@ from tests.reference.bridged import ROLES
 from tests.reference.bridged_comparison import text_of
 from tests.reference.cluster_generator import PRODUCTS, TOPICS, generate
 from tests.reference.clusters import ClusterReference, Outage
+from tests.support.verdicts import own_severity
 
 #: The harm that each red tag stands for, from the worst. A box has only the tag of its worst harm.
 HARMS = {
@@ -193,7 +194,7 @@ def disagreements(design, seen):
     (picture,), reference = content.pictures, Consequences(design)
     lines = []
     for finding in content.report.findings:
-        if finding.severity != "error":
+        if own_severity(finding) != "error":
             continue
         if finding.witness is None or not (finding.witness.failure or finding.witness.colour):
             seen["errors without a failure"] += 1

@@ -21,6 +21,7 @@ from tests.reference.routed_series import (
     text_of,
     topology_with_policies,
 )
+from tests.support.verdicts import own_severity
 
 _UNORDERED = "topics", "groups", "specs", "tables", "colours", "tolerate", "takeover", "unprotected", "recovery"
 
@@ -193,7 +194,7 @@ def _budgets_as_rules(topology, report):
         for finding in report.findings:
             is_about_hops = finding.code == "MOM602" or finding.data.get("measure") == "hops"
             if is_about_hops and finding.data["topic"] == name:
-                severities.add(finding.severity)
+                severities.add(own_severity(finding))
         if severities:
             parameters = {"topics": {"names": [name]}, "at_most": entry["max_hops"]}
             yield "hops-within", parameters, {"fails"} if "error" in severities else {"fails", "doubted"}

@@ -48,6 +48,7 @@ from tests.reference.routed_specs import (
 from tests.reference.routed_twins import topology_with_odd_edge
 from tests.support.commands import Ran
 from tests.support.reductions import forced_reductions
+from tests.support.verdicts import own_severity
 
 #: These rules doubt a file for how it is written, and say nothing about its messages.
 _ABOUT_FORM = {"MOM205", "MOM401", "MOM404", "MOM503", "MOM603"}
@@ -134,7 +135,7 @@ def results_of_policies(topology, report):
     for finding in report.findings:
         name = finding.data["specification"] if finding.code == "MOM701" else finding.code
         if name in results and results[name] != "fails":
-            results[name] = "fails" if finding.severity == "error" else "doubted"
+            results[name] = "fails" if own_severity(finding) == "error" else "doubted"
     return results
 
 

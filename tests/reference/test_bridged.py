@@ -187,7 +187,7 @@ def test_a_local_subscription_that_misses_a_part_of_a_publication_withholds_the_
         "subscriptions": [{"at": "far", "filter": "a/#", "local": True}],
     }
     report = check(document)
-    assert report.verdict.status.value == "not-proved"
+    assert report.verdict.status.value == "failed"
     assert not [*disagreements(document, report)]
 
 

@@ -14,6 +14,7 @@ from tests.reference.routed_generator import random_topology
 from tests.reference.routed_laws import LAWS, alone, broken_laws, size
 from tests.reference.routed_series import checked, compare, differences
 from tests.support.budget import seeds
+from tests.support.verdicts import own_severity
 
 RULES = Path(__file__).parents[2] / "rules"
 
@@ -143,7 +144,7 @@ def test_static_routes_fail_each_topic_that_a_failover_moves_onto_a_lost_route()
         },
     }
     assert RoutedNetwork(topology).faults() == {"moved": {"lost"}, "fixed": {"lost"}}
-    (finding,) = (finding for finding in checked(topology).findings if finding.severity == "error")
+    (finding,) = (finding for finding in checked(topology).findings if own_severity(finding) == "error")
     assert (finding.code, tuple(finding.affected.topics)) == ("MOM502", ("moved", "fixed"))
 
 

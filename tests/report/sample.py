@@ -101,7 +101,7 @@ def report(*findings: Finding, **more: object) -> Report:
             warnings=by[Severity.WARNING],
             notes=by[Severity.NOTE],
         ),
-        proof=Proof(engines=("graph", "smt"), questions=2, decided_twice=2, estates=1),
+        proof=Proof(engines=("graph", "smt"), questions=2, decided_twice=2, estates=1, with_requirements=1),
         sources={"six.mom.yaml": SIX.splitlines()},
     )
     for name, value in more.items():

@@ -58,7 +58,7 @@ def test_a_claim_needs_its_property_to_hold_in_the_record() -> None:
 
 
 def test_a_requirement_inside_a_broker_keeps_both_claims() -> None:
-    proof = Proof(required_routes=1, inside={ProvedStatement("binding", "bindings"): 2})
+    proof = Proof(with_requirements=1, required_routes=1, inside={ProvedStatement("binding", "bindings"): 2})
     assert lines_of(Verdict(Status.PROVED, holding(Property.DELIVERY, Property.INTERNAL_ROUTING)), proof) == [
         "Proved: 1 required route delivers.",
         "  No fault in 2 bindings.",

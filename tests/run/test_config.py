@@ -137,7 +137,7 @@ def test_the_command_line_overrides_the_configuration(run: Run, folder: Path) ->
     assert ran.out.startswith("warning.mom.yaml:")
     assert ran.out.count("\n") == 1
     assert run("check", ".", "--fail-on", "error").code == 0
-    assert run("check", "warning.mom.yaml", "--format", "text").out.startswith("warning[MOM201]")
+    assert run("check", "warning.mom.yaml", "--format", "text").out.startswith("warning[MOM203]")
 
 
 def test_select_and_ignore_on_the_command_line_replace_those_of_the_file(run: Run, folder: Path) -> None:

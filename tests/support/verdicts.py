@@ -4,15 +4,20 @@ from __future__ import annotations
 
 import re
 
-from momlint.findings import Report
+from momlint.findings import Finding, Report, Severity
 from momlint.report.worded import text_lines
 from momlint.report.wording import shown_verdict
 
 _VERDICT = re.compile(
-    r"^(?:Proved|Failed|Not proved|Incomplete|Undecided|Nothing to prove): .*"
+    r"^(?:Proved|No faults found|Failed|Not proved|Incomplete|Undecided|Nothing to prove): .*"
     r"(?:\n(?:  .*|(?:Exempt|You must set|Assumed|Not covered):$))*",
     re.MULTILINE,
 )
+
+
+def own_severity(finding: Finding) -> Severity:
+    """Return the severity that a finding has without a requirement. It tells a certain fault from a possible one."""
+    return Severity.WARNING if finding.is_enforced else finding.severity
 
 
 def verdict_lines(report: Report, *, verbose: bool = True) -> list[str]:
@@ -26,9 +31,12 @@ def unwrapped(output: str) -> str:
 
 
 def verdict_in(output: str) -> str:
-    """Return the only verdict in a text report, from its status to the end of its lists, with each item on one line."""
+    """Return the only verdict in a text report, from its status to the end of its lists, with each item on one line.
+
+    The status ``proved`` reads as ``Proved`` here, also without a requirement. `verdict_lines` has the printed words.
+    """
     (verdict,) = _VERDICT.findall(output)
-    return unwrapped(str(verdict))
+    return unwrapped(re.sub("^No faults found:", "Proved:", verdict))
 
 
 def verdict_text(report: Report, *, verbose: bool = True) -> str:

@@ -327,7 +327,8 @@ def exit_code(report: Report, fail_on: FailOnName, *, fails_strictly: bool = Fal
     """Return 2 for unreadable input or an internal error, 1 for findings, 3 for undecided checks, or else 0.
 
     Undecided checks give 3 only if no other finding is an error. A run that `fails_strictly` gives 3 in place of 0.
-    A lost proof does not replace that code. With ``never``, findings and undecided checks give 0.
+    A lost proof does not replace that code. An open requirement gives 3 in place of 0 too. With ``never``, findings,
+    undecided checks and open requirements give 0.
     """
     if report.failures or any(finding.code == OWN_FAULT for finding in report.findings):
         return exits.FAULT
@@ -341,7 +342,9 @@ def exit_code(report: Report, fail_on: FailOnName, *, fails_strictly: bool = Fal
     limit = Severity(fail_on).rank
     if fails_strictly and all(severity.rank > limit for severity in own_severities):
         return exits.UNDECIDED
-    return exits.FINDINGS if any(finding.severity.rank <= limit for finding in decided) else exits.OK
+    if any(finding.severity.rank <= limit for finding in decided):
+        return exits.FINDINGS
+    return exits.UNDECIDED if report.has_open_requirement else exits.OK
 
 
 def _own_severity(finding: Finding) -> Severity | None:

@@ -235,7 +235,7 @@ def check(
     ] = None,
     strict: Annotated[
         bool,
-        typer.Option("--strict", help="Exit with 3 if a required route is not proved, or the input is incomplete."),
+        typer.Option("--strict", help="Exit with 3 if any input is incomplete, even if no requirement depends on it."),
     ] = False,
     allow_empty: Annotated[
         bool, typer.Option("--allow-empty", help="Exit with 0, not 2, if a folder has no broker or topology.")
@@ -261,9 +261,8 @@ def check(
 
     Reports each problem at its source line, then states what was proved.
 
-    Exit codes: 0 no findings at or above --fail-on; 1 findings; 2 invalid usage, unreadable input or an internal error;
-    3 undecided. With --strict, it is also 3 if some input is incomplete, or if a required route does not hold for a
-    reason that you have not hidden. A duplicate alone does not give 3; use --fail-on warning for that.
+    Exit codes: 0 every requirement is proved, and no finding reaches --fail-on; 1 findings; 2 invalid usage, unreadable
+    input or an internal error; 3 undecided, or a requirement depends on a guess or on incomplete input.
     """
     from momlint.cli.checking.check import check as run_check
 

@@ -3,24 +3,44 @@
 from __future__ import annotations
 
 import os
+import textwrap
 from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
 
 from momlint.base.access import reason
 from momlint.base.errors import UsageError
+from momlint.base.read_cache import caching
 from momlint.base.shell_words import shell_path
 from momlint.cli import exits, topologies
 from momlint.cli.console import complain, refuse_input, write
 from momlint.cli.converting.importing import document_name
 from momlint.cli.converting.link_kinds import kind_lines
 from momlint.cli.converting.references import pinned_deployment_key
+from momlint.findings.verdict import STATED, State
+from momlint.lint import report_on
 from momlint.model.network.export import design_lines
 from momlint.model.units import Deployment
 from momlint.readers.inputs.discovery.discover import STDIN
-from momlint.readers.inputs.lookup import deployments_at
+from momlint.readers.inputs.lookup import deployments_at, named_by
+from momlint.run.checking import Run
 from momlint.run.reading import ReadingOptions
-from momlint.source.quoting import masked_yaml_name
+from momlint.source.quoting import commented, masked_yaml_name
 from momlint.tools.flow.topology import topologies_of, unread_input
 from momlint.units.opening import open_unit
+
+_UNSAVED: Final = "momlint-import.yaml"
+_UNPROVED: Final = (
+    "the design is a comment, because momlint cannot prove yet that the files match it; "
+    "use it in place of the active lines, and `momlint check` shows what prevents the proof"
+)
+
+
+class _Design(NamedTuple):
+    """The ``deployment`` key of a deployment, and a document for each of its topologies."""
+
+    deployment_key: str
+    documents: list[str]
 
 
 def import_designs(
@@ -62,16 +82,34 @@ def import_designs(
             units = [part.opened for part in topologies.called(selected, topology, path)]
             selected = [part for part in selected if any(part.opened is unit for unit in units)]
         complain(*(f"momlint: note: skipped: {gap}" for gap in unread_input(units, ())))
-        documents = []
+        documents: dict[int, _Design] = {}
         for part in selected:
             assert part.opened.deployment is not None
             key = pinned_deployment_key(part.opened.deployment, deployments, path, home, workspace)
             title = document_name(part, name, is_alone=len(selected) == 1)
             joined = part.opened.joined[part.loaded.index]
             kinds = kind_lines(joined, masked_yaml_name)
-            documents.append("".join(design_lines(joined, title, key, masked_yaml_name, kinds)))
-    write("---\n".join(documents), output, force=force)
+            text = "".join(design_lines(joined, title, key, masked_yaml_name, kinds))
+            documents.setdefault(id(part.opened), _Design(key, [])).documents.append(text)
+        texts = [_checked_text(design, run, os.path.join(home, _UNSAVED)) for design in documents.values()]
+    write("---\n".join(texts), output, force=force)
     return exits.OK
+
+
+def _checked_text(design: _Design, run: Run, file: str) -> str:
+    """Return the documents of one deployment. They are comments if a check does not prove that the files match them."""
+    text = "---\n".join(design.documents)
+    options = replace(run.options, engine="graph", finds_corrections=False)
+    options = replace(options, piped={**options.piped, file: text.encode()})
+    with caching():
+        units = named_by(file, options.workspace()) or [file]
+        reports = [report_on(open_unit(unit, options.workspace()), options) for unit in units]
+    states = {entry.state for report in reports for entry in report.verdict.properties if entry.name in STATED}
+    if states <= {State.HOLDS} and all(report.summary.complete for report in reports):
+        return text
+    complain(f"momlint: note: {_UNPROVED}")
+    remark = commented("\n".join(textwrap.wrap(_UNPROVED[0].upper() + _UNPROVED[1:] + ".", 118)))
+    return f"momlint: 1\n{design.deployment_key}{remark}{commented(text)}"
 
 
 def _running(deployments: Sequence[Deployment]) -> list[Deployment]:

@@ -7,6 +7,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+import yaml
+
 from momlint.analysers.bridged.analyser import check_only_requirements
 from momlint.analysers.interface import Request
 from momlint.base.phrasing import fields_of
@@ -14,13 +16,14 @@ from momlint.base.read_cache import caching
 from momlint.cli.drafting.entries import DraftedTopic, labelled
 from momlint.findings import Report
 from momlint.findings.baseline import Baseline
+from momlint.findings.verdict import State
 from momlint.lint import report_on
 from momlint.lint.working_links import without_broken_links
 from momlint.model.opened import Opened
 from momlint.model.topology import LoadedTopology
 from momlint.readers.inputs.lookup import named_by
 from momlint.run.checking import Run
-from momlint.source.quoting import yaml_list, yaml_name
+from momlint.source.quoting import commented, yaml_list, yaml_name
 from momlint.tools.flow.topology import OpenedTopology, topologies_of
 from momlint.units.opening import open_unit
 
@@ -56,6 +59,15 @@ class Requirements(NamedTuple):
     inferred: tuple[str, ...] = ()
     #: The scenarios that cut off a working broker today. The draft accepts those cuts.
     accepted_cuts: frozenset[str] = frozenset()
+    #: The entries of ``topics`` and the other sections that `text` has as comments, because they are not proved.
+    unproved_keys: frozenset[str] = frozenset()
+    unproved_sections: tuple[str, ...] = ()
+
+    @property
+    def has_active_entries(self) -> bool:
+        """Return whether a topic or a queue is required, and not only a comment."""
+        has_queues = bool(self.queues) and "queues" not in self.unproved_sections
+        return has_queues or len(self.entries) > len(self.unproved_keys)
 
     @property
     def text(self) -> str:
@@ -64,11 +76,17 @@ class Requirements(NamedTuple):
             f"  {yaml_name(name)}: {{producers: {yaml_list(producers)}, consumers: {yaml_list(consumers)}}}\n"
             for name, producers, consumers in self.queues
         )
-        return (
-            _section("topics", (entry.text for entry in labelled(self.entries)))
-            + _section("queues", queues)
-            + _section("failures", self._failures())
+        others = {"queues": _section("queues", queues), "failures": _section("failures", self._failures())}
+        return self._topics() + "".join(
+            commented(text) if key in self.unproved_sections else text for key, text in others.items()
         )
+
+    def _topics(self) -> str:
+        entries = labelled(self.entries)
+        if len(entries) == len(self.unproved_keys):
+            return commented(_section("topics", (entry.text for entry in entries)))
+        texts = (commented(entry.text) if entry.key in self.unproved_keys else entry.text for entry in entries)
+        return _section("topics", texts)
 
     def leaving(self, *sentences: str) -> Requirements:
         """Return the requirements with further sentences about what they leave `unprotected`."""
@@ -99,10 +117,14 @@ def _section(key: str, lines: Iterable[str]) -> str:
 class DraftChecker:
     """Checks requirements as if they were saved in `file`, below `header`."""
 
+    #: Whether the file exists, and may have requirements of its own.
+    is_addition = False
+
     def __init__(self, run: Run, file: str, header: str) -> None:
         self._run = run
         self._file = file
         self._header = header
+        self._document = 0
         self._reports: dict[str, Report] = {}
 
     def parts(self, candidate: Requirements) -> list[OpenedTopology]:
@@ -146,6 +168,14 @@ class DraftChecker:
             self._reports[candidate.text] = report_on(self._open(candidate), options)
         return self._reports[candidate.text]
 
+    def unproved_keys(self, candidate: Requirements) -> set[str]:
+        """Return the keys of the drafted entries that a whole check does not prove. One entry may have many topics."""
+        requirements = self.report(candidate).verdict.requirements
+        lines = {entry.line for entry in requirements if entry.state is not State.HOLDS and entry.file == self._file}
+        topics = _value_of("topics", [*yaml.compose_all(self._data(candidate), yaml.CSafeLoader)][self._document])
+        keys = {key.value for key, _ in topics.value if key.start_mark.line + 1 in lines} if topics else set()
+        return keys.intersection(entry.key for entry in labelled(candidate.entries))
+
     def accepting_cuts(self, candidate: Requirements) -> Requirements:
         """Return the requirements with a suppression for each scenario that cuts off a working broker."""
         if not candidate.colours:
@@ -172,4 +202,31 @@ class DraftChecker:
         workspace = self._run.options.workspace({self._file: self._data(candidate)})
         with caching():
             deployments = named_by(self._file, workspace)
-            return open_unit(deployments[0] if deployments else self._file, workspace)
+            return open_unit(deployments[self._document] if deployments else self._file, workspace)
+
+
+class AdditionChecker(DraftChecker):
+    """Checks entries of ``topics`` as if they were added to the `document` with this index of an existing `file`."""
+
+    is_addition = True
+
+    def __init__(self, run: Run, file: str, document: int) -> None:
+        super().__init__(run, file, "")
+        self._document = document
+        self._existing = run.options.workspace().access(file).read(file)
+
+    def _data(self, candidate: Requirements) -> bytes:
+        documents = [*yaml.compose_all(self._existing, yaml.CSafeLoader)]
+        root, added = documents[self._document], yaml.compose(candidate.text, yaml.CSafeLoader)
+        if added is not None:
+            ((key, topics),) = added.value
+            if own := _value_of("topics", root):
+                topics.value[:0] = own.value
+            root.value = [*(pair for pair in root.value if pair[0].value != "topics"), (key, topics)]
+            root.flow_style = False  # The line of an entry identifies it.
+        return str(yaml.serialize_all(documents, allow_unicode=True)).encode()
+
+
+def _value_of(key: str, mapping: yaml.Node) -> yaml.MappingNode | None:
+    values = (value for name, value in mapping.value if name.value == key)
+    return next((value for value in values if isinstance(value, yaml.MappingNode)), None)

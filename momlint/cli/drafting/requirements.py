@@ -21,7 +21,7 @@ from momlint.cli.converting.references import literal, pinned_deployment_key
 from momlint.cli.drafting.client_entries import with_clients
 from momlint.cli.drafting.content_entries import content_entries
 from momlint.cli.drafting.domains import with_domains
-from momlint.cli.drafting.drafts import DraftChecker, Requirements
+from momlint.cli.drafting.drafts import AdditionChecker, DraftChecker, Requirements
 from momlint.cli.drafting.entries import DraftedTopic
 from momlint.cli.drafting.folding import folded, with_patterns
 from momlint.cli.drafting.omissions import with_omitted_topics
@@ -29,11 +29,12 @@ from momlint.cli.drafting.outages import with_outage_remarks
 from momlint.cli.drafting.queue_entries import with_bound_queues, with_forwarded_queues
 from momlint.cli.drafting.standbys import with_failover
 from momlint.cli.drafting.survivors import with_durability, with_remaining_durability, with_survivors
+from momlint.cli.drafting.unproved import with_unproved_commented
 from momlint.deployments.counts import census_of
 from momlint.findings import Report
 from momlint.findings.census import CensusEntry, WorkloadRole
 from momlint.findings.masking import mask
-from momlint.findings.verdict import Status
+from momlint.findings.verdict import State, Status
 from momlint.lint.working_links import without_broken_links
 from momlint.model.network.lowering import Lowered
 from momlint.model.network.publishing import ReservedTopics
@@ -255,7 +256,6 @@ def _sections(run: Run, path: str, opened: Opened, deployments: Sequence[Deploym
     is_new = opened.deployment is not None and opened.deployment.described_by is None
     drafted, comments = _topics(parts, is_new=is_new)
     brokers = {broker.id: None for part in parts for broker in part.topology.brokers if broker.part_of is None}
-    remarks: list[str] = []
     if is_new:
         file = os.path.join(_home(path), _UNSAVED)
         trial = DraftChecker(run, file, _header(run, path, opened, deployments))
@@ -267,11 +267,16 @@ def _sections(run: Run, path: str, opened: Opened, deployments: Sequence[Deploym
             drafted = drafted._replace(entries=folded(drafted.entries, brokers))
             if all(part.bridged for part in parts):
                 drafted = with_outage_remarks(drafted, trial)
-        if drafted.text:
-            remarks += _verdict(trial.report(drafted))
-    elif len(deployments) <= 1:
-        # A file that loses its link becomes another deployment, and a pattern would then silently skip its broker.
-        drafted = drafted._replace(entries=[with_patterns(entry, brokers) for entry in drafted.entries])
+    else:
+        if len(deployments) <= 1:
+            # A file that loses its link becomes another deployment, and a pattern would then silently skip its broker.
+            drafted = drafted._replace(entries=[with_patterns(entry, brokers) for entry in drafted.entries])
+        description = opened.deployment.described_by if opened.deployment else None
+        file, document = (description.file, description.number) if description else (opened.source.file, 0)
+        trial = AdditionChecker(run, file, document)
+    remarks = _verdict(trial.report(drafted)) if drafted.text else []
+    drafted, unproved = with_unproved_commented(drafted, trial)
+    remarks += unproved
     remarks += (f"Inferred: {sentence}" for sentence in drafted.inferred)
     remarks += (f"Not protected: {sentence}" for sentence in drafted.unprotected)
     complain(*(f"momlint: note: {remark}" for remark in remarks))
@@ -292,13 +297,13 @@ def _completed(flows: Requirements, opened: Opened, trial: DraftChecker) -> Requ
 
 
 def _verdict(report: Report) -> list[str]:
-    """Return a remark if the check of a draft is no proof."""
-    status = report.verdict.status
-    if status is Status.PROVED:
-        return []
-    if status is Status.INCOMPLETE:
+    """Return a remark if the check of a draft is incomplete, or finds a fault that concerns no requirement."""
+    verdict = report.verdict
+    if verdict.status is Status.INCOMPLETE:
         return ["The check is Incomplete, so flows may be missing here. `momlint check` lists what it cannot evaluate."]
-    return ["The check does not prove these requirements yet. `momlint check` shows what to correct first."]
+    if verdict.status is Status.PROVED or any(entry.state is not State.HOLDS for entry in verdict.requirements):
+        return []
+    return ["The check gives no proof yet. `momlint check` shows what to correct first."]
 
 
 def _topics(parts: Sequence[OpenedTopology], *, is_new: bool) -> tuple[Requirements, list[str]]:

@@ -11,7 +11,7 @@ from momlint.base.errors import UsageError
 from momlint.base.phrasing import joined
 from momlint.findings import RENAMED_RULES
 from momlint.findings.meaning import FindingRole, LinkEffect, Meaning
-from momlint.findings.verdict import REQUIRED, Property
+from momlint.findings.verdict import REQUIRED, STATED, Property
 from momlint.run import config
 from momlint.run.config import did_you_mean
 
@@ -132,7 +132,13 @@ def effect(rule: Rule) -> str:
         exceptions.append("have no effect")
     if not exceptions and default.affects_verdict and others:
         exceptions.append("have a narrower effect")
-    return f"{usual} Some findings {joined(exceptions, 'or')}." if exceptions else usual
+    text = f"{usual} Some findings {joined(exceptions, 'or')}." if exceptions else usual
+    may_break = any(not STATED.isdisjoint(meaning.refutes | meaning.doubts) for meaning in rule.meanings.values())
+    if may_break and rule.severity == "warning":
+        text += " A finding that breaks a stated requirement, or puts it in doubt, is an error."
+    if any(meaning.shows_loss for meaning in rule.meanings.values()):
+        text += " No verdict passes beside a warning that messages are lost, or that a link does not work."
+    return text
 
 
 def _effect_of(meaning: Meaning) -> str:

@@ -146,7 +146,14 @@ def _open(version: Version, arguments: DiffArguments, opener: Opener | None, new
         return _Input(units, opened, root, {})
     # In one colour, the comparison of a routed topology follows every route itself.
     checked = [topology for topology in opened if topology.bridged or arguments.colour is None]
-    return _Input(units, opened, root, reports_on(checked, run.options, confirms=new is None))
+    reports = reports_on(checked, run.options, confirms=new is None)
+    return _Input(units, opened, root, {topology: _about_delivery(report) for topology, report in reports.items()})
+
+
+def _about_delivery(report: Report) -> Report:
+    """Return a report in which no requirement fails for a duplicate. ``diff`` compares the duplicates itself."""
+    requirements = tuple(entry.apart_from_duplicates() for entry in report.verdict.requirements)
+    return replace(report, verdict=report.verdict._replace(requirements=requirements))
 
 
 def _has_unproved(version: _Input) -> bool:

@@ -16,6 +16,6 @@ These changes give no note:
 - You rewrite a specification so that it implies the old one by its structure. For example, you reorder ``&`` or ``|``,
   require a further condition, or replace ``AF`` with ``AG``. Other equivalent formulas get the note.
 
-momlint does not compare a section with an error, ``message`` or any setting but ``exclude``.
-`dropped_checks` finds the files and keys whose checks no longer run.
+momlint does not compare a section with an error, or ``message``. `dropped_checks` finds the files and keys whose checks
+no longer run, and `looser_settings` the settings that hide a lost proof.
 """

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -18,6 +18,7 @@ from momlint.findings.locations import FILE_START
 from momlint.findings.root_causes import LostProof
 from momlint.findings.settings import Setting
 from momlint.findings.verdict import Evidence, State, Verdict
+from momlint.lint.enforcement import enforced_severities
 from momlint.lint.merging import reported_alone, verdict_alone
 from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
@@ -150,10 +151,12 @@ class LostProofs:
         if not routes.find():
             help_ = "repair the old fault, or compare single failures with `momlint diff --scenario`"
             self._add(Problem("MOM848", FILE_START, phrase("routes-not-compared"), help_, file=topology_file_of(unit)))
+        enforced = enforced_severities(result, self._options)
         for position, finding in enumerate(result.findings):
             if finding in routes.showing:
                 label = routes.showing[finding]
-                result.findings[position] = self._raised(finding, f"a route of `{label}`" if label else "a route")
+                subject = f"a route of `{label}`" if label else "a route"
+                result.findings[position] = self._raised(finding, subject, enforced)
         if routes.own:
             result.findings += routes.own.values()
             self.lost_routes[id(result)] = routes
@@ -171,6 +174,7 @@ class LostProofs:
         properties = [(entry, evidence_of(entry.state, entry.findings)) for entry in losses.properties]
         withholding = set().union(*(evidence for _, evidence in (*requirements, *properties)))
         has_finding = False
+        enforced = enforced_severities(result, self._options)
         for position, finding in enumerate(result.findings):
             places = _as_evidence(finding)
             if places.isdisjoint(withholding):
@@ -180,7 +184,7 @@ class LostProofs:
                 [entry for entry, evidence in requirements if not places.isdisjoint(evidence)],
                 [entry for entry, evidence in properties if not places.isdisjoint(evidence)],
             )
-            result.findings[position] = self._raised(finding, own_losses.subject)
+            result.findings[position] = self._raised(finding, own_losses.subject, enforced)
         has_error = any(finding.severity is Severity.ERROR for finding in reported_alone(result, self._options))
         unexplained = Losses(
             [entry for entry, evidence in requirements if evidence or not entry.findings],
@@ -189,13 +193,14 @@ class LostProofs:
         if unexplained.claims and not (has_finding or has_error):
             self._add(_problem_of(unexplained, checked, gaps))
 
-    def _raised(self, finding: Finding, subject: str) -> Finding:
+    def _raised(self, finding: Finding, subject: str, enforced: Mapping[Finding, Severity]) -> Finding:
         """Return a finding with the severity of a lost proof, unless the settings give it one of its own."""
         severities = self._options.severities
         severity = configured_severity([PROOF_LOST], severities) or Severity.ERROR
         if severity.rank >= finding.severity.rank or configured_severity(selectors_of(finding), severities):
             return finding
-        return replace(finding, severity=severity, lost_proof=LostProof(subject, finding.severity.value))
+        without_base = enforced.get(finding, finding.severity)
+        return replace(finding, severity=severity, lost_proof=LostProof(subject, without_base.value))
 
     def _note_uncompared(self, file: str, obstacle: str) -> None:
         help_ = "the change fails no proof of this file; compare with a revision that has one"

@@ -6,11 +6,9 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import counted, joined
-from momlint.findings.verdict import REQUIRED, Property, PropertyState, RequirementState, State, Status, Verdict
+from momlint.findings.verdict import STATED, PropertyState, RequirementState, State, Status, Verdict
 
 PROOF_LOST: Final = "MOM858"
-#: A verdict has these properties only if a topology file states a requirement, a specification or a design.
-_STATED: Final = REQUIRED | {Property.SPECIFICATIONS, Property.DESIGN, Property.ORDERING, Property.CLIENT_PROPERTIES}
 #: A claim in one of these states is not lost. An undecided check has its own finding and exit code.
 _KEPT: Final = (State.HOLDS, State.UNDECIDED)
 
@@ -39,7 +37,7 @@ class Losses(NamedTuple):
 
 def may_have_lost(verdict: Verdict) -> bool:
     """Return whether a topology file states a promise, and something in its verdict does not hold."""
-    states_promise = bool(verdict.requirements) or any(entry.name in _STATED for entry in verdict.properties)
+    states_promise = bool(verdict.requirements) or any(entry.name in STATED for entry in verdict.properties)
     claims: list[RequirementState | PropertyState] = [*verdict.requirements, *verdict.properties]
     return states_promise and any(claim.state not in _KEPT for claim in claims)
 

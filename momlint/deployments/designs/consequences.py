@@ -16,6 +16,7 @@ from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.deployments.designs.settings import LinkSettings
 from momlint.findings import Finding, Severity
 from momlint.findings.meaning import FindingRole
+from momlint.findings.verdict import REQUIRED
 from momlint.lint.checks import analyse_topologies
 from momlint.model.opened import Opened
 from momlint.model.topology.covering import covers
@@ -102,7 +103,7 @@ def _has(result: TopologyFindings, finding: Finding) -> bool:
     """Return whether another check has the same fault, or could not decide that. The fault may be at another link."""
     if any(other.meaning.role in (FindingRole.UNDECIDED, FindingRole.BUG) for other in result.findings):
         return True
-    if finding.concerns and finding.meaning.refutes:
+    if finding.concerns and finding.meaning.refutes & REQUIRED:
         return any(finding.code in entry.violated for entry in result.requirements if entry.id in finding.concerns)
     alike = [other for other in result.findings if other.code == finding.code]
     if finding.meaning.refutes:

@@ -215,6 +215,8 @@ def _joined(first: Finding, second: Finding) -> Finding:
         pairs = max(first.affected.pairs, second.affected.pairs)
         affected = Affected(topics, pairs, (*first.affected.routes, *second.affected.routes))
     concerns = None if first.concerns is None or second.concerns is None else first.concerns | second.concerns
+    if first.meaning.is_about_repeats and first.meaning.refutes and concerns is None:
+        concerns = second.concerns if first.concerns is None else first.concerns  # Here, None stands for no entry.
     return replace(first, affected=affected, concerns=concerns, faults=(*first.faults, *second.faults))
 
 

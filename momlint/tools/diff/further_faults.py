@@ -147,7 +147,7 @@ class FurtherFaults:
 
 def _is_error(finding: Finding) -> bool:
     is_answer = finding.meaning.role not in (FindingRole.UNDECIDED, FindingRole.BUG)
-    return is_answer and finding.severity is Severity.ERROR
+    return is_answer and finding.severity is Severity.ERROR and not finding.is_enforced  # A doubt is only listed.
 
 
 def _failure_of(finding: Finding) -> FailureScenario:

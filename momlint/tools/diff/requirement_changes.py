@@ -115,7 +115,8 @@ def requirement_changes(old: RequirementVersion, new: RequirementVersion) -> Ite
         elif state is State.FAILS:
             yield change_of(after, before, breaking=True)
         elif before is State.HOLDS and state is not State.HOLDS:
-            is_error = after.finding is not None and after.finding.severity is Severity.ERROR
+            finding = after.finding
+            is_error = finding is not None and finding.severity is Severity.ERROR and not finding.is_enforced
             yield change_of(after, before, breaking=is_error and key in new.incomplete)
 
 

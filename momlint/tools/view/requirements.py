@@ -166,7 +166,7 @@ def _is_located(picture: Picture, counts: Mapping[int, Counter[Status]]) -> bool
 
 def _agreeing(record: RequirementState, picture: Picture, scenario: int, *, is_located: bool) -> frozenset[Status]:
     """Return the statuses that the verdict supports. A requirement can fail although no drawn route does."""
-    is_simulated = _is_simulated(picture, scenario)
+    record, is_simulated = record.apart_from_duplicates(), _is_simulated(picture, scenario)
     supported: set[Status] = {"exempt"}
     # A scenario that cuts a route only puts its requirement in doubt, because the user may accept the cut.
     is_cut = record.state is State.DOUBTED and picture.kind == "routed" and is_located

@@ -131,7 +131,7 @@ def mark_faults(picture: Picture, findings: Sequence[Finding]) -> None:
         if finding.code == "MOM501":  # Mark only the single point of failure, not the paths through it.
             highlight = highlight._replace(walks=(), cables=())
         elements, filters = elements_of(finding, highlight, index)
-        if finding.severity != "error" and finding.code != "MOM804":
+        if (finding.severity != "error" or finding.is_enforced) and finding.code != "MOM804":
             risks.add(elements)
             continue
         _mark_filters(picture, filters, elements.links)

@@ -57,8 +57,8 @@ def test_a_cycle_that_the_file_ends_is_proved_under_its_guard(text: str, conditi
 def test_a_copy_that_returns_over_a_plain_link_is_a_duplicate(guard: str) -> None:
     text = ring(guard, drops="true").replace("to: a, deduplicated: true", "to: a")
     report = momlint.check_text(text, "t.yaml")
-    assert found(report) == [("MOM804", Severity.WARNING)]
-    assert report.verdict.status is Status.NOT_PROVED
+    assert found(report) == [("MOM804", Severity.ERROR)]
+    assert report.verdict.status is Status.FAILED
 
 
 def test_deduplication_does_not_end_a_cycle_that_sends_a_new_message() -> None:

@@ -10,6 +10,7 @@ import pytest
 import momlint
 from momlint.analysers.bridged.model.scenarios import MAX_FAILURES
 from tests.support.reductions import forced_reductions
+from tests.support.verdicts import own_severity
 
 RENAMING = {"filter": "line/#", "add": "site/"}
 #: A subscription, a link filter that delivers all its messages, and one that delivers only some.
@@ -43,9 +44,9 @@ def plant(subscription, filters, **failures):
 
 
 def errors(design):
-    """Return the code and the failed elements of each error. A design with no error or warning is proved."""
+    """Return the code and the failed elements of each certain fault. A design with no error or warning is proved."""
     report = momlint.check_text(json.dumps(design, indent=1))
-    found = [(finding.code, *finding.witness.cut) for finding in report.findings if finding.severity == "error"]
+    found = [(finding.code, *finding.witness.cut) for finding in report.findings if own_severity(finding) == "error"]
     has_lost_part = any(finding.code == "MOM803" for finding in report.findings)
     assert (report.verdict.status == "proved") == (not found and not has_lost_part)
     return found

@@ -14,7 +14,7 @@ from tests.support.reductions import forced_reductions
 
 PROVED = ("proved", [])
 UNDELIVERED = ("failed", ["MOM803 error"])
-PART_LOST = ("not-proved", ["MOM803 warning"])
+PART_LOST = ("failed", ["MOM803 error"])
 LEAKED = ("failed", ["MOM819 error"])
 
 
@@ -157,10 +157,10 @@ def test_the_kept_copy_must_meet_the_hop_budget_whatever_the_latencies_are(direc
 def test_an_unprotected_end_does_not_excuse_a_cut_of_the_core(sections):
     failures = {"tolerate": "single-link", "unprotected": ["kiosk"]}
     chain = {"between": ["office", "east"]}, {"between": ["kiosk", "east"]}
-    assert result(*chain, failures=failures, **sections) == ("not-proved", ["MOM510 warning"])
+    assert result(*chain, failures=failures, **sections) == ("failed", ["MOM510 error"])
     # The only failure exempts the only route.
     direct = {"between": ["kiosk", "office"]}
-    assert result(direct, failures=failures, **sections) == ("not-proved", ["MOM503 warning"])
+    assert result(direct, failures=failures, **sections) == ("failed", ["MOM503 error"])
 
 
 def test_a_declared_publisher_at_an_external_broker_is_checked_for_duplicates():
@@ -169,7 +169,7 @@ def test_a_declared_publisher_at_an_external_broker_is_checked_for_duplicates():
         "topics": {"orders": {"publishers": ["partner"], "subscribers": ["hub"]}},
     }
     twice = link("partner", "hub", id="first"), link("partner", "hub", id="second")
-    assert result(*twice, **sections)[1] == ["MOM804 warning"]
+    assert result(*twice, **sections)[1] == ["MOM804 error"]
     assert result(twice[0], **sections) == PROVED
 
 
@@ -398,7 +398,7 @@ def test_the_export_keeps_an_entry_apart_from_a_subscription_with_its_filter(run
 def test_a_wildcard_subscriber_must_not_get_a_message_of_its_own_broker_twice(others):
     links = link("shop", "hub", "b/x", max_hops=1), link("hub", "shop")
     topics = {"b/x": {"publishers": ["shop"], "subscribers": ["hub"]}} | others
-    assert result(*links, topics=topics) == ("not-proved", ["MOM804 warning"])
+    assert result(*links, topics=topics) == ("failed", ["MOM804 error"])
 
 
 @pytest.mark.parametrize(("forwarded", "expected"), [("a/#", PROVED), ("a/y", UNDELIVERED)])
@@ -426,7 +426,7 @@ def test_a_wildcard_subscriber_gets_the_duplicates_of_an_entry_that_shares_no_pu
         "line/+": {"subscribers": ["cloud"]},
     }
     links = link("plant", "cloud"), link("lab", "plant"), link("lab", "cloud")
-    assert result(*links, topics=topics) == ("not-proved", ["MOM804 warning"])
+    assert result(*links, topics=topics) == ("failed", ["MOM804 error"])
 
 
 def test_the_overlaps_of_an_entry_are_one_subscription():

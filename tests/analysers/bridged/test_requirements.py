@@ -130,7 +130,7 @@ def test_a_publication_that_reaches_no_subscription(reduce_from, monkeypatch):
     )
     report = momlint.check_text(text, "t.yaml", ignore=["MOM501", "MOM805"])
     assert found(report) == [("MOM201", 10)]
-    assert verdict(report).startswith("Not proved")
+    assert verdict(report).startswith("Failed")
 
 
 @pytest.mark.slow

@@ -172,7 +172,7 @@ failures: {takeover: {hub: spare}}
         ("colours: {red: [clinic]}\nfailures: {takeover: {clinic: spare}}", "error", "publishers of `clinic` move"),
         ('publications: [{at: cloud, filter: "#"}]', "error", "topic `patients/#` reaches `spare`"),
         ('publications: [{at: spare, filter: "#"}]', "error", "topic `patients/#` is published at `spare`"),
-        ("", "warning", "moves to its standby `spare`, topic `patients/#` reaches `spare`"),
+        ("", "error", "moves to its standby `spare`, topic `patients/#` reaches `spare`"),
     ],
 )
 def test_stays_within_covers_every_failure_and_publisher(more: str, severity: str, message: str) -> None:

@@ -33,7 +33,7 @@ UPLINKS = NO_TIE.replace("[bank, private, public, vault]", "{bank: {transit: fal
 UPLINKS += "routing: {product: qpid}\n"
 PATHS = [
     pytest.param(NO_TIE, "proved", "", id="one path"),
-    pytest.param(TIE, "not-proved", "tie|equally short", id="tie"),
+    pytest.param(TIE, "failed", "tie|equally short", id="tie"),
     pytest.param(FAILOVER, "failed", "failover|leaves", id="failover"),
     pytest.param(UPLINKS, "failed", "`bank` uses its uplink `bank--public`", id="uplink"),
 ]
@@ -54,7 +54,7 @@ def test_a_specification_covers_every_path(text, status, label):
 @pytest.mark.every_case
 @pytest.mark.parametrize(
     ("text", "status"),
-    [(NO_TIE.replace("cost: 2", "cost: 0.5"), "failed"), (TIE, "not-proved"), (UPLINKS, "failed"), (NO_TIE, "proved")],
+    [(NO_TIE.replace("cost: 2", "cost: 0.5"), "failed"), (TIE, "failed"), (UPLINKS, "failed"), (NO_TIE, "proved")],
     ids=["first path", "tie", "uplink", "none"],
 )
 def test_a_specification_covers_normal_operation_beside_a_colour(text, status):
@@ -78,7 +78,7 @@ def test_a_custom_rule_covers_every_path(text, status, label):
 
 
 @pytest.mark.parametrize(
-    ("formula", "status"), [("AX loc = dest", "not-proved"), ("AG (loc = dest -> AX loc = dest)", "proved")]
+    ("formula", "status"), [("AX loc = dest", "failed"), ("AG (loc = dest -> AX loc = dest)", "proved")]
 )
 def test_a_longer_tie_matters_only_to_a_formula_that_limits_the_hops(formula, status):
     text = "momlint: 1\nbrokers: [a, b, c]\nlinks: [{between: [a, b], cost: 2}, [a, c], [c, b]]\n"

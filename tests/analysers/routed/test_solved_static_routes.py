@@ -99,7 +99,7 @@ def test_a_loss_that_needs_another_tie_withholds_the_proof():
     text = BOUNCE.replace("[a, b, c, d]", "[a, c, b, d]").replace("cost: 2", "cost: 1").replace("links: 2", "links: 1")
     report = momlint.check_text(text)
     assert "MOM307" in {finding.code for finding in report.findings}
-    assert report.verdict.status == "not-proved"
+    assert report.verdict.status == "failed"
 
 
 def test_a_counterexample_that_arrives_on_replay_is_reported_as_a_bug(monkeypatch):

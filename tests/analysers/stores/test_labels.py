@@ -139,7 +139,7 @@ def test_the_finding_is_at_the_rarer_spelling() -> None:
     report = check(design(*members("zone", "EU-A", "eu-a", "eu-a", "eu-b", "eu-c"), keys="replicas: 5"))
     (finding,) = faults(report)
     assert (finding.span.start.line, finding.help[:12]) == (3, "write `eu-a`")
-    assert report.verdict.status.value == "not-proved"
+    assert report.verdict.status.value == "failed"
 
 
 def test_a_suppression_accepts_a_spelling_and_the_verdict_names_it() -> None:

@@ -30,13 +30,13 @@ SMALL, LARGE = cluster("vault", "ab"), cluster("vault")
 COLOURS = "colours: {normal: [], half: [vault-1]}"
 #: A design, and the severity of its MOM701 if it has one.
 SPECIFICATIONS = {
-    "a lost quorum": (specified(ARCHIVED, SMALL), "warning"),
+    "a lost quorum": (specified(ARCHIVED, SMALL), "error"),
     "a quorum that stays": (specified(ARCHIVED, LARGE), None),
-    "single brokers": (specified(ARCHIVED, SMALL, failures="tolerate: {brokers: 1}"), "warning"),
+    "single brokers": (specified(ARCHIVED, SMALL, failures="tolerate: {brokers: 1}"), "error"),
     "a scenario": (specified(ARCHIVED, SMALL, failures=COLOURS), "error"),
     "a scenario that it exempts": (specified(f"colour = normal & {ARCHIVED}", SMALL, failures=COLOURS), None),
     "a broker that it forbids": (specified("src = vault -> AG loc != main", SMALL), None),
-    "a stopped topic": (specified(ARCHIVED.replace("orders", "scratch"), LARGE, topics=SCRATCH), "warning"),
+    "a stopped topic": (specified(ARCHIVED.replace("orders", "scratch"), LARGE, topics=SCRATCH), "error"),
     "another stopped topic": (specified(ARCHIVED, LARGE, topics=SCRATCH), None),
     "a topic inside a stopped filter": (specified(ARCHIVED, LARGE, topics=WIDE), None),
     "a stopped mirror": (
@@ -46,7 +46,7 @@ SPECIFICATIONS = {
             links="{from: main, to: vault}",
             topics="main.orders: {subscribers: [vault], replicas: 1, tolerate: none}",
         ),
-        "warning",
+        "error",
     ),
     "a second path": (
         specified(
@@ -59,7 +59,7 @@ SPECIFICATIONS = {
     ),
     "the only path": (
         specified(ARCHIVED, "vault:", cluster("hub", "ab"), links="{from: main, to: hub}, {from: hub, to: vault}"),
-        "warning",
+        "error",
     ),
 }
 
@@ -93,7 +93,7 @@ def test_a_publication_does_not_use_the_queue_of_an_entry_with_its_filter() -> N
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("repository")
-@pytest.mark.parametrize(("factor", "codes"), [(3, []), (2, ["MOM701 warning"])])
+@pytest.mark.parametrize(("factor", "codes"), [(3, []), (2, ["MOM701 error"])])
 def test_a_specification_sees_a_deployed_mirror(factor: int, codes: list[str]) -> None:
     topology = """\
 momlint: 1

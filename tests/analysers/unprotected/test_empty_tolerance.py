@@ -29,7 +29,7 @@ def check(routing, publishers, among):
 def test_failures_that_only_cut_off_or_stop_the_publisher_prove_nothing(routing, among):
     report = check(routing, "shop", among)
     assert [(finding.code, finding.span.start.line) for finding in report.findings] == [("MOM503", 8)]
-    assert report.verdict.status == "not-proved"
+    assert report.verdict.status == "failed"
 
 
 @pytest.mark.every_case

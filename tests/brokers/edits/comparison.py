@@ -5,6 +5,7 @@ from __future__ import annotations
 import enum
 import tempfile
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 
 import momlint
@@ -66,8 +67,9 @@ def alarms(report: Report) -> list[Finding]:
 
 
 def exits_with_1(report: Report) -> bool:
-    """Return whether ``momlint check`` fails for a report's findings."""
-    return exit_code(report, "error") == 1
+    """Return whether ``momlint check`` fails for a certain fault. A requirement in doubt may work in a trial."""
+    certain = [finding for finding in report.findings if not finding.is_enforced]
+    return exit_code(replace(report, findings=certain), "error") == 1
 
 
 def classify(report: Report, observation: Observation) -> Result:
@@ -78,7 +80,7 @@ def classify(report: Report, observation: Observation) -> Result:
     """
     if observation.skipped:
         return Result.SKIPPED
-    states = {requirement.topic: requirement.state for requirement in report.verdict.requirements}
+    states = {entry.topic: entry.apart_from_duplicates().state for entry in report.verdict.requirements}
     lost = {delivery.topic for delivery in observation.deliveries if delivery.is_lost}
     untried = {delivery.topic for delivery in observation.deliveries if delivery.is_locked_out}
     arrived = {delivery.topic for delivery in observation.deliveries} - lost - untried

@@ -8,6 +8,7 @@ import re
 from momlint import Report, Severity, Status
 from tests.brokers.edits.comparison import alarms
 from tests.brokers.edits.records import Deployment, Observation
+from tests.support.verdicts import own_severity
 
 #: The edits that change what a broker reads or how many brokers there are. Only a running broker shows their effect.
 _INSIDE_BROKER = re.compile(r"\.(env|envFrom|args|image|volumes|volumeMounts|replicas)\b")
@@ -40,7 +41,7 @@ MANIFEST_AGREEMENTS = frozenset(ManifestResult) - MANIFEST_FAULTS - {ManifestRes
 
 def manifest_result(deployment: Deployment, observation: Observation, report: Report) -> ManifestResult:
     """Compare the verdict with the first failed condition, which causes the others."""
-    errors = [finding for finding in report.findings if finding.severity is Severity.ERROR]
+    errors = [finding for finding in report.findings if own_severity(finding) is Severity.ERROR]
     is_proved = report.verdict.status is Status.PROVED
     if "accept" not in observation.failed and any(error.reason == "resource-refused" for error in errors):
         return ManifestResult.FALSE_ERROR

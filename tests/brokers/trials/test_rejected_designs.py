@@ -14,6 +14,7 @@ from tests.brokers.trials import kafka_designs
 from tests.brokers.trials.cases import Case, Edit, side_by_side
 from tests.brokers.trials.clients import Clients
 from tests.brokers.trials.kafka_clients import BackdatingClients
+from tests.support.verdicts import own_severity
 
 SHOP = """
 momlint: 1
@@ -313,7 +314,7 @@ def test_check_proves_the_design_and_rejects_its_edit(name):
     report = momlint.check_text(design.proved.replace(design.old, design.new))
     assert report.verdict.status != "proved"
     assert design.code in {finding.code for finding in report.findings}
-    assert {finding.code for finding in report.findings if finding.severity == "error"} <= {design.code}
+    assert {finding.code for finding in report.findings if own_severity(finding) == "error"} <= {design.code}
 
 
 @pytest.mark.slow

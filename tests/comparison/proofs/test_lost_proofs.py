@@ -20,7 +20,7 @@ from tests.comparison.estates import (
     text_of,
 )
 from tests.deployments.changes.effects.histories import edit
-from tests.support.repositories import check, codes
+from tests.support.repositories import check
 
 pytestmark = pytest.mark.slow
 
@@ -41,14 +41,18 @@ def working_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def test_a_duplicate_fails_only_with_a_base(run):
+def lost_in(report):
+    return [finding.file for finding in report.findings if finding.lost_proof]
+
+
+def test_a_new_duplicate_names_the_lost_proof(run):
     start_from(MIRRORS)
     add_second_path()
-    assert run("check", ".").code == 0
+    assert run("check", ".").code == 1
     ran = run(*WITH_BASE, "--format", "json")
     (finding,) = (finding for finding in json.loads(ran.out)["findings"] if finding["severity"] == "error")
     assert (ran.code, finding["code"], finding["loses_proof"]) == (1, "MOM804", True)
-    assert "= no longer proved: duplicate freedom" in text_of(compared())
+    assert "= no longer proved: the requirement `orders`" in text_of(compared())
 
 
 def test_a_new_gap_fails_and_names_its_step():
@@ -66,8 +70,6 @@ def test_a_new_gap_fails_and_names_its_step():
         'ignore = ["MOM804"]',
         'severity = {MOM804 = "warning"}',
         'per-file-ignores = {"topology.yaml" = ["MOM804"]}',
-        'ignore = ["MOM858"]',
-        'severity = {proof-lost = "warning"}',
         'fail-on = "never"',
     ],
 )
@@ -76,6 +78,14 @@ def test_a_setting_accepts_the_loss(run, settings):
     add_second_path()
     Path("momlint.toml").write_text(settings)
     assert run(*WITH_BASE).code == 0
+
+
+@pytest.mark.parametrize("settings", ['ignore = ["MOM858"]', 'severity = {proof-lost = "warning"}'])
+def test_a_setting_turns_the_comparison_off(run, settings):
+    start_from(VINEYARDS)
+    change("group_vars/vineyards.yml", "uplink_host: cellar\n", "")
+    Path("momlint.toml").write_text(settings)
+    assert run(*WITH_BASE).code == run("check", ".", "--no-render").code == 3
 
 
 def test_a_comment_or_a_baseline_accepts_the_loss(run):
@@ -93,11 +103,11 @@ def test_a_strict_run_keeps_exit_code_3(run):
     assert [run(*WITH_BASE, *more).code for more in ((), ("--strict",))] == [1, 3]
 
 
-def test_a_doubt_of_the_base_fails_nothing():
+def test_a_fault_of_the_base_is_no_lost_proof():
     start_from({"topology.yaml": MIRRORS["topology.yaml"].replace("topics:\n", f"{SECOND_PATH}topics:\n")})
     append("topology.yaml", "  stock: {publishers: [shop], subscribers: [depot]}\n")
     report = compared()
-    assert (errors(report), "MOM804 warning" in codes(report)) == ([], True)
+    assert (errors(report), lost_in(report)) == (["MOM804"], [])
 
 
 def test_each_topology_is_compared_with_its_own_base():
@@ -105,7 +115,7 @@ def test_each_topology_is_compared_with_its_own_base():
     start_from(MIRRORS | {"old.mom.yaml": doubtful})
     add_second_path()
     append("old.mom.yaml", "# Reviewed.\n")
-    assert [finding.file for finding in compared().findings if finding.severity == "error"] == ["topology.yaml"]
+    assert lost_in(compared()) == ["topology.yaml"]
 
 
 def test_a_renamed_topology_file_keeps_its_base():
@@ -136,16 +146,16 @@ def test_the_base_is_read_with_its_own_variables():
     ("old", "obstacle"),
     [({"topology.yaml": "momlint: 1\nbrokers: [\n"}, "it cannot be read"), ({"momlint.toml": "["}, "its settings")],
 )
-def test_an_unreadable_base_fails_nothing_and_is_named(old, obstacle):
+def test_an_unreadable_base_loses_no_proof_and_is_named(old, obstacle):
     start_from(MIRRORS | old)
     edit(MIRRORS | {"momlint.toml": ""})
     add_second_path()
     report = compared()
-    assert errors(report) == []
+    assert lost_in(report) == []
     assert f"is not compared with the base, because {obstacle}" in text_of(report)
 
 
-def test_adopting_momlint_passes():
+def test_adopting_momlint_loses_no_proof():
     unproved = VINEYARDS | {"group_vars/vineyards.yml": "uplink_topic: soil/#\nkeepalive: 30\n"}
     start_from({file: text for file, text in unproved.items() if file != "topology.yaml"})
     edit(unproved)
@@ -168,7 +178,7 @@ def test_deleting_a_requirement_passes():
 
 
 @pytest.mark.parametrize("addition", [UNREAD_SERVICE, UNREAD_BROKER, CHART], ids=["service", "broker", "chart"])
-def test_an_unread_addition_passes(addition):
+def test_an_unread_addition_is_no_error(addition):
     start_from(PUMPS)
     if isinstance(addition, str):
         append("compose.yaml", addition)

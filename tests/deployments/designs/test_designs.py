@@ -176,8 +176,8 @@ def test_a_written_link_that_the_files_have_counts_once():
 )
 def test_what_the_files_lack_takes_effect_but_prevents_a_proof(written):
     report = checked(HEAD + written)
-    assert codes(report) == ["MOM856 warning"]
-    assert report.verdict.status == "not-proved"
+    assert codes(report) == ["MOM856 error"]
+    assert report.verdict.status == "failed"
 
 
 def test_an_assumed_setting_is_named():

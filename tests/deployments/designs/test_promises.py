@@ -51,7 +51,7 @@ def test_overlapping_entries_share_their_publishers():
     assert "MOM803 error" in codes(checked(design, a=mosquitto(), b=mosquitto()))
 
 
-@pytest.mark.parametrize(("allowed", "status"), [(", duplicates: allow", "proved"), ("", "not-proved")])
+@pytest.mark.parametrize(("allowed", "status"), [(", duplicates: allow", "proved"), ("", "failed")])
 def test_a_diamond_may_repeat_the_topics_that_allow_it(allowed, status):
     links = ", ".join(f"{{from: {tail}, to: {head}, topics: ['t/#']}}" for tail, head in ("ab", "ac", "bd", "cd"))
     design = HEAD + f"brokers: [a, b, c, d]\nlinks: [{links}]\n"

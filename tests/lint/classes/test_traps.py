@@ -88,7 +88,7 @@ def test_a_wide_arrival_name_meets_the_other_stem():
 
 def test_a_misspelt_never_is_compared_with_the_filters_of_other_stems():
     write_estate(["plant.alarm,a,a,b,std", "plant.other,a,a,b,std"], ["a,b,plant.alarms"])
-    assert ("MOM834", "topics.csv", 6) in located(by_class("not-proved"))
+    assert ("MOM834", "topics.csv", 6) in located(by_class("failed"))
 
 
 def test_an_alias_inside_a_stem_makes_another_class():
@@ -136,7 +136,7 @@ def test_a_written_filter_is_unused_only_if_every_slice_says_so(topics, expected
 def test_a_scenario_is_empty_only_if_every_slice_says_so(topics, expected):
     links = '  - {from: c, to: b, kind: identity, topics: ["t*"]}\n' * bool(topics)
     write_estate(topics, links=links, more="failures: {colours: {normal: [], down: [a]}}\n")
-    assert codes(by_class("not-proved" if expected else "proved")) == expected
+    assert codes(by_class("failed" if expected else "proved")) == expected
 
 
 def test_parallel_federation_links_are_compared_in_every_class():
@@ -177,11 +177,11 @@ def test_a_written_wildcard_entry_binds_the_listed_names():
         ("t,a,bb,,std", "MOM104", "failed"),
         ("t,,b,,std", "MOM102", "failed"),
         (",a,b,,std", "MOM102", "failed"),
-        ("t,a,b,,Std", "MOM113", "not-proved"),
-        ("# t,a,b,,std", "MOM113", "not-proved"),
-        ("# a remark", "MOM113", "not-proved"),
-        ("Total,,,,", "MOM113", "not-proved"),
-        ('"t, u",a,a,,std', "MOM113", "not-proved"),
+        ("t,a,b,,Std", "MOM113", "failed"),
+        ("# t,a,b,,std", "MOM113", "failed"),
+        ("# a remark", "MOM113", "failed"),
+        ("Total,,,,", "MOM113", "failed"),
+        ('"t, u",a,a,,std', "MOM113", "failed"),
     ],
 )
 def test_a_mistake_is_found_in_a_row_that_is_no_anchor(row, code, status):
@@ -292,7 +292,7 @@ def test_heartbeats_have_no_class_under_the_identity_policy():
 )
 def test_a_misspelt_wildcard_is_compared_with_the_declared_topics(key, name):
     write_estate([f"{name},a,b,,std"], [f"a,b,{name}"], more=f'  "{key}": {{publishers: [a], never: [b]}}\n')
-    assert "MOM834" in codes(by_class("not-proved"))
+    assert "MOM834" in codes(by_class("failed"))
 
 
 def test_a_level_whose_only_row_is_doubtful_is_in_every_slice():

@@ -117,7 +117,7 @@ def test_the_verdict_counts_the_rows_that_no_entry_selects() -> None:
 def test_a_slip_in_a_tested_cell_is_doubted(cell: str) -> None:
     write_registry(topics=TOPICS + f"refunds,dc01,dc03,{cell},,\n")
     assert [line.split(" ")[:2] for line in concise()] == [["topics.csv:4:19:", "MOM113"]]
-    assert report()["verdict"]["status"] == "not-proved"
+    assert report()["verdict"]["status"] == "failed"
 
 
 @pytest.mark.parametrize(

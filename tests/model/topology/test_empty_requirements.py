@@ -39,7 +39,7 @@ def outcome(text):
 @pytest.mark.parametrize("kind", STARTS)
 def test_an_empty_requirement_is_no_proof(kind, text, words):
     (finding,), sentence = outcome(STARTS[kind] + text)
-    assert (finding.code, sentence.partition(":")[0]) == ("MOM205", "Not proved")
+    assert (finding.code, sentence.partition(":")[0]) == ("MOM205", "Failed")
     assert words in finding.message
 
 
@@ -48,7 +48,7 @@ def test_an_empty_requirement_is_no_proof(kind, text, words):
 )
 def test_a_bridged_entry_needs_a_subscriber_or_a_forbidden_broker(keys):
     (finding,), sentence = outcome(f"{STARTS['bridged']}{TOPICS}  u: {{publishers: [a], {keys}}}")
-    assert (finding.code, sentence.partition(":")[0]) == ("MOM205", "Not proved")
+    assert (finding.code, sentence.partition(":")[0]) == ("MOM205", "Failed")
 
 
 @pytest.mark.parametrize(

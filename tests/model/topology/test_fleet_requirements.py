@@ -134,7 +134,7 @@ def test_a_covered_entry_keeps_its_budget_to_itself():
     write({"topology.yaml": CHAIN})
     assert check().verdict.status == "proved"
     write({"topology.yaml": CHAIN.replace("subscribers: [lon], ", "")})
-    assert "MOM205 warning" in codes(check())
+    assert "MOM205 error" in codes(check())
 
 
 def test_a_custom_rule_sees_the_wildcard_subscribers_of_its_topics():

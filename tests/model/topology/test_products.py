@@ -50,10 +50,10 @@ def test_written_keys_win_and_are_rendered():
 @pytest.mark.parametrize(
     ("routing", "kind", "expected"),
     [
-        ("", "mosquitto", "MOM206 warning"),
-        ("", "kafka", "MOM206 warning"),
-        ("product: mosquitto", "qpid", "MOM206 warning"),
-        ("product: mosquitto", "rabbitmq", "MOM206 warning"),
+        ("", "mosquitto", "MOM206 error"),
+        ("", "kafka", "MOM206 error"),
+        ("product: mosquitto", "qpid", "MOM206 error"),
+        ("product: mosquitto", "rabbitmq", "MOM206 error"),
         ("product: mosquitto, protocol: shortest-path", "mosquitto", "MOM206 error"),
     ],
 )

@@ -83,7 +83,7 @@ def test_a_topic_that_except_removes_is_counted():
 def test_a_filter_below_merged_cells_is_reported(row):
     write_tables(allow=[row])
     for report in both_reports():
-        assert (located(report), report.verdict.status.value) == ([("MOM113", "allow.csv", 6)], "not-proved")
+        assert (located(report), report.verdict.status.value) == ([("MOM113", "allow.csv", 6)], "failed")
 
 
 def test_a_topic_without_a_mirror_needs_no_link():

@@ -107,8 +107,8 @@ def test_a_clear_entry_has_no_finding(text, links):
 def test_a_doubtful_variable_withholds_the_proof(second, code):
     write({"topology.yaml": f'{TOWNS}links: [["till-{{t}}-*", "{second}"]]\n'})
     report = check()
-    assert codes(report) == [f"{code} warning"]
-    assert verdict(report).startswith("Not proved")
+    assert codes(report) == [f"{code} error"]
+    assert verdict(report).startswith("Failed")
 
 
 def test_a_broker_binds_each_of_its_tags():

@@ -17,7 +17,7 @@ def write_alternatives(port):
 def test_the_proof_does_not_assume_that_the_default_file_runs():
     write_alternatives(4222)
     _, text = run("check")
-    assert "Proved: 1 service reaches its broker." in text
+    assert "No faults found: 1 service reaches its broker." in text
     assert "run together" not in text
 
 

@@ -18,7 +18,7 @@ RING = {"edge.conf": mosquitto("${HUB}:1883"), "hub.conf": mosquitto("edge")}
 def test_strict_fails_an_incomplete_run(options):
     write(RING)
     code, output = run("check", *options)
-    assert (code, "Proved" in output, "\nIncomplete: " in output) == (0, False, True)
+    assert (code, "No faults found" in output, "\nIncomplete: " in output) == (0, False, True)
     code, output = run("check", "--strict", "--format", "json", *options)
     assert (code, json.loads(output)["summary"]["complete"]) == (3, False)
     write({"momlint.toml": "strict = true\n"})

@@ -28,7 +28,7 @@ def test_the_config_folder_of_an_activemq_image(rest, expected):
     assert verdict(check()).startswith(expected)
 
 
-@pytest.mark.parametrize(("value", "expected"), [("A=1", "--var ON="), ("ON=1", "MOM801"), ("ON=", "Proved")])
+@pytest.mark.parametrize(("value", "expected"), [("A=1", "--var ON="), ("ON=1", "MOM801"), ("ON=", "No faults")])
 def test_a_template_comments_out_its_bridge(value, expected):
     lines = "".join(f"{{{{ off }}}}{line}\n" for line in ("connection up", "address hub", "topic t/# out"))
     write({"edge.conf.j2": '{% set off = "" if ON else "#" %}\n' + lines, "hub.conf": mosquitto("edge")})

@@ -40,7 +40,7 @@ def test_the_cache_keeps_the_verdict_record(check):
 @pytest.mark.slow
 def test_unrelated_changes_and_new_timestamps_keep_the_result(check):
     write({"README.md": "Hello\n", "old.py": "pass\n", "logo.png": ""})
-    assert "Proved" in check().out
+    assert "No faults found" in check().out
     assert not check.hit
     write({"README.md": "Goodbye\n", "package.json": "{}", **CHAIN})
     os.remove("old.py")
@@ -195,7 +195,7 @@ def test_a_changed_installation_uses_other_entries(check, monkeypatch, tmp_path,
         assert check.hit == hit
 
 
-@pytest.mark.parametrize("damage", [lambda data: data[:-9], lambda data: data.replace(b"Proved", b"Droved")])
+@pytest.mark.parametrize("damage", [lambda data: data[:-9], lambda data: data.replace(b"faults", b"vaults")])
 @pytest.mark.slow
 def test_a_damaged_entry_is_ignored_and_replaced(check, damage):
     check()

@@ -83,7 +83,7 @@ class ClientDoubts:
             if use.naming is Naming.ONLY_OTHERS:
                 names = listed([name.name or "" for name in use.names])
                 why = phrase("client-names-others", verb=end.direction, names=names)
-                help_ = "correct the setting or the requirement; ignore this warning if the client's code has the name"
+                help_ = "correct the setting or the requirement; suppress this if the client's code has the name"
                 draft = _about_client(topic, end, why, help_, use.names[0].location)
             elif end.role == "subscribers":
                 draft = self._narrower(topic, end, use, published) or self._other_consumer(topic, end, use)

@@ -30,6 +30,7 @@ from momlint.analysers.bridged.propagation.accepted_loops import faults_on
 from momlint.analysers.bridged.propagation.outcomes import AnalysedClass, Outcomes
 from momlint.analysers.bridged.search.classes import Step
 from momlint.analysers.bridged.search.graph import Guards
+from momlint.analysers.bridged.search.subscribers import refusing_entries
 from momlint.base.clock import with_timer_paused
 from momlint.base.phrasing import arrow, counted, listed, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
@@ -424,12 +425,15 @@ def duplicates(outcomes: Outcomes, adviser: Adviser, looping: Set[str]) -> tuple
         by_root.setdefault(groups.root(differing[0]), []).append((duplicate, copies))
     trials = AnchorTrials(outcomes)
     involved = {connection for differing, *_ in causes for connection in differing}
+    renamed = renamed_duplicates(outcomes, {*looping, *involved})
 
     def describe(root: str) -> Draft:
         group = by_root[root]
         draft, anchor = _duplicate(outcomes, trials, group)
         copy_paths = group[0][0].ways
-        connections = with_substitutes(outcomes.net, {name for name in involved if groups.root(name) == root})
+        own = {name for name in involved if groups.root(name) == root}
+        draft = replace(draft, duplicated=draft.duplicated.union(*(renamed.entries.get(name, ()) for name in own)))
+        connections = with_substitutes(outcomes.net, own)
         remaining = partial(duplicate_paths, outcomes, connections, looping)
         fault = ForwardingFault(
             copy_paths, anchor, [duplicate.analysed.topic_class for duplicate, _ in group], remaining
@@ -437,8 +441,7 @@ def duplicates(outcomes: Outcomes, adviser: Adviser, looping: Set[str]) -> tuple
         return draft if _is_same_path(copy_paths) else adviser.advise(draft, fault)
 
     drafts = [*within_limit(outcomes.net, by_root, describe)]
-    renamed, renaming = renamed_duplicates(outcomes, {*looping, *involved})
-    return [*drafts, *renamed], involved | renaming
+    return [*drafts, *renamed.drafts], involved | renamed.involved
 
 
 def _is_forest(net: BridgedNetwork) -> bool:
@@ -469,7 +472,9 @@ def _duplicate(outcomes: Outcomes, trials: AnchorTrials, group: Sequence[tuple[D
             seen.add(place_of(net, step))
             related.append(RelatedDraft(place_of(net, step), "another copy arrives over this link"))
     faults: dict[object, RouteSet] = {}
+    duplicated: set[str] = set()
     for other, _ in group:
+        duplicated.update(refusing_entries(outcomes.classes, other.analysed.topic_class, *other.spot, duplicated))
         steps = [*set(other.ways[0]).symmetric_difference(other.ways[1])]
         faults.update((fault[:3], fault) for fault in faults_on(outcomes.classes, other.analysed.topic_class, steps))
     draft = Draft(
@@ -488,6 +493,7 @@ def _duplicate(outcomes: Outcomes, trials: AnchorTrials, group: Sequence[tuple[D
         label="one copy crosses this link",
         data={"topic": topic, "broker": broker, "copies": copies},
         faults=[*faults.values()],
+        duplicated=frozenset(duplicated),
     )
     return draft, last
 

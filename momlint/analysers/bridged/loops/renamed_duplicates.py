@@ -6,7 +6,8 @@ it has no automatic fix.
 
 from __future__ import annotations
 
-from collections.abc import Set
+from collections import defaultdict
+from collections.abc import Mapping, Set
 from functools import partial
 from typing import NamedTuple
 
@@ -25,27 +26,41 @@ class _Duplicate(NamedTuple):
     renamed: RenamedCopies
 
 
-def renamed_duplicates(outcomes: Outcomes, reported: Set[str]) -> tuple[list[Draft], set[str]]:
-    """Return the findings, and the connections involved. Skip the paths that differ in a `reported` connection."""
+class RenamedDuplicates(NamedTuple):
+    """Some findings, and the connections `involved` in them.
+
+    `entries` has the requirements that get a duplicate over each connection, also over those without a finding here.
+    """
+
+    drafts: list[Draft]
+    involved: set[str]
+    entries: Mapping[str, set[str]]
+
+
+def renamed_duplicates(outcomes: Outcomes, reported: Set[str]) -> RenamedDuplicates:
+    """Return the findings. Skip the paths that differ in a `reported` connection."""
     net = outcomes.net
     duplicates = []
     for topic_class, outcome in outcomes.analysed:
         duplicates += [_Duplicate(topic_class.origin, renamed) for renamed in outcome.renamed_copies]
     shown, involved = [], set[str]()
+    entries: dict[str, set[str]] = defaultdict(set)
     for duplicate in sorted(duplicates, key=_rank):
         differing = differing_connections(net, duplicate.renamed.ways)
+        for connection in differing:
+            entries[connection].add(duplicate.renamed.subscriber.requirement or "")
         if reported.isdisjoint(differing):
             if involved.isdisjoint(differing):
                 shown.append(duplicate)
             involved.update(differing)
-    return [*within_limit(net, shown, partial(_draft, net))], involved
+    return RenamedDuplicates([*within_limit(net, shown, partial(_draft, net, entries))], involved, entries)
 
 
 def _rank(duplicate: _Duplicate) -> tuple[int, int, int]:
     return sum(map(len, duplicate.renamed.ways)), duplicate.origin, duplicate.renamed.subscriber.broker
 
 
-def _draft(net: BridgedNetwork, duplicate: _Duplicate) -> Draft:
+def _draft(net: BridgedNetwork, entries: Mapping[str, set[str]], duplicate: _Duplicate) -> Draft:
     subscriber, example, copies, ways = duplicate.renamed
     broker, source = net.names[subscriber.broker], net.names[duplicate.origin]
     topic = net.language.text(example)
@@ -74,4 +89,5 @@ def _draft(net: BridgedNetwork, duplicate: _Duplicate) -> Draft:
         related=tuple(related),
         label="reads each copy",
         data={"topic": topic, "broker": broker, "copies": copies},
+        duplicated=frozenset().union(*(entries[connection] for connection in differing_connections(net, ways))),
     )

@@ -56,6 +56,15 @@ class Need(NamedTuple):
         """Return whether a declared subscriber must get a message once, under all the names that it matches."""
         return not (self.allows_duplicates or self.is_implied)
 
+    @property
+    def requirement(self) -> str | None:
+        """Return the key of the entry that states the subscription, an empty key for the list, or None if implied."""
+        if self.entry is not None:
+            return self.entry
+        if self.required:
+            return self.name
+        return None if self.is_implied else ""
+
 
 class _PrefixedNeeds:
     """Makes the needs whose filters get the prefix of their broker."""

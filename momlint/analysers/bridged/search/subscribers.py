@@ -7,7 +7,7 @@ allow``. Where the subscribers are unknown or only implied, the copies of each n
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace
 from itertools import combinations
 from typing import NamedTuple
@@ -38,6 +38,17 @@ def repeated_example(classes: Classes, topic_class: TopicClass, broker: int, top
         if example is not None:
             return example
     return None
+
+
+def refusing_entries(
+    classes: Classes, topic_class: TopicClass, broker: int, topic: Rewritten, known: Set[str]
+) -> Iterator[str]:
+    """Yield the `Need.requirement` of each stated subscriber that refuses a second copy. Skip the `known` ones."""
+    needs = _subscribers(classes, topic_class, broker, topic)
+    for need, _, conditions in _refusals(classes.net, broker, needs, [topic]):
+        key = need.requirement
+        if key is not None and key not in known and _example(classes, topic_class, conditions) is not None:
+            yield key
 
 
 def is_duplicate(net: BridgedNetwork, sets: TopicSets, broker: int, name: Tokens) -> bool:

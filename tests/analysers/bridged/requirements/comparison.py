@@ -59,7 +59,7 @@ def disagreements(deployment: Deployment, expected: Expected, folder: Path, engi
     if verdict == "Proved" and cycles:
         verdict = "Not proved"
     results: dict[str, tuple[object, object]] = {
-        "verdict": (verdict_text(report).partition(":")[0], verdict),
+        "verdict": (_without_enforcement(report), verdict),
         "required routes": (report.proof.required_routes, sum(expected.routes.values())),
         "stranded brokers": (stranded, expected.stranded),
         "empty requirement": (has_empty_requirement, expected.has_empty_requirement),
@@ -68,6 +68,14 @@ def disagreements(deployment: Deployment, expected: Expected, folder: Path, engi
         "exempt routes": (report.proof.exempt_routes, expected.exempt.total()),
     }
     return differences + _unequal(results) + record_differences(report.proof.requirements, expected)
+
+
+def _without_enforcement(report: momlint.Report) -> str:
+    """Return the first words of a verdict, as if no requirement made a warning an error."""
+    errors = [copy for finding in report.findings for copy in (finding, *finding.repeats) if copy.severity == "error"]
+    if errors and all(error.is_enforced for error in errors):
+        return "Not proved"
+    return verdict_text(report).partition(":")[0]
 
 
 def record_differences(records: Sequence[CheckedRequirement], expected: Expected) -> list[str]:

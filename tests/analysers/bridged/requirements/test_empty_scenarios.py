@@ -47,8 +47,8 @@ def faults(report: Report) -> list[str]:
 @pytest.mark.parametrize(
     ("standbys", "takeover", "codes", "status", "exempt"),
     [
-        ((), "", ["MOM503"], Status.NOT_PROVED, SITES),
-        (("spare:1883",), "", ["MOM503"], Status.NOT_PROVED, SITES),
+        ((), "", ["MOM503"], Status.FAILED, SITES),
+        (("spare:1883",), "", ["MOM503"], Status.FAILED, SITES),
         ((), "takeover: {hub: spare}", ["MOM803"], Status.FAILED, 0),
         (("spare:1883",), "takeover: {hub: spare}", [], Status.PROVED, 0),
     ],
@@ -78,8 +78,7 @@ def test_a_fleet_needs_standby_addresses_and_takeover_to_survive_its_hub(
 def test_a_scenario_that_leaves_no_route_is_no_proof(text: str, failed: str) -> None:
     report = check(f"{text}failures: {{colours: {{empty: [{failed}], harmless: [spare]}}}}")
     (finding,) = (finding for finding in report.findings if finding.severity is not Severity.NOTE)
-    status = Status.FAILED if failed == "up" else Status.NOT_PROVED  # Both ends work without the link.
-    assert (finding.code, finding.data["colour"], report.verdict.status) == ("MOM503", "empty", status)
+    assert (finding.code, finding.data["colour"], report.verdict.status) == ("MOM503", "empty", Status.FAILED)
     assert "takeover" in finding.help
     assert report.proof.exempt_routes == 1
 

@@ -34,7 +34,7 @@ def text_at(finding):
 def test_a_finding_points_into_the_xml():
     write({"stack.yaml": EXAMPLE})
     assert [(finding.code, text_at(finding)) for finding in check().findings] == [("MOM804", '${Conduit}"/>')]
-    assert "Proved" in run("check", "--var", "Conduit=true", ".")[1]
+    assert "No faults found" in run("check", "--var", "Conduit=true", ".")[1]
 
 
 @pytest.mark.parametrize(

@@ -202,7 +202,7 @@ def with_script(script):
 @pytest.mark.parametrize("tool", ["", "microk8s "])
 def test_a_here_document_becomes_a_config_map(start, tool):
     with_script(start + HERE_DOCUMENT + tool + CREATE)
-    for value, expected in (("A=1", "--var PEER="), ("PEER=hub", "MOM801"), ("PEER=cloud.example", "Proved")):
+    for value, expected in (("A=1", "--var PEER="), ("PEER=hub", "MOM801"), ("PEER=cloud.example", "No faults")):
         output = run("check", ".", "--engine=graph", "--var", value)[1]
         assert expected in output
         assert "hunter2x" not in output

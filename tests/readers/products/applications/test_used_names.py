@@ -31,7 +31,7 @@ def test_a_wrong_name_or_port_is_an_error_at_its_line(file, old, new, has_topolo
     if not has_topology:
         Path("topology.yaml").unlink()
     errors = [finding for finding in check().findings if finding.severity == "error"]
-    assert [finding.file for finding in errors] == [file]
+    assert {(finding.file, finding.span) for finding in errors} == {(file, errors[0].span)}
     assert new in Path(file).read_text().splitlines()[errors[0].span.start.line - 1]
 
 

@@ -15,7 +15,7 @@ UPSTREAM = """<connectors><connector name="peer">tcp://{peer}:61616</connector><
 
 
 @pytest.mark.usefixtures("repository")
-@pytest.mark.parametrize(("upstream", "status", "files"), [("b", "not-proved", ["c.xml"]), ("a", "proved", [])])
+@pytest.mark.parametrize(("upstream", "status", "files"), [("b", "failed", ["c.xml"]), ("a", "proved", [])])
 def test_a_second_hop_is_not_proved(upstream, status, files):
     write({"a.xml": BROKER.format(name="a", link="")})
     for name, peer in (("b", "a"), ("c", upstream)):

@@ -57,7 +57,7 @@ def test_a_standby_hub_may_reach_the_other_hub(tmp_path):
     )
     forbidden = "t.x: {publishers: [g], never: [i]}"
     without_failures = checked(tmp_path, files, forbidden)
-    assert ("MOM819", "warning") in [(finding.code, finding.severity) for finding in without_failures.findings]
+    assert ("MOM819", "error") in [(finding.code, finding.severity) for finding in without_failures.findings]
     assert in_state(without_failures, "doubted") == {"x"}
     assert in_state(checked(tmp_path, files, forbidden + "\nfailures: {tolerate: {brokers: 1}}"), "fails") == {"x"}
 

@@ -15,7 +15,7 @@ from tests.support.repositories import check, run, verdict, write
 pytestmark = pytest.mark.usefixtures("repository")
 
 TO_BOTH = "{publishers: [office], subscribers: [bakery, dairy]}"
-ERROR, WARNING = ["MOM309 error"], ["MOM309 warning"]
+ERROR = ["MOM309 error"]
 
 
 def address(distribution, **match):
@@ -64,7 +64,7 @@ def faults(report):
         (address("balanced", pattern="*.eu") + MULTICAST, []),
         (address("closest", pattern="prices.*") + MULTICAST, ERROR),
         (address("${HOW}"), ["MOM816 note"] * 3),
-        (address("multicast", prefix="${TOPIC}"), WARNING),
+        (address("multicast", prefix="${TOPIC}"), ERROR),
         (address("multicast", prefix="${TOPIC}") + MULTICAST, []),
     ],
 )
@@ -109,7 +109,7 @@ def test_a_router_without_clients_or_a_rule_adopts_the_distribution(middle, ends
     assert faults(checked(files, f"prices: {TO_BOTH}")) == expected
 
 
-@pytest.mark.parametrize(("more", "expected"), [("", []), ("failures: {tolerate: single-link}", WARNING)])
+@pytest.mark.parametrize(("more", "expected"), [("", []), ("failures: {tolerate: single-link}", ERROR)])
 def test_a_failure_can_move_the_fork(more, expected):
     bakery, dairy = router("bakery") + to("office"), router("dairy") + to("office") + to("bakery")
     files = {"office": OFFICE + MULTICAST, "bakery": bakery, "dairy": dairy}
@@ -118,7 +118,7 @@ def test_a_failure_can_move_the_fork(more, expected):
 
 def test_a_takeover_can_join_two_subscribers():
     more = "colours: {normal: [], down: [bakery]}\nfailures: {takeover: {bakery: dairy}}"
-    assert faults(star(OFFICE + MULTICAST, more=more)) == WARNING
+    assert faults(star(OFFICE + MULTICAST, more=more)) == ERROR
     assert faults(star(OFFICE + MULTICAST, MULTICAST, more=more)) == []
 
 

@@ -107,7 +107,7 @@ def test_shared_wait_queue(work, expected):
     [
         (
             RETRIES["own-key"][1],
-            "Proved: no fault in 4 bindings and 2 dead-letter routes.\n  Only the routing inside brokers was checked.",
+            "Proved: checked 4 bindings and 2 dead-letter routes.\n  Only the routing inside brokers was checked.",
         ),
         ({"bindings": [binding("x", "q", "a/#")]}, "Not proved: checked 1 binding, and a setting may not route"),
         ({"queues": [queue("q", **{"x-dead-letter-exchange": "gone"})]}, "Not proved: 1 message loss."),

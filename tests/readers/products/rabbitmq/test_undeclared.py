@@ -63,8 +63,8 @@ def test_an_undeclared_end_among_complete_bindings(source, ends, name):
 @pytest.mark.parametrize(
     ("bindings", "expected"),
     [
-        ([COMPLETE[0], ("media", "thumbnails")], "Proved: no fault in 1 binding."),
-        ([COMPLETE[0], ("media", "billing"), ("media", "thumbnails")], "Proved: no fault in 1 binding."),
+        ([COMPLETE[0], ("media", "thumbnails")], "Proved: checked 1 binding."),
+        ([COMPLETE[0], ("media", "billing"), ("media", "thumbnails")], "Proved: checked 1 binding."),
         ([("media", "thumbnails")], "Nothing to prove"),
     ],
 )
@@ -79,7 +79,7 @@ def test_an_assumed_end_is_named_and_not_proved(bindings, expected):
 @pytest.mark.slow
 def test_a_built_in_exchange_needs_no_assumption():
     report = checked(operator([*COMPLETE, ("amq.topic", "thumbnails")]))
-    assert verdict(report).startswith("Proved: no fault in 3 bindings.")
+    assert verdict(report).startswith("Proved: checked 3 bindings.")
     assert not report.verdict.assumptions
 
 

@@ -119,7 +119,7 @@ def test_an_unknown_uri_names_its_secret_key(secrets, state):
     (finding,) = checked(*secrets, topology("Federation", "a", uriSecret={"name": "hub"}), policy).findings
     assert finding.message == f"the URI is unknown, because the key `uri` of the Secret `hub` {state}"
     assert "--var hub_uri=" in finding.help
-    assert "Proved" in run("check", ".", "--engine", "graph", "--var", "hub_uri=amqp://hub.example")[1]
+    assert "No faults found" in run("check", ".", "--engine", "graph", "--var", "hub_uri=amqp://hub.example")[1]
 
 
 @pytest.mark.parametrize("key", ["url", "URI", "uris"])
@@ -134,4 +134,4 @@ def test_a_secret_with_the_longest_name_has_a_variable():
     policy = topology("Policy", "a", pattern="", definition={"federation-upstream": "x"})
     (finding,) = checked(topology("Federation", "a", uriSecret={"name": "h" * 253}), policy).findings
     variable = finding.help.partition("--var ")[2].partition("=")[0]
-    assert "Proved" in run("check", ".", "--engine", "graph", "--var", f"{variable}=amqp://hub.example")[1]
+    assert "No faults found" in run("check", ".", "--engine", "graph", "--var", f"{variable}=amqp://hub.example")[1]
