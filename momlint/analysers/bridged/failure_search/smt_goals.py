@@ -24,6 +24,7 @@ from momlint.analysers.bridged.failure_search.smt_failures import ALWAYS, NEVER,
 from momlint.analysers.bridged.failure_search.smt_graphs import BoundedScope, Graphs, Unrolled, without_visited_sets
 from momlint.analysers.bridged.failure_search.smt_tolerance import ConditionalGraph, DeliveryQuery, GoalRoutes
 from momlint.analysers.bridged.failure_search.smt_unprotected import CoreLinks, LinkChain, Protection, protection_of
+from momlint.analysers.bridged.failure_search.spare_paths import along_spare_paths
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.delays import exact_time
 from momlint.analysers.bridged.model.end_nodes import EndNodes
@@ -322,9 +323,21 @@ class Goals:
         for (broker, _), nodes in unrolled.nodes.items():
             identity = union.identity[broker] if unrolled.forgets else None
             stations[broker if identity is None else identity] += nodes
-        return delivery._replace(
+        delivery = delivery._replace(
             detours=routes, stations=tuple(tuple(station) for station in stations.values() if len(station) > 1)
         )
+        return self._along_spare_paths(delivery) if unrolled.forgets else delivery
+
+    def _along_spare_paths(self, delivery: DeliveryQuery) -> DeliveryQuery:
+        """Add a query about real paths for the lost routes of a mesh, and return the query about its other routes."""
+        has_picks = bool(delivery.gates) or self._model.first_picks != ALWAYS
+        spare = None if has_picks or not delivery.lost else along_spare_paths(delivery, self._model)
+        if spare is None:
+            return delivery
+        if not (delivery.reached or delivery.late or delivery.slow):
+            return spare
+        self.deliveries.append(spare)
+        return delivery._replace(lost=(), detours=(*delivery.late, *delivery.slow))
 
     def _with_gates(self, delivery: DeliveryQuery, unrolled: Unrolled) -> DeliveryQuery:
         """Let the solver make the picks. Raises `TooLarge` if the copy that a broker keeps matters too."""
