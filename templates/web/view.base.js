@@ -23,8 +23,8 @@ const $ = (id) => document.getElementById(id);
 const still = matchMedia("(prefers-reduced-motion: reduce)");
 const darkness = matchMedia("(prefers-color-scheme: dark)");
 
-// Hooks that studio.js replaces.
-const studio = { picked: () => false, failNode: null, elementNodes: () => [], topicNodes: () => [], follow: null, opened: () => {} };
+// Hooks that the studio's scripts replace.
+const studio = { picked: () => false, failNode: null, elementNodes: () => [], topicNodes: () => [], repairNodes: () => [], follow: null, opened: () => {} };
 
 let data;
 let estate; // the displayed topology

@@ -188,12 +188,12 @@ function start() {
   darkness.addEventListener("change", showTheme);
   new ResizeObserver(drawMatrix).observe($("matrix"));
   load(JSON.parse($("data").textContent));
-  // The studio's diagram also takes the margin at the bottom of the window.
-  const margin = $("studio") ? 12 : 0;
+  // The studio has a bar above the header, and its diagram also takes the margin at the bottom of the window.
+  const margin = $("studio") ? 12 - $("bar").offsetHeight : 0;
   document.body.style.setProperty("--header", `${document.querySelector("header").offsetHeight - margin}px`);
   if (!$("studio")) openOnFailure();
   showTheme();
 }
 
 start();
-window.momlint = Object.assign(studio, { $, h, say, reload, showFailure, failing, update, chooseElement, now: () => ({ data, estate, view, grid }) });
+window.momlint = Object.assign(studio, { $, h, say, reload, showFailure, failing, update, chooseElement, listFindings, now: () => ({ data, estate, view, grid }) });

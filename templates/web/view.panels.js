@@ -21,7 +21,7 @@ function update() {
   updateDetail();
   updateTables();
   drawMatrix();
-  for (const one of document.querySelectorAll("#findings button")) {
+  for (const one of document.querySelectorAll("#findings [data-finding]")) {
     one.setAttribute("aria-pressed", Number(one.dataset.finding) === view.finding);
   }
 }
@@ -347,7 +347,8 @@ function listFindings() {
     .sort(([one], [other]) => RANKS[one.severity] - RANKS[other.severity] || (one.severity === "note" ? other.pairs - one.pairs : 0));
   $("findings").replaceChildren(...shown.map(([one, index]) => h("li", { class: one.severity },
     h("button", { type: "button", "data-finding": index, "aria-pressed": index === view.finding, onclick: () => chooseFinding(index) },
-      h("span", { class: `chip ${one.severity}` }, one.severity), ` ${one.code} `, h("span", { class: "at" }, `${short(one.file)}:${one.line}`), h("div", { class: "message" }, words(one.message))))));
+      h("span", { class: `chip ${one.severity}` }, one.severity), ` ${one.code} `, h("span", { class: "at" }, `${short(one.file)}:${one.line}`), h("div", { class: "message" }, words(one.message))),
+    studio.repairNodes(index))));
   $("level").parentElement.hidden = !data.findings.length;
   if (!shown.length) $("findings").append(h("li", { class: "small" }, data.findings.length ? "No findings match this filter." : "No findings."));
   $("findings-title").textContent = shown.length === data.findings.length ? `Findings (${shown.length})` : `Findings (${shown.length} of ${data.findings.length})`;

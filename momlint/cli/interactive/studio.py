@@ -13,7 +13,7 @@ from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 
 #: The initial content of a new file.
-_START = "momlint: 1\nname: {name}\nbrokers:\n  a:\nrouting: {{protocol: shortest-path}}\n"
+_START = "momlint: 1\nname: {name}\nbrokers:\n  a:\n"
 
 
 def studio(arguments: Arguments, port: int, *, opens: bool) -> int:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from itertools import product
+from typing import Final
 
 from momlint.base.regex import expression_in
 from momlint.model.facts.syntaxes import SYNTAXES, KeySyntax, Syntax, TopicSyntax, has_wildcards, misplaced_wildcard
@@ -26,6 +27,18 @@ from momlint.model.network.topics import (
     words_of,
 )
 from momlint.model.topology import key_expressions
+
+#: The characters of a Kafka topic, and the wildcards of a filter.
+_KAFKA_FILTER: Final = re.compile(r"[A-Za-z0-9._*?-]+")
+#: A NATS subject has no white space and no empty token.
+_INVALID_SUBJECT: Final = re.compile(r"\s|^\.|\.\.|\.$")
+
+
+def is_impossible(text: str, facts: TopicSyntax) -> bool:
+    """Return whether a NATS subject or a Kafka topic cannot have this name, or match it as a filter."""
+    if facts.refuses_blanks:
+        return _INVALID_SUBJECT.search(text) is not None
+    return not (facts.has_levels or expression_in(text) or _KAFKA_FILTER.fullmatch(text))
 
 
 def is_filter(text: str, syntax: KeySyntax) -> bool:

@@ -1,4 +1,4 @@
-"""Add, change and remove brokers, links and topics by patching the YAML files of a topology.
+"""Add, change and remove the entries that have a form, by patching the YAML files of a topology.
 
 All other text, including comments, stays byte for byte. An edit that cannot guarantee this raises `Unpatchable`.
 
@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from momlint.findings import Place
+from momlint.model.facts.forwarding import is_router
 from momlint.model.topology.rewriting import require_own_entry, route_of
 from momlint.model.topology.sections.forms import SELECTOR_KEYS
 from momlint.model.topology.sections.selector_text import has_selector_syntax
@@ -19,16 +20,20 @@ from momlint.source.nodes import MappingNode, Node, ScalarNode, SequenceNode
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_list, yaml_name
 from momlint.tools.studio.attributes import digits, filter_attributes, flow, list_of, quoted
+from momlint.tools.studio.failure_sets import SetKind, add_set, change_set, find_set
 from momlint.tools.studio.overrides import OVERRIDABLE, overridable_links, write_override
 from momlint.tools.studio.removing import FailureNames, Removal, has_id
+from momlint.tools.studio.request_values import InvalidField
 from momlint.tools.studio.short_forms import ShortFormEdits
 from momlint.tools.studio.takeovers import add_takeover, change_takeover, remove_takeover
 from momlint.tools.studio.text_edits import TextEdits
+from momlint.tools.studio.tolerances import case_text, change_case, extend_cases, remove_case
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Interest, Link, Topology
     from momlint.model.topology.written_members import WrittenMember
+    from momlint.tools.studio.written_fields import WrittenValue
 
 
 class Editing:
@@ -86,7 +91,44 @@ class Editing:
         self._check_interest(broker, pattern)
         self._text.append(section, None, f"{{at: {yaml_name(broker)}, filter: {yaml_name(pattern)}}}")
 
+    def add_set(self, kind: SetKind, name: str, failed: Sequence[str]) -> None:
+        """Add a colour or a group, with the names or patterns of the elements that fail."""
+        add_set(self._text, kind, name, failed)
+
+    def add_tolerance(self, topic: str, values: Mapping[str, WrittenValue]) -> None:
+        """Add a case to the ``tolerate`` of a topic, or to that of the file if `topic` is empty."""
+        case = case_text(values)
+        if extend_cases(self._text, topic, case):
+            return
+        if not topic:
+            self._text.append("failures", "tolerate", case)
+            return
+        entry, names = self.topology.topics[self._number(topic, "topic")], self._names["broker"]
+        publishers, subscribers = ([names[broker] for broker in own] for own in (entry.publishers, entry.subscribers))
+        self.change_topic(topic, publishers, subscribers, {"tolerate": case})
+
     # Changes
+
+    def set_product(self, product: str) -> None:
+        """Set or remove ``routing.product``. Remove a ``protocol`` that the product does not have."""
+        if product == (self.topology.product or ""):
+            return
+        attributes = {"product": quoted(product)}
+        if product and is_router(product) == (self.topology.protocol == "relay"):
+            attributes["protocol"] = None
+        for number, (_, document) in enumerate(self.loaded.documents):
+            if document.find(("routing",)) is not None:
+                self._text.update_at(number, ("routing",), attributes)
+                return
+        self._text.append("routing", "product", product)
+
+    def change_set(self, kind: SetKind, old: str, name: str, failed: Sequence[str] | None) -> None:
+        """Set the name of a colour or a group everywhere, and what fails in it. None leaves that list unchanged."""
+        change_set(self._text, kind, old, name, failed)
+
+    def change_tolerance(self, topic: str, number: int, values: Mapping[str, WrittenValue]) -> None:
+        """Set the counts of one case in the ``tolerate`` of a topic, or of the file."""
+        change_case(self._text, topic, number, values)
 
     def change_broker(self, name: str, attributes: Mapping[str, str | None]) -> None:
         """Set the attributes of a broker or a member. Values are YAML text, and None removes an attribute."""
@@ -248,6 +290,8 @@ class Editing:
 
     def remove_broker(self, name: str) -> list[str]:
         """Remove a broker, its links and all references to them. Return descriptions of what else was removed."""
+        if self._names["broker"] == [name]:
+            raise Unpatchable("a topology needs a broker; change this one, or add another first")
         return self._remove(lambda removal: removal.broker(self._number(name, "broker")))
 
     def remove_interest(self, section: str, number: int) -> list[str]:
@@ -259,6 +303,20 @@ class Editing:
         """Remove an entry of ``failures.takeover``. Nothing depends on it, so the result is empty."""
         remove_takeover(self._text, name)
         return []
+
+    def remove_colour(self, name: str) -> list[str]:
+        """Remove a colour and its recovery routes. Return descriptions of what else was removed."""
+        written = find_set(self.loaded, "colour", name)
+        return self._remove(lambda removal: removal.colour((written.document, written.path)))
+
+    def remove_group(self, name: str) -> list[str]:
+        """Remove a group and all references to it. Return descriptions of what else was removed."""
+        written = find_set(self.loaded, "group", name)
+        return self._remove(lambda removal: removal.group((written.document, written.path)))
+
+    def remove_tolerance(self, topic: str, number: int) -> None:
+        """Remove one case from the ``tolerate`` of a topic, or of the file."""
+        remove_case(self._text, topic, number)
 
     def remove_specifications(self, numbers: Sequence[int]) -> list[str]:
         """Remove the specifications with these indices, and return a description of the removal."""
@@ -292,19 +350,19 @@ class Editing:
     def _link_name(self, name: str, tail: str, head: str, *, one_way: bool) -> str:
         """Check the ends of a link, and return `name` or else its default name."""
         if self._number(tail, "broker") == self._number(head, "broker"):
-            raise Unpatchable("a link must connect two different brokers")
+            raise InvalidField("to", "a link must connect two different brokers")
         return name or f"{tail}{'->' if one_way else '--'}{head}"
 
     def _check_interest(self, broker: str, pattern: str) -> None:
         self._number(broker, "broker")
         if not pattern:
-            raise Unpatchable("a filter cannot be empty")
+            raise InvalidField("filter", "a filter cannot be empty")
 
     def _require_new(self, name: str, noun: str) -> None:
         if not name.strip():
-            raise Unpatchable(f"a {noun} needs a name")
+            raise InvalidField("name", f"a {noun} needs a name")
         if name in self._names[noun] or (noun == "broker" and self.loaded.origins.cluster_of(name)):
-            raise Unpatchable(f"{noun} `{name}` already exists")
+            raise InvalidField("name", f"{noun} `{name}` already exists")
 
     def _change_names(self, place: Place, key: str, before: Sequence[str], after: Sequence[str]) -> bool:
         """Edit a list of names item by item, keeping its other lines. Return False if it must be replaced whole."""

@@ -10,19 +10,23 @@ from typing import Any, Final
 
 from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.model.facts.forwarding import DEFAULT_KINDS, FORWARDING, LINK_KINDS, LinkKind
+from momlint.model.facts.queue_limits import QUEUE_RULES
 from momlint.model.topology.keys.reference import TopologyKey
 from momlint.model.topology.sections.protocol_keys import BRIDGED_KEYS, MEMBER_KEYS, ROUTED_KEYS, STORE_KEYS
-from momlint.tools.studio.written_fields import BROKER_KEYS, TOPIC_KEYS
+from momlint.tools.studio.backlogs import LIMIT_KEYS
+from momlint.tools.studio.tolerances import CASE_KEYS
+from momlint.tools.studio.written_fields import BROKER_KEYS, LINK_KEYS, TOPIC_KEYS
 
 _BROKER_KEYS: Final = ("site", "address", "tags", "processing_ms", "transit", *BROKER_KEYS)
 #: ``from`` stands for the choice of a one-way link.
-_LINK_KEYS: Final = ("id", "from", "cost", "latency_ms", "availability", "kind", "connection", "max_hops", "topics")
+_LINK_KEYS: Final = ("id", "from", "cost", "latency_ms", "availability")
+_BRIDGE_KEYS: Final = ("kind", "connection", "max_hops", "topics", "backlog", *LINK_KEYS)
 _TOPIC_KEYS: Final = ("max_latency_ms", "max_hops", "tolerate", "duplicates", *TOPIC_KEYS)
 _RENAMING_KEYS: Final = ("strip", "add", "to", "to_syntax")
 
 
 def offered_fields(product: str | None, *, is_bridged: bool, is_design: bool) -> dict[str, Any]:
-    """Return the ``help`` of each field, the ``offered`` fields of brokers and topics, and those of each link kind.
+    """Return the ``help`` of each field, the fields of each link kind, and the other ``offered`` ones.
 
     The empty name in ``link_kinds`` is a link without a kind. A design need not name the product of its deployment.
     """
@@ -34,17 +38,22 @@ def offered_fields(product: str | None, *, is_bridged: bool, is_design: bool) ->
     offered = [
         *_keys("BrokerEntry", _BROKER_KEYS, without=(*inapplicable["brokers"], *cluster_keys)),
         *_keys("TopicEntry", _TOPIC_KEYS, without=(*inapplicable["topics"], *cluster_keys)),
+        *_keys("TolerateEntry", CASE_KEYS, without=(*inapplicable.get("tolerate", ()), *cluster_keys)),
     ]
     kinds = {name: kind for name, kind in LINK_KINDS.items() if kind.product in products}
     omitted = [*inapplicable["links"], *([] if kinds else ["kind"])]
+    if product in QUEUE_RULES and QUEUE_RULES[product].max_messages is None:
+        omitted.append("max_messages")
     link_kinds = {"": _link_keys(DEFAULT_KINDS.get(product or ""), [*omitted, *_lacking_link_keys(product)])}
     for name, kind in kinds.items():
         link_kinds[name] = _link_keys(kind, omitted)
     every_key = [*_keys("BrokerEntry", _BROKER_KEYS), *_keys("TopicEntry", _TOPIC_KEYS), *_link_keys(None, ())]
-    every_key.append(TopologyKey("FailuresEntry", "takeover"))
+    always = [TopologyKey("FailuresEntry", "takeover"), TopologyKey("RoutingEntry", "product")]
+    always += _keys("", ("colours", "groups"))
+    every_key += (*_keys("TolerateEntry", CASE_KEYS), *always)
     return {
         "help": {key.path: f"{key.meaning}\nExample: {key.name}: {key.example_value}" for key in every_key},
-        "offered": [key.path for key in offered] + ["failures.takeover"],
+        "offered": [key.path for key in (*offered, *always)],
         "link_kinds": {name: [key.path for key in keys] for name, keys in link_kinds.items()},
     }
 
@@ -56,9 +65,9 @@ def _keys(model: str, names: Iterable[str], without: Iterable[str] = ()) -> list
 
 def _lacking_cluster_keys(products: Iterable[str]) -> set[str]:
     """Return the keys of clusters that none of some products has."""
-    lacking = {*MEMBER_KEYS, *STORE_KEYS}
+    lacking = {*MEMBER_KEYS, *STORE_KEYS, "clusters"}
     for product in CLUSTERING.keys() & set(products):
-        lacking -= {"cluster", "replicas", *CLUSTERING[product].keys}
+        lacking -= {"cluster", "clusters", "replicas", *CLUSTERING[product].keys}
     return lacking
 
 
@@ -81,7 +90,9 @@ def _link_keys(kind: LinkKind | None, without: Iterable[str]) -> list[TopologyKe
         omitted |= set(BRIDGED_KEYS["links"]) - {"kind", *kind.keys}
         if kind.is_two_way:
             omitted.add("from")
-    keys = _keys("LinkEntry", _LINK_KEYS, omitted)
+    keys = _keys("LinkEntry", (*_LINK_KEYS, *_BRIDGE_KEYS), omitted)
+    if "backlog" not in omitted:
+        keys += _keys("BacklogEntry", LIMIT_KEYS, omitted)
     if kind is None or kind.keeps_filters:
         keys += _keys("FilterEntry", _RENAMING_KEYS)
     return keys

@@ -6,12 +6,15 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
 from momlint.tools.studio.attributes import figure, written_tolerate
+from momlint.tools.studio.backlogs import backlog_form
+from momlint.tools.studio.failure_sets import written_sets
 from momlint.tools.studio.fields import offered_fields
 from momlint.tools.studio.overrides import overridable_links
 from momlint.tools.studio.removing import has_id
 from momlint.tools.studio.requests import INTERESTS
 from momlint.tools.studio.takeovers import written_takeovers
-from momlint.tools.studio.written_fields import BROKER_KEYS, TOPIC_KEYS, written_values
+from momlint.tools.studio.tolerances import written_cases
+from momlint.tools.studio.written_fields import BROKER_KEYS, LINK_KEYS, TOPIC_KEYS, written_values
 
 if TYPE_CHECKING:
     from momlint.findings import Place
@@ -39,6 +42,7 @@ def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[
     return {
         "relayed": is_bridged,
         "fields": offered_fields(topology.product, is_bridged=is_bridged, is_design=is_design),
+        "product": topology.product or "",
         "brokers": [
             _broker_form(loaded, broker.id, broker, broker.place) | _members(loaded, broker.id)
             for broker in topology.brokers
@@ -59,6 +63,12 @@ def forms(loaded: LoadedTopology, picture: Picture, *, is_design: bool) -> dict[
             for topic in topology.topics
         ],
         "takeovers": [{"name": entry.name, "targets": entry.targets} for entry in written_takeovers(loaded)],
+        "colours": [{"name": entry.name, "failed": entry.failed} for entry in written_sets(loaded, "colour")],
+        "groups": [{"name": entry.name, "failed": entry.failed} for entry in written_sets(loaded, "group")],
+        "tolerances": [
+            {**case.values, "topic": case.topic, "number": case.number, "text": case.text}
+            for case in written_cases(loaded)
+        ],
         "interests": [
             {
                 "section": section,
@@ -148,6 +158,8 @@ def _link_form(loaded: LoadedTopology, link: Link, *, is_bridged: bool) -> dict[
         "connection": link.connection or "",
         "max_hops": _shown(link.max_hops, None),
         "filters": None if link.filters is None else filters,
+        **backlog_form(link, form["from"], form["to"]),
+        **written_values(loaded, link.place, LINK_KEYS),
     }
 
 

@@ -1,4 +1,4 @@
-"""Find the YAML entries to remove together with a broker, link or topic.
+"""Find the YAML entries to remove together with a broker, link, topic, colour or group.
 
 A leftover reference would cause a misleading error (MOM104 or MOM108). For example, removing a broker also removes its
 links, and the failure scenarios in which only those links fail. This module only collects the locations, and
@@ -152,6 +152,21 @@ class Removal:
                     for index, node in _items(document.find(("clients", client, key))):
                         if isinstance(node, ScalarNode) and node.text == topic.name:
                             self._take((document_index, ("clients", client, key, index)), "other reference")
+
+    def colour(self, entry: EntryPath) -> None:
+        """Remove the colour with this entry, and the references to it in recovery routes."""
+        self._take(entry)
+        self._colours.add(str(entry[1][-1]))
+        for document_index, document in self._documents:
+            self._rows(document_index, document, None)
+
+    def group(self, entry: EntryPath) -> None:
+        """Remove the group with this entry, and the references to it in colours."""
+        self._take(entry)
+        self._groups.add(str(entry[1][-1]))
+        self._failing(set(), set())
+        for document_index, document in self._documents:
+            self._rows(document_index, document, None)
 
     def specifications(self, numbers: Sequence[int]) -> None:
         """Remove the specifications with these indices."""

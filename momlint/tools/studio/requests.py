@@ -1,17 +1,16 @@
 """Validate requests from the studio page and turn them into edits of a topology.
 
-A form field that the user did not change leaves its YAML untouched.
+A request has the values of all fields of its form at one revision. Only a value that differs from the file is written.
 """
 
 from __future__ import annotations
 
-import math
 import re
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, get_args
 
-from momlint.base.errors import MomlintError
+from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.topology.keys.reference import TopologyKey
 from momlint.model.topology.sections.failures_model import ToleratedWord
 from momlint.source.patching import Unpatchable
@@ -29,9 +28,14 @@ from momlint.tools.studio.attributes import (
     topic_attributes,
     written_tolerate,
 )
+from momlint.tools.studio.backlogs import LIMIT_KEYS, backlog_form, written_backlog
 from momlint.tools.studio.editing import Editing
+from momlint.tools.studio.failure_sets import SetKind
+from momlint.tools.studio.request_values import RequestRefused, names, number, whole, word
+from momlint.tools.studio.tolerances import CASE_KEYS
 from momlint.tools.studio.written_fields import (
     BROKER_KEYS,
+    LINK_KEYS,
     TOPIC_KEYS,
     WrittenValue,
     changed_attributes,
@@ -42,16 +46,7 @@ from momlint.tools.studio.written_fields import (
 if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
 
-_MAX_LETTERS = 200
 INTERESTS = ("subscriptions", "publications")
-
-
-class RequestRefused(MomlintError):
-    """A rejected request. `status` is the HTTP status code."""
-
-    def __init__(self, status: int, text: str) -> None:
-        super().__init__(text)
-        self.status = status
 
 
 class Renamed(NamedTuple):
@@ -116,7 +111,7 @@ def _broker_from_request(request: Mapping[str, Any]) -> Attributes:
     return {
         **{key: quoted(word(request, key)) for key in ("site", "address")},
         "tags": yaml_list(tags) if tags else None,
-        "processing_ms": figure(_number(request, "processing_ms", 0.0), 0.0),
+        "processing_ms": figure(number(request, "processing_ms", 0.0), 0.0),
         "transit": "false" if request.get("transit") is False else None,
     }
 
@@ -127,6 +122,7 @@ def _broker_from_request(request: Mapping[str, Any]) -> Attributes:
 def _add_link(request: Mapping[str, Any]) -> EditRequest:
     name, (tail, head), one_way = word(request, "name"), _ends(request), request.get("one_way") is True
     attributes = _link_from_request(request, tail, head)
+    attributes |= changed_attributes("LinkEntry", _written_from_request(request, "LinkEntry", LINK_KEYS), {})
     return EditRequest(
         f"Link from {tail} to {head} added",
         lambda editing: editing.add_link(tail, head, name, attributes, one_way=one_way),
@@ -138,11 +134,17 @@ def _change_link(request: Mapping[str, Any]) -> EditRequest:
     tail, head = _ends(request)
     one_way = request.get("one_way") is True
     attributes = _link_from_request(request, tail, head)
+    written = _written_from_request(request, "LinkEntry", LINK_KEYS)
 
     def do(editing: Editing) -> None:
         brokers = [broker.id for broker in editing.topology.brokers]
-        known = (link_attributes(link, brokers) for link in editing.topology.links if link.id == old)
-        new = _new(attributes, next(known, {}))
+        link = next((link for link in editing.topology.links if link.id == old), None)
+        if link is None:
+            raise Unpatchable(f"there is no link `{old}`")
+        ends = brokers[link.tail], brokers[link.head]
+        backlog = written_backlog(backlog_form(link, *ends), *ends, one_way=link.one_way)
+        new = _new(attributes, link_attributes(link, brokers) | {"backlog": backlog})
+        new |= changed_attributes("LinkEntry", written, written_values(editing.loaded, link.place, LINK_KEYS))
         if editing.is_override(old, name, tail, head, new, one_way=one_way):
             editing.override_link(old, new)
             return
@@ -163,14 +165,16 @@ def _link_from_request(request: Mapping[str, Any], tail: str, head: str) -> Attr
     attributes: Attributes = {
         "cost": _both_ways(request, "cost", 1.0, tail, head, one_way=one_way),
         "latency_ms": _both_ways(request, "latency_ms", 0.0, tail, head, one_way=one_way),
-        "availability": figure(_number(request, "availability", None), None),
+        "availability": figure(number(request, "availability", None), None),
     }
     if "filters" in request:
         filters = _filters(request)
         connection = word(request, "connection")
         attributes["connection"] = quoted(connection)
-        attributes["max_hops"] = figure(_number(request, "max_hops", None), None)
+        attributes["max_hops"] = figure(number(request, "max_hops", None), None)
         attributes["topics"] = None if filters is None else list_of(filters)
+    if any(key in request for key in LIMIT_KEYS):
+        attributes["backlog"] = written_backlog(request, tail, head, one_way=one_way)
     if "kind" in request:
         attributes["kind"] = quoted(word(request, "kind"))
     return attributes
@@ -179,8 +183,8 @@ def _link_from_request(request: Mapping[str, Any], tail: str, head: str) -> Attr
 def _both_ways(
     request: Mapping[str, Any], key: str, usual: float, tail: str, head: str, *, one_way: bool
 ) -> str | None:
-    forth = _number(request, key, usual)
-    back = None if one_way else _number(request, f"{key}_back", None)
+    forth = number(request, key, usual)
+    back = None if one_way else number(request, f"{key}_back", None)
     return per_direction(forth, back, usual, tail, head)
 
 
@@ -195,10 +199,10 @@ def _filters(request: Mapping[str, Any]) -> list[Attributes] | None:
     if not isinstance(entries, list) or not all(isinstance(entry, dict) for entry in entries):
         raise RequestRefused(400, "`filters` must be a list of filters")
     filters = []
-    for entry in entries:
+    for index, entry in enumerate(entries):
         pattern = word(entry, "filter")
         if not pattern:
-            raise RequestRefused(422, "a filter cannot be empty")
+            raise RequestRefused(422, "a filter cannot be empty", f"filters.{index}.filter")
         strip, add, to, to_syntax = (word(entry, key) for key in ("strip", "add", "to", "to_syntax"))
         filters.append(filter_of(pattern, strip, add, deny=entry.get("deny") is True, to=to, to_syntax=to_syntax))
     return filters
@@ -236,7 +240,7 @@ def _change_topic(request: Mapping[str, Any]) -> EditRequest:
 def _topic_from_request(request: Mapping[str, Any]) -> Attributes:
     """Read the requirements that a request contains."""
     limits = (key for key in ("max_latency_ms", "max_hops") if key in request)
-    attributes = {key: figure(_number(request, key, None), None) for key in limits}
+    attributes = {key: figure(number(request, key, None), None) for key in limits}
     if "duplicates" in request:
         attributes["duplicates"] = "allow" if request["duplicates"] is True else None
     tolerate = word(request, "tolerate")
@@ -263,18 +267,18 @@ def _add_interest(request: Mapping[str, Any]) -> EditRequest:
 
 
 def _change_interest(request: Mapping[str, Any]) -> EditRequest:
-    (section, broker, pattern), number = _interest(request), whole(request.get("number"))
+    (section, broker, pattern), index = _interest(request), whole(request.get("number"))
     return EditRequest(
         f"{_describe_interest(section, broker, pattern)} changed",
-        lambda editing: editing.change_interest(section, number, broker, pattern),
+        lambda editing: editing.change_interest(section, index, broker, pattern),
     )
 
 
 def _remove_interest(request: Mapping[str, Any]) -> EditRequest:
-    (section, broker, pattern), number = _interest(request), whole(request.get("number"))
+    (section, broker, pattern), index = _interest(request), whole(request.get("number"))
     return EditRequest(
         f"{_describe_interest(section, broker, pattern)} removed",
-        lambda editing: editing.remove_interest(section, number),
+        lambda editing: editing.remove_interest(section, index),
     )
 
 
@@ -295,6 +299,48 @@ def _change_takeover(request: Mapping[str, Any]) -> EditRequest:
     return EditRequest(f"Takeover of {name} changed", lambda editing: editing.set_takeover(old, name, targets))
 
 
+# Colours, groups and tolerated failures
+
+
+def _add_set(kind: SetKind, request: Mapping[str, Any]) -> EditRequest:
+    name, failed = word(request, "name"), names(request, "failed")
+    return EditRequest(f"{kind.capitalize()} {name} added", lambda editing: editing.add_set(kind, name, failed))
+
+
+def _change_set(kind: SetKind, request: Mapping[str, Any]) -> EditRequest:
+    old, name = word(request, "old"), word(request, "name")
+    failed = None if request.get("failed") is None else names(request, "failed")
+    return EditRequest(
+        f"{kind.capitalize()} {name} changed", lambda editing: editing.change_set(kind, old, name, failed)
+    )
+
+
+def _add_tolerance(request: Mapping[str, Any]) -> EditRequest:
+    topic, values = word(request, "topic"), _written_from_request(request, "TolerateEntry", CASE_KEYS)
+    return EditRequest("Tolerated failure added", lambda editing: editing.add_tolerance(topic, values))
+
+
+def _change_tolerance(request: Mapping[str, Any]) -> EditRequest:
+    topic, index = word(request, "topic"), whole(request.get("number"))
+    values = _written_from_request(request, "TolerateEntry", CASE_KEYS)
+    return EditRequest("Tolerated failure changed", lambda editing: editing.change_tolerance(topic, index, values))
+
+
+def _remove_tolerance(request: Mapping[str, Any]) -> EditRequest:
+    topic, index = word(request, "topic"), whole(request.get("number"))
+    return EditRequest("Tolerated failure removed", lambda editing: editing.remove_tolerance(topic, index))
+
+
+# The product
+
+
+def _change_routing(request: Mapping[str, Any]) -> EditRequest:
+    product = word(request, "product")
+    if product and product not in FORWARDING:
+        raise RequestRefused(400, f"`product` must be empty, or one of {', '.join(FORWARDING)}", "product")
+    return EditRequest("Product changed", lambda editing: editing.set_product(product))
+
+
 # Removals
 
 
@@ -310,16 +356,26 @@ PARSERS: dict[str, Callable[[Mapping[str, Any]], EditRequest]] = {
     "add-topic": _add_topic,
     "add-interest": _add_interest,
     "add-takeover": _add_takeover,
+    "add-colour": partial(_add_set, "colour"),
+    "add-group": partial(_add_set, "group"),
+    "add-tolerance": _add_tolerance,
     "change-broker": _change_broker,
     "change-link": _change_link,
     "change-topic": _change_topic,
     "change-interest": _change_interest,
     "change-takeover": _change_takeover,
+    "change-colour": partial(_change_set, "colour"),
+    "change-group": partial(_change_set, "group"),
+    "change-tolerance": _change_tolerance,
+    "change-routing": _change_routing,
     "remove-broker": partial(_remove, "Broker", Editing.remove_broker),
     "remove-link": partial(_remove, "Link", Editing.remove_link),
     "remove-topic": partial(_remove, "Topic", Editing.remove_topic),
     "remove-interest": _remove_interest,
     "remove-takeover": partial(_remove, "Takeover of", Editing.remove_takeover),
+    "remove-colour": partial(_remove, "Colour", Editing.remove_colour),
+    "remove-group": partial(_remove, "Group", Editing.remove_group),
+    "remove-tolerance": _remove_tolerance,
 }
 
 
@@ -342,45 +398,11 @@ def _written_from_request(request: Mapping[str, Any], model: str, keys: Sequence
             continue
         text = word(request, key)
         if takes(TopologyKey(model, key), "integer") and not re.fullmatch("[0-9]*", text):
-            raise RequestRefused(400, f"`{key}` must be a whole number")
+            raise RequestRefused(400, f"`{key}` must be a whole number", key)
+        if takes(TopologyKey(model, key), "boolean") and text.lower() not in ("", "true", "false"):
+            raise RequestRefused(400, f"`{key}` must be true or false", key)
         values[key] = text
     return values
-
-
-def word(request: Mapping[str, Any], key: str) -> str:
-    """Read an optional short string from a request and strip it. Raise `RequestRefused` if it is invalid."""
-    value = request.get(key, "")
-    if not isinstance(value, str) or len(value) > _MAX_LETTERS:
-        raise RequestRefused(400, f"`{key}` must be a string of at most {_MAX_LETTERS} characters")
-    return value.strip()
-
-
-def names(request: Mapping[str, Any], key: str) -> tuple[str, ...]:
-    """Read a list of names from a request and remove duplicates. Raise `RequestRefused` if it is invalid."""
-    value = request.get(key, [])
-    if not isinstance(value, list) or not all(isinstance(name, str) for name in value):
-        raise RequestRefused(400, f"`{key}` must be a list of names")
-    return tuple(dict.fromkeys(value))
-
-
-def _number(request: Mapping[str, Any], key: str, usual: float | None) -> float | None:
-    raw = request.get(key)
-    if raw is None or (isinstance(raw, str) and not raw.strip()):
-        return usual
-    try:
-        value = float(raw)
-    except (TypeError, ValueError, OverflowError) as error:
-        raise RequestRefused(400, f"`{key}` must be a number") from error
-    if not math.isfinite(value):
-        raise RequestRefused(400, f"`{key}` must be a number")
-    return value
-
-
-def whole(value: object) -> int:
-    """Return `value` as a list index. Raise `RequestRefused` if it is not an integer."""
-    if not isinstance(value, int) or isinstance(value, bool):
-        raise RequestRefused(400, "an index must be an integer")
-    return value
 
 
 def lost_specifications(before: Topology, after: Topology) -> list[int]:
@@ -394,7 +416,7 @@ def lost_specifications(before: Topology, after: Topology) -> list[int]:
         return []
     lost = []
     old, new = vocabulary(before), vocabulary(after)
-    for number, spec in enumerate(after.specs):
+    for index, spec in enumerate(after.specs):
         try:
             formula = parse(spec.text, spec.logic)
             resolve(formula, old)
@@ -403,5 +425,5 @@ def lost_specifications(before: Topology, after: Topology) -> list[int]:
         try:
             resolve(formula, new)
         except FormulaError:
-            lost.append(number)
+            lost.append(index)
     return lost

@@ -19,7 +19,7 @@ from starlette.routing import Route
 
 from momlint.findings.masking.placeholders import Placeholders
 from momlint.findings.masking.text import map_strings, mask
-from momlint.tools.studio.requests import RequestRefused
+from momlint.tools.studio.request_values import RequestRefused
 from momlint.tools.studio.session import ACTIONS
 from momlint.tools.view.page import studio_page
 
@@ -89,25 +89,30 @@ def application(session: StudioSession, token: str, port: int) -> ASGIApp:
 
     def page_data(status: str = "") -> dict[str, Any]:
         """Return the data for the page, with placeholders for the secrets in editable text."""
-        content = session.data(mask(status))
-        for key in ("texts", "forms"):
-            content["studio"][key] = map_strings(content["studio"][key], placeholders.hide)
-        return content
+        return session.data(mask(status), placeholders.hide)
 
     async def show(request: Request) -> Response:
+        session.follow_disk()
         text, policy = studio_page(page_data())
         return HTMLResponse(text, headers={**_HEADERS, "Content-Security-Policy": policy})
 
     async def data(request: Request) -> Response:
+        """Send the data, unless the page already has the current ``revision``. Each page asks regularly."""
+        session.follow_disk()
+        if request.query_params.get("revision") == str(session.revision):
+            return Response(status_code=204, headers=_HEADERS)
         return JSONResponse(page_data(), headers=_HEADERS)
 
     async def act(request: Request) -> Response:
         try:
-            body = await _body(request, 2 * session.options.max_bytes)
+            # Typed text comes with its base, and JSON escapes some characters of both.
+            body = await _body(request, 4 * session.options.max_bytes)
             # Run in the main thread, where time limits work. Blocking is acceptable with a single user.
+            session.follow_disk()
             status = ACTIONS[request.url.path](session, _restored(body, placeholders))
         except RequestRefused as refusal:
-            return JSONResponse({"error": mask(str(refusal))}, refusal.status, headers=_HEADERS)
+            error = {"error": mask(str(refusal)), **({"field": refusal.field} if refusal.field else {})}
+            return JSONResponse(error, refusal.status, headers=_HEADERS)
         return JSONResponse(page_data(status), headers=_HEADERS)
 
     routes = [Route("/", show), Route("/data", data), *(Route(path, act, methods=["POST"]) for path in ACTIONS)]

@@ -1,4 +1,4 @@
-"""Hold the file contents, undo history and page data of a studio session.
+"""Answer the requests of a studio session, and check its document after each change.
 
 Edits stay in memory until the user saves. Saving writes only the topology's own files, inside its folder.
 """
@@ -6,29 +6,29 @@ Edits stay in memory until the user saves. Saving writes only the topology's own
 from __future__ import annotations
 
 import os
+from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from momlint.base.phrasing import joined
 from momlint.base.writing import FileChanged, Rewrite, rewrite_files
+from momlint.findings.masking.text import map_strings, mask
+from momlint.report.causes import by_cause
 from momlint.source.patching import Unpatchable
 from momlint.tools.fixing.refactor.names import uses
 from momlint.tools.fixing.refactor.renaming import RenameRefused, applied, rename
 from momlint.tools.studio.designs import open_design
+from momlint.tools.studio.document import Conflict, Document
 from momlint.tools.studio.editing import Editing
 from momlint.tools.studio.forms import forms
-from momlint.tools.studio.requests import (
-    EditRequest,
-    Renamed,
-    RequestRefused,
-    lost_specifications,
-    names,
-    parse_edit,
-    whole,
-    word,
-)
+from momlint.tools.studio.invalid_values import require_valid_values
+from momlint.tools.studio.merging import hunks
+from momlint.tools.studio.repairs import describe_repair, repaired
+from momlint.tools.studio.request_values import InvalidField, RequestRefused, names, whole, word
+from momlint.tools.studio.requests import EditRequest, Renamed, lost_specifications, parse_edit
+from momlint.tools.studio.topic_renaming import rename_bridged_topic
 from momlint.tools.view.gathering import PageContent, PageOptions, SimulatedFailure, gather, open_unit, redraw
 from momlint.tools.view.page import data_of
 from momlint.units.listing import units_of
@@ -40,16 +40,23 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Link
 
-#: The maximum number of undo steps.
-_MAX_UNDONE = 200
+#: The session recognises this many requests with typed text if they come again.
+_MAX_WRITTEN = 1_000
 #: The limit on broker pairs times failure states traced after each edit. Above it, only visible states are traced.
 MAX_TRACES = 30_000
-#: The UTF-8 byte order mark.
-_MARK = b"\xef\xbb\xbf"
+
+#: The modification time, size and inode of a file.
+_Stamp: TypeAlias = tuple[int, int, int]
 
 
 class StudioSession:
-    """An editing session for a file or folder. `revision` counts edits, so that stale requests can be rejected."""
+    """An editing session for a file or folder.
+
+    A request names the `revision` that its page shows, and is refused with status 409 if that is not the current one.
+    Only typed text is merged instead.
+    """
+
+    gathered: PageContent
 
     def __init__(self, file: str, options: Options, start: bytes | None = None, inputs: Sequence[str] = ()) -> None:
         """Open a file, a new topology with the content `start`, or a folder with the files `inputs`.
@@ -61,12 +68,15 @@ class StudioSession:
         self._inputs = list(inputs) or [file]
         # A folder gets the access policy of a file directly inside it.
         self._access = options.access(os.path.join(file, "topology.yaml") if os.path.isdir(file) else file)
-        self.contents: dict[str, bytes] = {} if start is None else {file: start}
-        self.revision = 0
-        self._saved: dict[str, bytes | None] = {} if start is None else {file: None}
-        self._undo: list[dict[str, bytes]] = []
+        self.document = Document()
+        if start is not None:
+            self.document.add(file, start, is_new=True)
+        self._written: deque[str] = deque(maxlen=_MAX_WRITTEN)
+        # The contents that `gathered` is about, and the state of each input outside the document at that time.
+        self._checked: dict[str, bytes] = {}
+        self._stamps: dict[str, _Stamp | None] = {}
         self._supposed: SimulatedFailure | None = None
-        units = units_of(self._inputs, options.workspace(self.contents))
+        units = units_of(self._inputs, options.workspace(self.document.contents))
         self._topologies = [unit for unit in units if isinstance(unit, str)]
         described = (unit.described_by for unit in units if not isinstance(unit, str))
         #: The topology files that have a ``deployment``.
@@ -74,8 +84,13 @@ class StudioSession:
         self._topologies += self._descriptions
         if start is None:
             for topology in self._topologies:
-                self._hold(topology)
-        self.gathered: PageContent = self._gather()
+                self.document.add(topology, self.access.read(topology))
+        self._gather()
+
+    @property
+    def revision(self) -> int:
+        """Return the number of changes to the document."""
+        return self.document.revision
 
     @property
     def access(self) -> Access:
@@ -84,8 +99,8 @@ class StudioSession:
 
     # Page data
 
-    def data(self, says: str = "") -> dict[str, Any]:
-        """Return the data for the page, with `says` as its status message."""
+    def data(self, says: str = "", hide: Callable[[str], str] = str) -> dict[str, Any]:
+        """Return the data for the page, with `says` as its status message. `hide` masks the secrets of a text."""
         names = [picture.name for picture in self.gathered.pictures]
         page_data = data_of(
             self.gathered, names[0] if len(names) == 1 else os.path.basename(os.path.abspath(self.file))
@@ -93,19 +108,36 @@ class StudioSession:
         editable = [*map(self._editable, range(len(names)))]
         page_data["studio"] = {
             "file": self.file,
-            "texts": {file: _text(self.read(file)) for file in self.files()},
+            "texts": map_strings({file: _text(self.read(file)) for file in self.files()}, hide),
             "changed": self.changed(),
-            "undo": bool(self._undo),
+            "undo": self.document.can_undo,
+            "conflicts": [self._shown_conflict(conflict, hide) for conflict in self.document.conflicts],
+            "repairs": [*map(mask, self._repairs())],
             "revision": self.revision,
             "says": says,
             "editable": [loaded is not None for loaded in editable],
             "forms": [
-                loaded and forms(loaded, picture, is_design=loaded.source.file in self._descriptions)
+                loaded and map_strings(forms(loaded, picture, is_design=loaded.source.file in self._descriptions), hide)
                 for loaded, picture in zip(editable, self.gathered.pictures, strict=True)
             ],
             "connections": [[link.wire for link in self._links(number)] for number in range(len(names))],
         }
         return page_data
+
+    def _shown_conflict(self, conflict: Conflict, hide: Callable[[str], str]) -> dict[str, Any]:
+        """Return the lines that would change with the offered version of a conflict."""
+        contents = self.read(conflict.file), self.document.alternative(conflict)
+        current, offered = (hide(content.decode("utf-8-sig", "replace")).splitlines() for content in contents)
+        places = [
+            {"line": start + 1, "current": current[start:end], "offered": lines}
+            for start, end, lines in hunks(current, offered)
+        ]
+        return {"file": conflict.file, "origin": conflict.origin, "places": places}
+
+    def _repairs(self) -> list[str]:
+        """Return the instruction of the repair of each finding on the page, or an empty string."""
+        editable = [file for file in self.files() if file not in self._descriptions]
+        return [describe_repair(finding, editable) for finding in by_cause(self.gathered.report.findings)]
 
     def _editable(self, number: int) -> LoadedTopology | None:
         """Return what the forms of a diagram edit: its topology file, or the whole design of its deployment."""
@@ -139,11 +171,11 @@ class StudioSession:
 
     def changed(self) -> list[str]:
         """Return the files with unsaved changes."""
-        return [file for file, data in self.contents.items() if self._saved[file] != data]
+        return self.document.changed()
 
     def read(self, file: str) -> bytes:
         """Return the current content of a file, or raise `OSError`."""
-        return self.contents[file] if file in self.contents else self.access.read(file)
+        return self.document.contents[file] if file in self.document.contents else self.access.read(file)
 
     # Actions
 
@@ -159,9 +191,14 @@ class StudioSession:
         wanted = parse_edit(asked)
         try:
             edited, words = self._made(loaded, wanted)
-        except (Unpatchable, RenameRefused) as error:
+        except InvalidField as error:
+            raise RequestRefused(422, str(error), error.field) from error
+        except RenameRefused as error:
+            raise RequestRefused(422, str(error), "name") from error
+        except Unpatchable as error:
             raise RequestRefused(422, f"cannot apply this edit: {error}") from error
-        self._commit_edit(edited)
+        self.document.edit(edited)
+        self._check()
         return f"{wanted.says}, along with {joined(words)}." if words else f"{wanted.says}."
 
     def _made(self, loaded: LoadedTopology, wanted: EditRequest) -> tuple[dict[str, bytes], list[str]]:
@@ -170,6 +207,7 @@ class StudioSession:
         Parse the files again after each step. Raise `Unpatchable` or `RenameRefused` if a step fails.
         """
         edited: dict[str, bytes] = {}
+        original = loaded
 
         def edit(do: Callable[[Editing], Sequence[str] | None]) -> list[str]:
             editing = Editing(loaded, lambda file: edited[file] if file in edited else self.read(file))
@@ -187,10 +225,16 @@ class StudioSession:
             assert loaded.topology is not None
             lost = lost_specifications(before, loaded.topology)
             words += edit(lambda editing: editing.remove_specifications(lost))
+        if edited and not wanted.removes:
+            old = {file: self.read(file) for file in edited}
+            require_valid_values(original, self._reloaded(loaded, edited), old, edited)
         return edited, words
 
     def _renamed(self, loaded: LoadedTopology, asked: Renamed) -> dict[str, bytes]:
         """Return the files with a broker or topic renamed everywhere, or raise `RenameRefused` or `Unpatchable`."""
+        assert loaded.topology is not None
+        if asked.kind == "topic" and loaded.topology.protocol == "relay":
+            return rename_bridged_topic(loaded, asked.name, asked.new, self.read)
         use = next(
             (
                 occurrence
@@ -207,8 +251,8 @@ class StudioSession:
     def _opened(self, file: str, edited: Mapping[str, bytes]) -> Opened:
         """Open the topology with `edited` in place of the current contents."""
         if file in self._descriptions:
-            return open_design(file, self.options.workspace({**self.contents, **edited}))
-        opened, failures = open_unit(file, self.options, {**self.contents, **edited})
+            return open_design(file, self.options.workspace({**self.document.contents, **edited}))
+        opened, failures = open_unit(file, self.options, {**self.document.contents, **edited})
         if opened is None:
             raise Unpatchable(joined(failures))
         return opened
@@ -221,19 +265,69 @@ class StudioSession:
         raise Unpatchable("the edit would make the topology unreadable")
 
     def write(self, asked: Mapping[str, Any]) -> str:
-        """Replace the text of one of the topology's files, or raise `RequestRefused`."""
-        self._require_current(asked)
-        file, text = word(asked, "file"), asked.get("text")
-        if file not in self.files():
+        """Apply typed text to one of the topology's files, or raise `RequestRefused`.
+
+        The request has the ``base`` from which the typing started, or else the current revision. The status message is
+        empty only if the file now has exactly this text.
+        """
+        file, text, base = word(asked, "file"), asked.get("text"), asked.get("base")
+        if base is None:
+            self._require_current(asked)
+        if file not in self.document.contents or not self.access.has(file):
             raise RequestRefused(403, "this file is not part of the topology")
-        if not isinstance(text, str) or len(text) > self.options.max_bytes:
+        if not isinstance(text, str) or not isinstance(base, str | None) or len(text) > self.options.max_bytes:
             raise RequestRefused(400, "the file content is too large or is not text")
-        old = self.read(file)
-        # Browsers normalise line endings and drop the byte order mark, so restore both.
-        if b"\r\n" in old:
-            text = text.replace("\r\n", "\n").replace("\n", "\r\n")
-        self._commit_edit({file: (_MARK if old.startswith(_MARK) else b"") + text.encode("utf-8", "replace")})
-        return ""
+        # A page that has missed the answer, because of a reload, sends its text again.
+        request_id = word(asked, "id")
+        if request_id in self._written:
+            return "Restored the text that you typed."
+        start = self.read(file) if base is None else base.encode("utf-8", "replace")
+        is_merged = self.document.write(file, start, text.encode("utf-8", "replace"))
+        if request_id:
+            self._written.append(request_id)
+        self._check()
+        return "Merged your text with a newer edit." if is_merged else ""
+
+    def repair(self, asked: Mapping[str, Any]) -> str:
+        """Apply the tried repair of a finding as one undo step, or raise `RequestRefused`."""
+        self._require_current(asked)
+        number, repairs = whole(asked.get("finding")), self._repairs()
+        if not 0 <= number < len(repairs) or not repairs[number]:
+            raise RequestRefused(422, "this finding has no repair")
+        finding = by_cause(self.gathered.report.findings)[number]
+        owners = (loaded for loaded in self.gathered.topologies if finding.file in _files_of(loaded))
+        main = next((loaded.source.file for loaded in owners), finding.file)
+        try:
+            self.document.edit(repaired(finding, main, self.options, self.document.contents))
+        except Unpatchable as error:
+            raise RequestRefused(422, f"cannot apply this repair: {error}") from error
+        self._check()
+        return f"Applied the repair: {repairs[number]}."
+
+    def resolve(self, asked: Mapping[str, Any]) -> str:
+        """Keep the current version of a conflict, or take the offered one. Raise `RequestRefused` if it has ended."""
+        self._require_current(asked)
+        number, takes_offered = whole(asked.get("conflict")), asked.get("takes_offered") is True
+        if not 0 <= number < len(self.document.conflicts):
+            raise RequestRefused(422, "there is no such conflict")
+        self.document.resolve(self.document.conflicts[number], takes_offered=takes_offered)
+        self._check()
+        return "Took the other version." if takes_offered else "Kept the current version."
+
+    def follow_disk(self) -> None:
+        """Merge the changes on the disk into the document, and check again if any input has changed."""
+        access = self.access
+        for file in self.document.contents:
+            try:
+                self.document.follow_disk(file, access.read(file))
+            except FileNotFoundError:
+                self.document.follow_disk(file, None)
+            except OSError:
+                continue  # The document keeps the file, and `save` reports why it cannot be written.
+        if any(_stamp(file) != stamp for file, stamp in self._stamps.items()):
+            self.document.revision += 1
+            self._gather()
+        self._check()
 
     def suppose(self, asked: Mapping[str, Any]) -> str:
         """Simulate a failure of links and brokers and return a status message, or raise `RequestRefused`."""
@@ -286,16 +380,18 @@ class StudioSession:
     def undo(self, asked: Mapping[str, Any]) -> str:
         """Undo the last edit, or raise `RequestRefused`."""
         self._require_current(asked)
-        if not self._undo:
+        if not self.document.can_undo:
             raise RequestRefused(422, "there is nothing to undo")
-        self.contents = {**self.contents, **self._undo.pop()}
-        self.revision += 1
-        self.gathered = self._gather()
+        self.document.undo()
+        self._check()
         return "Undid the last edit."
 
     def save(self, asked: Mapping[str, Any]) -> str:
-        """Write the changed files. Raise `RequestRefused` if one cannot be written or has changed on disk."""
+        """Write the changed files. Raise `RequestRefused` if one cannot be written, or a conflict is open."""
+        self.follow_disk()
         self._require_current(asked)
+        if self.document.conflicts:
+            raise RequestRefused(422, "two versions conflict; choose one, and save again")
         changed, names = self.changed(), {}
         for file in changed:
             # Resolve symbolic links once, so that the checked path is the written path.
@@ -306,15 +402,14 @@ class StudioSession:
                 raise RequestRefused(403, f"{file} is no longer a regular file")
             names[real] = file
         try:
-            rewrite_files([Rewrite(real, self._saved[file], self.contents[file]) for real, file in names.items()])
+            rewrite_files([Rewrite(real, self.document.on_disk[file], self.read(file)) for real, file in names.items()])
         except OSError as error:
             file = names.get(error.filename, error.filename)
             if isinstance(error, FileChanged):
                 message = f"{file} has changed on the disk since it was read; nothing was saved"
                 raise RequestRefused(409, message) from error
             raise RequestRefused(500, f"cannot write {file}: {error.strerror or error}") from error
-        for file in changed:
-            self._saved[file] = self.contents[file]
+        self.document.mark_saved()
         return f"Saved {joined(changed)}." if changed else "Nothing to save."
 
     # Helpers
@@ -322,37 +417,46 @@ class StudioSession:
     def _require_current(self, asked: Mapping[str, Any]) -> None:
         revision = asked.get("revision")
         if isinstance(revision, bool) or revision != self.revision:
-            raise RequestRefused(409, "the topology was changed in another window; this window now shows that version")
+            raise RequestRefused(
+                409, "the topology has changed in another tab or on the disk; look at it and try again"
+            )
 
-    def _commit_edit(self, edited: Mapping[str, bytes]) -> None:
-        """Store new file contents as an undo step, unless nothing changed."""
-        if all(self.read(file) == data for file, data in edited.items()):
-            return
-        self._undo.append({file: self.read(file) for file in edited})
-        del self._undo[:-_MAX_UNDONE]
-        self.contents = {**self.contents, **edited}
-        self.revision += 1
-        self.gathered = self._gather()
+    def _check(self) -> None:
+        """Check and draw the document, unless that has been done for its contents."""
+        if self.document.contents != self._checked:
+            self._gather()
 
-    def _gather(self) -> PageContent:
+    def _gather(self) -> None:
         # Use one engine, because this runs after every edit.
         options = replace(self.options, engine="graph")
-        content = gather(self._inputs, options, self.contents, looking=self._page_options())
-        new = [file for file in self._files(content) if file not in self.contents]
+        stamps = {file: _stamp(file) for file in self._stamps}
+        content = gather(self._inputs, options, self.document.contents, looking=self._page_options())
+        new = [file for file in self._files(content) if file not in self.document.contents]
         if new:
-            # Keep newly included files in memory, so that changes on disk do not affect the session.
+            # An included file joins the document, so that its edits are merged like those of the main file.
             for file in new:
-                self._hold(file)
-            content = gather(self._inputs, options, self.contents, looking=self._page_options())
-        return content
-
-    def _hold(self, file: str) -> None:
-        """Load a file and record its content as the saved version, or raise `OSError`."""
-        self.contents[file] = self.access.read(file)
-        self._saved[file] = self.contents[file]
+                self.document.add(file, self.access.read(file))
+            content = gather(self._inputs, options, self.document.contents, looking=self._page_options())
+        self.gathered, self._checked = content, dict(self.document.contents)
+        inputs = {*self._inputs, *content.report.sources}
+        inputs.update(file for parts in content.networks for loaded in parts for file in _files_of(loaded))
+        self._stamps = {file: stamps.get(file) or _stamp(file) for file in inputs - self._checked.keys()}
 
     def _page_options(self) -> PageOptions:
         return PageOptions(self._supposed, MAX_TRACES)
+
+
+def _files_of(loaded: LoadedTopology) -> list[str]:
+    return [source.file for source in loaded.sources]
+
+
+def _stamp(file: str) -> _Stamp | None:
+    """Return the state of a file, or None if it cannot be read."""
+    try:
+        status = os.stat(file)
+    except OSError:
+        return None
+    return status.st_mtime_ns, status.st_size, status.st_ino
 
 
 def _text(data: bytes) -> str | None:
@@ -367,6 +471,8 @@ def _text(data: bytes) -> str | None:
 ACTIONS: dict[str, Callable[[StudioSession, Mapping[str, Any]], str]] = {
     "/change": StudioSession.change,
     "/text": StudioSession.write,
+    "/repair": StudioSession.repair,
+    "/resolve": StudioSession.resolve,
     "/fail": StudioSession.suppose,
     "/undo": StudioSession.undo,
     "/save": StudioSession.save,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.source.nodes import MappingEntry, MappingNode
 from momlint.source.patching import Unpatchable
 from momlint.source.quoting import yaml_list, yaml_name
+from momlint.tools.studio.request_values import InvalidField
 from momlint.tools.studio.written_fields import value_of
 
 if TYPE_CHECKING:
@@ -78,7 +79,9 @@ def remove_takeover(text: TextEdits, name: str) -> None:
 
 def _entry(name: str, targets: Sequence[str]) -> str:
     if not name or not targets:
-        raise Unpatchable("a takeover needs a failed broker, and a broker to which its clients move")
+        raise InvalidField(
+            "targets" if name else "name", "a takeover needs a failed broker, and a broker to which its clients move"
+        )
     return f"{yaml_name(name)}: {yaml_list(targets)}"
 
 
@@ -92,4 +95,4 @@ def _find(text: TextEdits, name: str) -> WrittenTakeover:
 
 def _require_new(text: TextEdits, name: str) -> None:
     if any(takeover.name == name for takeover in written_takeovers(text.loaded)):
-        raise Unpatchable(f"`{name}` already has a takeover")
+        raise InvalidField("name", f"`{name}` already has a takeover")

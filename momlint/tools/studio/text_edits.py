@@ -113,7 +113,10 @@ class TextEdits:
     def _settle(self) -> None:
         """Remove each block list or mapping that would become empty, together with its key."""
         # Start with the deepest collection, because removing it can empty its parent.
-        for collection in sorted(self.gone, key=lambda collection: -len(collection[1])):
+        settled: set[EntryPath] = set()
+        while pending := [collection for collection in self.gone if collection not in settled]:
+            collection = max(pending, key=lambda collection: len(collection[1]))
+            settled.add(collection)
             document, path = collection
             node = self.find(document, path)
             if (

@@ -1,6 +1,6 @@
 """Read and change the form fields that show a key as it is written, so that a pattern such as ``shop-*`` stays one.
 
-The schema decides whether such a field is a text, a count or a list of names.
+The schema decides whether such a field is a text, a count, a flag or a list of names.
 """
 
 from __future__ import annotations
@@ -19,7 +19,18 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
 
 BROKER_KEYS: Final = ("zone", "cluster", "rack", "roles")
-TOPIC_KEYS: Final = ("arrives_as", "never", "never_others", "replicas", "min_insync_replicas", "placement")
+LINK_KEYS: Final = ("durable",)
+TOPIC_KEYS: Final = (
+    "arrives_as",
+    "never",
+    "never_others",
+    "replicas",
+    "min_insync_replicas",
+    "placement",
+    "durable",
+    "max_outage",
+    "rate",
+)
 
 #: A text or a list of names. None is a value that no field can show, which a form leaves unchanged.
 WrittenValue: TypeAlias = "str | list[str] | None"
@@ -53,6 +64,8 @@ def changed_attributes(model: str, asked: Mapping[str, WrittenValue], before: Ma
             attributes[key] = yaml_list(value) if value else None
         elif value and takes(TopologyKey(model, key), "integer"):
             attributes[key] = str(int(value))
+        elif value and takes(TopologyKey(model, key), "boolean"):
+            attributes[key] = value
         else:
             attributes[key] = quoted(value)
     return attributes
@@ -65,5 +78,5 @@ def takes(key: TopologyKey, json_type: str) -> bool:
         schema = pending.pop()
         if schema.get("type") == json_type:
             return True
-        pending += schema.get("anyOf", ())
+        pending += (*schema.get("anyOf", ()), *schema.get("oneOf", ()))
     return False

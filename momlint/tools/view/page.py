@@ -19,7 +19,7 @@ from momlint.base.rendering import template
 from momlint.findings.masking import mask, mask_lines
 from momlint.findings.masking.understood import excerpt_lines
 from momlint.findings.masking.unread import texts_of
-from momlint.model.facts.forwarding import LINK_KINDS
+from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS
 from momlint.report.causes import by_cause, summary_by_cause
 from momlint.report.deployments import DEPLOYMENTS_SHOWN
 from momlint.report.requirements import worst_first
@@ -62,6 +62,7 @@ _SCRIPTS = (
     "clients",
     "controls",
 )
+_STUDIO_SCRIPTS = ("requests", "text", "forms", "entries", "controls")
 _SHEETS = ("web/view.css", "web/view.design.css", "web/view.clients.css")
 
 
@@ -70,7 +71,7 @@ def page(gathered: PageContent, title: str) -> str:
     has_clients = any(picture.clients for picture in gathered.pictures)
     sheets = _SHEETS if has_clients else _SHEETS[:-1]
     styles = "".join(resources.read_text("templates", name) for name in sheets)
-    script = _script([name for name in _SCRIPTS if has_clients or name != "clients"])
+    script = _script("view", [name for name in _SCRIPTS if has_clients or name != "clients"])
     return template("web/view.html.j2").render(
         title=printable(title),
         version=__version__,
@@ -85,7 +86,7 @@ def page(gathered: PageContent, title: str) -> str:
 def studio_page(data: dict[str, Any]) -> tuple[str, str]:
     """Return the studio page and its content security policy, which allows requests to the studio server."""
     styles = "\n".join(resources.read_text("templates", name) for name in (*_SHEETS, "web/studio.css"))
-    script = _script(_SCRIPTS) + resources.read_text("templates", "web/studio.js")
+    script = _script("view", _SCRIPTS) + _script("studio", _STUDIO_SCRIPTS)
     text = template("web/studio.html.j2").render(
         title=printable(data["title"]),
         version=__version__,
@@ -93,6 +94,7 @@ def studio_page(data: dict[str, Any]) -> tuple[str, str]:
         script=script,
         data=in_script(data),
         link_kinds=LINK_KINDS,
+        products=sorted(FORWARDING),
     )
     policy = (
         f"default-src 'none'; style-src '{_hash(styles)}'; script-src '{_hash(script)}'; connect-src 'self'; "
@@ -101,9 +103,9 @@ def studio_page(data: dict[str, Any]) -> tuple[str, str]:
     return text, policy
 
 
-def _script(names: Sequence[str]) -> str:
-    """Join the parts of the page's script into one scope."""
-    parts = "\n".join(resources.read_text("templates", f"web/view.{name}.js") for name in names)
+def _script(prefix: str, names: Sequence[str]) -> str:
+    """Join the parts of a script into one scope."""
+    parts = "\n".join(resources.read_text("templates", f"web/{prefix}.{name}.js") for name in names)
     return f'"use strict";\n(() => {{\n{parts}}})();\n'
 
 

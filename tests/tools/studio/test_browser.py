@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from tests.support.paths import CHECKOUT
 from tests.tools.studio import serving
+from tests.tools.studio.pages import click, details, fill, mode, press_first, put, says, value
 from tests.tools.view import topologies
-from tests.tools.view.browsers import Browser, choose, find, links, needed, open_browser, text, until
+from tests.tools.view.browsers import Browser, choose, find, links, text, until
 
 pytestmark = pytest.mark.slow
 
@@ -33,15 +33,6 @@ routing: {protocol: shortest-path}
 """
 
 
-@pytest.fixture(scope="module")
-def browser() -> Iterator[Browser]:
-    needed()
-    serving.needed()
-    browser = open_browser(1400, 1100)
-    yield browser
-    browser.quit()
-
-
 @pytest.fixture
 def file(browser: Browser, tmp_path: Path) -> Iterator[Path]:
     """Yield the file being edited, then check that the browser console is empty."""
@@ -57,50 +48,6 @@ def file(browser: Browser, tmp_path: Path) -> Iterator[Path]:
         )
         browser.get("about:blank")
     assert log == []
-
-
-def click(browser: Browser, selector: str, dx: int = 0, dy: int = 0) -> None:
-    """Click with the mouse at a pixel offset from the centre of an element."""
-    from selenium.webdriver.common.action_chains import ActionChains
-
-    element = find(browser, selector)[0]
-    if element.tag_name == "path":
-        # The centre of a curve's bounding box need not be on the curve.
-        dx, dy = browser.execute_script(
-            """const [path] = arguments, box = path.getBoundingClientRect();
-            const { x, y } = path.getPointAtLength(path.getTotalLength() / 2).matrixTransform(path.getScreenCTM());
-            return [x - box.x - box.width / 2, y - box.y - box.height / 2].map(Math.round);""",
-            element,
-        )
-    ActionChains(browser).move_to_element_with_offset(element, dx, dy).click().perform()
-
-
-def mode(browser: Browser, name: str) -> None:
-    find(browser, f"#studio [name=mode][value={name}]")[0].click()
-
-
-def says(browser: Browser, words: str) -> None:
-    try:
-        until(lambda: words in text(browser, "#says"))
-    except TimeoutError:
-        pytest.fail(f"it says {text(browser, '#says')!r}, and not {words!r}")
-
-
-def fill(browser: Browser, form: str, **values: Any) -> None:
-    adding = find(browser, "#adding")[0]
-    if adding.get_attribute("open") is None:
-        find(browser, "#adding summary")[0].click()
-    for name, value in values.items():
-        node = find(browser, f"#{form} [name={name}]")[0]
-        if node.tag_name == "select":
-            from selenium.webdriver.support.ui import Select
-
-            chosen_options = value if isinstance(value, list) else [value]
-            for option in chosen_options:
-                Select(node).select_by_visible_text(option)
-        else:
-            node.send_keys(value)
-    find(browser, f"#{form} button[type=submit]")[0].click()
 
 
 def test_a_link_fails_topics_are_lost_a_link_is_added_and_all_is_saved(browser: Browser, file: Path) -> None:
@@ -169,26 +116,6 @@ def test_adding_removing_and_undoing(browser: Browser, file: Path) -> None:
     assert len(find(browser, ".broker")) == 3
     find(browser, "#text summary")[0].click()
     assert find(browser, "#text-area")[0].get_property("value") == LINE
-
-
-def details(browser: Browser, words: str) -> None:
-    next(button for button in find(browser, "#detail button") if button.text == words).click()
-
-
-def press_first(browser: Browser, selector: str, words: str) -> None:
-    """Press the first button with this label. Wait for it, because tables are filled after they open."""
-    until(lambda: any(element.text == words for element in find(browser, selector)))
-    next(element for element in find(browser, selector) if element.text == words).click()
-
-
-def value(browser: Browser, selector: str) -> Any:
-    return find(browser, selector)[0].get_property("value")
-
-
-def put(browser: Browser, selector: str, words: str) -> None:
-    node = find(browser, selector)[0]
-    node.clear()
-    node.send_keys(words)
 
 
 def test_brokers_links_and_topics_are_changed_by_form(browser: Browser, file: Path) -> None:

@@ -75,7 +75,7 @@ def test_the_page_is_served_with_security_headers(running: Studio) -> None:
 PATHS = [
     ("GET", "/"),
     ("GET", "/data"),
-    *(("POST", f"/{action}") for action in ("change", "text", "fail", "undo", "save")),
+    *(("POST", f"/{action}") for action in ("change", "text", "fail", "repair", "resolve", "undo", "save")),
 ]
 
 

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from momlint.findings.masking.placeholders import Placeholders
 from momlint.lint import Options
 from momlint.tools.studio.requests import RequestRefused
 from momlint.tools.studio.session import StudioSession
@@ -169,26 +170,49 @@ def test_an_edit_changes_the_included_file_that_declares_the_element(tmp_path: P
     assert (tmp_path / "links.yaml").read_text() == wanted
 
 
-def test_a_file_that_changed_meanwhile_is_not_written_over(tmp_path: Path) -> None:
-    session = opened(tmp_path)
-    session.change(ask(session, do="add-broker", name="d"))
-    (tmp_path / "topology.yaml").write_text(LINE + "# somebody else\n")
-    with pytest.raises(RequestRefused, match="has changed on the disk") as refused:
+def test_saving_keeps_a_change_on_the_disk(tmp_path: Path) -> None:
+    session, file = opened(tmp_path), tmp_path / "topology.yaml"
+    session.change(ask(session, do="remove-link", name="a--b"))
+    file.write_text("# from an editor\n" + LINE)
+    with pytest.raises(RequestRefused, match="has changed") as refused:
         session.save(ask(session))
     assert refused.value.status == 409
-    assert (tmp_path / "topology.yaml").read_text() == LINE + "# somebody else\n"
+    session.save(ask(session))
+    assert file.read_text() == "# from an editor\n" + LINE.replace("  - {between: [a, b]}   # copper\n", "")
 
 
-def test_a_file_that_changed_before_the_first_change_is_not_written_over(tmp_path: Path) -> None:
-    """Check also that the edit applies to the text that was originally read."""
-    session = opened(tmp_path)
-    other = "# somebody else\n" + LINE
-    (tmp_path / "topology.yaml").write_text(other)
-    session.change(ask(session, do="remove-link", name="a--b"))
-    assert session.read(session.file).decode() == LINE.replace("  - {between: [a, b]}   # copper\n", "")
-    with pytest.raises(RequestRefused, match="has changed on the disk"):
+def test_a_conflict_is_not_saved_and_shows_no_secret(tmp_path: Path) -> None:
+    session, file = opened(tmp_path), tmp_path / "topology.yaml"
+    session.change(ask(session, do="add-broker", name="d"))
+    on_disk = LINE.replace("a: ,", 'a: {address: "mqtt://u:hunter2secret@a"},')
+    file.write_text(on_disk)
+    session.follow_disk()
+    with pytest.raises(RequestRefused, match="choose one"):
         session.save(ask(session))
-    assert (tmp_path / "topology.yaml").read_text() == other
+    assert file.read_text() == on_disk
+    (conflict,) = session.data(hide=Placeholders().hide)["studio"]["conflicts"]
+    assert [place["line"] for place in conflict["places"]] == [3]
+    assert "hunter2secret" not in str(conflict)
+
+
+@pytest.mark.slow
+def test_the_verdict_follows_an_input_that_is_not_editable(tmp_path: Path) -> None:
+    (tmp_path / "rows.csv").write_text("one,other\na,b\n")
+    links = 'links: [{for_each: rows.csv, between: ["{one}", "{other}"]}]\n'
+    session = opened(tmp_path, f"momlint: 1\nbrokers: [a, b, c]\n{links}")
+    assert "MOM301" in codes(session)
+    (tmp_path / "rows.csv").write_text("one,other\na,b\nb,c\nc,a\n")
+    session.follow_disk()
+    assert (codes(session), session.revision) == ([], 1)
+
+
+def test_text_that_is_sent_again_is_applied_once(tmp_path: Path) -> None:
+    session = opened(tmp_path)
+    first = {"id": "1", "file": session.file, "base": LINE, "text": LINE + "# on"}
+    session.write(first)
+    session.write({"id": "2", "file": session.file, "base": LINE + "# on", "text": LINE + "# once"})
+    session.write(first)
+    assert session.read(session.file).decode() == LINE + "# once"
 
 
 def test_a_stale_revision_is_refused(tmp_path: Path) -> None:

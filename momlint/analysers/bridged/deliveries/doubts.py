@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import cached_property
-from typing import Final
 
 from momlint.analysers.bridged.deliveries.renamed_topics import names_on_arrival
 from momlint.analysers.bridged.matching.automata import Tokens
@@ -17,28 +15,23 @@ from momlint.analysers.bridged.model.client_names import NameUse, Naming
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.model.required_stores import RequiredStores
 from momlint.base.phrasing import listed, phrase
-from momlint.base.regex import expression_in
 from momlint.base.spelling import most_alike
 from momlint.findings import Affected, Draft, RelatedDraft
 from momlint.model.facts.clients import ClientHop
 from momlint.model.facts.stores import Cluster, Location
+from momlint.model.topology.covering import is_impossible
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.model.topology.validation.nearest import did_you_mean
-
-#: The characters of a Kafka topic, and the wildcards of a filter.
-_KAFKA_FILTER: Final = re.compile(r"[A-Za-z0-9._*?-]+")
-#: A NATS subject has no white space and no empty token.
-_INVALID_SUBJECT: Final = re.compile(r"\s|^\.|\.\.|\.$")
 
 
 def impossible_keys(net: BridgedNetwork) -> Iterator[Draft]:
     """Yield a finding for each entry whose key matches no topic that its publishers can use. Raises `TooLarge`."""
     stores, syntax = RequiredStores(net), net.topology.syntax_facts
     for topic in net.topology.topics:
-        if syntax.refuses_blanks and _INVALID_SUBJECT.search(topic.filter):
+        if syntax.refuses_blanks and is_impossible(topic.filter, syntax):
             yield _about_key(topic, phrase("subject-impossible"), "remove the white space or the empty token")
-        elif not (syntax.has_levels or expression_in(topic.filter) or _KAFKA_FILTER.fullmatch(topic.filter)):
+        elif is_impossible(topic.filter, syntax):
             yield _about_key(topic, phrase("kafka-name-impossible"), "correct the key; its wildcard for Kafka is `*`")
         elif cluster := stores.cluster_without(topic):
             yield _uncreated(topic, cluster)

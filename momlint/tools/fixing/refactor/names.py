@@ -100,7 +100,7 @@ COLOUR_ROUTES: tuple[Route, ...] = (
     ("failures", "recovery", "*", "*", "colours", "*"),
     ("failures", "recovery", "*", "*", "except", "*"),
 )
-_DIRECTION_ROUTES: tuple[Route, ...] = (("links", "*", "cost", "@"), ("links", "*", "latency_ms", "@"))
+_DIRECTION_ROUTES: tuple[Route, ...] = tuple(("links", "*", key, "@") for key in ("cost", "latency_ms", "backlog"))
 _FORMULA_ROUTES: tuple[tuple[Route, Logic], ...] = ((("specs", "*", "ctl"), "ctl"), (("specs", "*", "ltl"), "ltl"))
 
 #: The formula variables that contain broker names: `publisher1.pub_bro2`, `publisher1.pub_topic` and `broker1.state`.

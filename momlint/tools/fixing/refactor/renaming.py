@@ -99,7 +99,7 @@ def rename(
             raise RenameRefused(
                 f"{loaded.topology.recovery_file} also contains broker names, and renaming cannot edit that file"
             )
-    changes = _changes(
+    changes = name_edits(
         {(occurrence.file, occurrence.span): occurrence for occurrence in all_uses if _same(use, occurrence)}.values(),
         new,
     )
@@ -124,7 +124,8 @@ def _same(use: NameOccurrence, other: NameOccurrence) -> bool:
 # Writing
 
 
-def _changes(occurrences: Iterable[NameOccurrence], new: str) -> list[RenameEdit]:
+def name_edits(occurrences: Iterable[NameOccurrence], new: str) -> list[RenameEdit]:
+    """Return the edits that write `new` at some occurrences of a name, or raise `RenameRefused`."""
     by_node: defaultdict[tuple[str, Span], list[NameOccurrence]] = defaultdict(list)
     for use in occurrences:
         by_node[use.file, use.node.span].append(use)

@@ -1,0 +1,151 @@
+"""Hold the one document that forms, typed text, browser tabs and the disk all change.
+
+Each change makes a new revision. A change that began from an older text is merged into the current one. If both have
+changed the same line, the document takes one version and offers the other in a `Conflict`, until the user chooses.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Mapping
+from typing import Final, Literal, NamedTuple, TypeAlias
+
+from momlint.tools.studio.merging import merge
+
+_MAX_UNDO_STEPS: Final = 200
+_BYTE_ORDER_MARK: Final = b"\xef\xbb\xbf"
+
+#: Where the offered version of a conflict comes from: the disk, or an edit in the studio.
+Origin: TypeAlias = Literal["disk", "edit"]
+
+
+class Conflict(NamedTuple):
+    """Two merged versions of a file, which differ only in the conflicting lines. The document has taken `kept`."""
+
+    file: str
+    origin: Origin
+    kept: bytes
+    offered: bytes
+
+
+class _Change(NamedTuple):
+    before: bytes
+    after: bytes
+
+
+class Document:
+    """The files of a studio session. It reads and writes nothing itself."""
+
+    def __init__(self) -> None:
+        self.contents: dict[str, bytes] = {}
+        #: The content that each file was last seen to have on the disk. None means that it was missing.
+        self.on_disk: dict[str, bytes | None] = {}
+        self.conflicts: list[Conflict] = []
+        self.revision = 0
+        # The content on the disk from which the unsaved edits start.
+        self._bases: dict[str, bytes] = {}
+        self._undo_steps: deque[dict[str, _Change]] = deque(maxlen=_MAX_UNDO_STEPS)
+
+    def add(self, file: str, content: bytes, *, is_new: bool = False) -> None:
+        """Add a file with its content on the disk, or one that `is_new` and does not exist yet."""
+        self.contents[file] = self._bases[file] = content
+        self.on_disk[file] = None if is_new else content
+
+    def changed(self) -> list[str]:
+        """Return the files with unsaved changes."""
+        return [file for file, content in self.contents.items() if self.on_disk[file] != content]
+
+    @property
+    def can_undo(self) -> bool:
+        """Return whether there is an edit to undo."""
+        return bool(self._undo_steps)
+
+    def edit(self, edited: Mapping[str, bytes]) -> None:
+        """Replace some files as one undo step, unless nothing changes."""
+        step = {file: _Change(self.contents[file], new) for file, new in edited.items() if new != self.contents[file]}
+        if step:
+            self._undo_steps.append(step)
+            self._revise(edited)
+
+    def write(self, file: str, base: bytes, text: bytes) -> bool:
+        """Apply the typing that has turned `base` into `text`. Return whether it had to merge a newer change."""
+        merged = self._merged(file, base, ours=text, theirs=self.contents[file], origin="edit")
+        self.edit({file: merged})
+        return _plain(merged) != _plain(text)
+
+    def follow_disk(self, file: str, content: bytes | None) -> None:
+        """Take the `content` that a file now has on the disk, and keep the unsaved edits."""
+        if content == self.on_disk[file]:
+            return
+        self.on_disk[file] = content
+        base, current = self._bases[file], self.contents[file]
+        # An editor may remove or empty a file before it writes it. Merging that would conflict with every edit.
+        if content is None or (not content and current != base):
+            self._revise({})
+            return
+        self._bases[file] = content
+        if current == base:
+            self._revise({file: content})
+        else:
+            merged = self._merged(file, base, ours=current, theirs=content, origin="disk")
+            self._revise({file: _styled(_plain(merged), like=content)})
+
+    def undo(self) -> None:
+        """Revert the last edit, and keep the later changes from the disk."""
+        reverted = {}
+        for file, (before, after) in self._undo_steps.pop().items():
+            current = self.contents[file]
+            if current == after:
+                reverted[file] = before
+            else:
+                reverted[file] = self._merged(file, after, ours=before, theirs=current, origin="disk")
+        self._revise(reverted)
+
+    def alternative(self, conflict: Conflict) -> bytes:
+        """Return the content that a file would have with the offered version of a conflict."""
+        current = self.contents[conflict.file]
+        return _styled(merge(conflict.kept, conflict.offered, _plain(current)), like=current)
+
+    def resolve(self, conflict: Conflict, *, takes_offered: bool) -> None:
+        """End a conflict with the user's choice."""
+        self.conflicts.remove(conflict)
+        if takes_offered:
+            self.edit({conflict.file: self.alternative(conflict)})
+        else:
+            self._revise({})
+
+    def mark_saved(self) -> None:
+        """Record that the disk has the current contents."""
+        self.on_disk.update(self.contents)
+        self._bases.update(self.contents)
+        self._revise({})
+
+    def _merged(self, file: str, base: bytes, *, ours: bytes, theirs: bytes, origin: Origin) -> bytes:
+        """Return the merge of two versions in which `ours` wins, and offer the one in which `theirs` wins."""
+        base, ours, theirs = _plain(base), _plain(ours), _plain(theirs)
+        kept, offered = merge(base, ours, theirs), merge(base, theirs, ours)
+        if kept != offered:
+            self.conflicts.append(Conflict(file, origin, kept, offered))
+        current = self.contents[file]
+        return current if kept == _plain(current) else _styled(kept, like=current)
+
+    def _revise(self, contents: Mapping[str, bytes]) -> None:
+        """Start a revision. A conflict ends by itself once the document has its offered lines."""
+        self.contents = {**self.contents, **contents}
+        self.revision += 1
+        self.conflicts = [
+            conflict
+            for conflict in self.conflicts
+            if _plain(self.alternative(conflict)) != _plain(self.contents[conflict.file])
+        ]
+
+
+def _plain(content: bytes) -> bytes:
+    """Return a text as a browser holds it: with ``\\n`` as the line ending, and without a byte order mark."""
+    return content.removeprefix(_BYTE_ORDER_MARK).replace(b"\r\n", b"\n")
+
+
+def _styled(plain: bytes, *, like: bytes) -> bytes:
+    """Give a plain text the line endings and the byte order mark of another."""
+    mark = _BYTE_ORDER_MARK if like.startswith(_BYTE_ORDER_MARK) else b""
+    return mark + (plain.replace(b"\n", b"\r\n") if b"\r\n" in like else plain)

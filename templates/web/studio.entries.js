@@ -1,0 +1,80 @@
+// Offer to change or remove each entry, and to repair each finding.
+
+const MOST_LISTED = 200;
+
+function changeButton(kind, record, label = `Change ${kind}`) {
+  const key = KINDS[kind].key(record);
+  const onclick = () => startEditing(kind, findRecord(known(), kind, key, record.number) || record);
+  return h("button", { type: "button", "aria-label": `${label} ${key}`, onclick }, label);
+}
+
+function removeButton(kind, record, label = `Remove ${kind}`) {
+  const key = KINDS[kind].key(record);
+  const build = (forms) => ({ ...requireRecord(forms, kind, key, record.number), do: `remove-${kind}`, name: key });
+  return onceButton({ class: "danger", "aria-label": `${label} ${key}` }, label, () => ask("/change", build));
+}
+
+const sharedNote = (kind, { shared }) => h("span", { class: "small" }, `The entry at ${shared} declares this ${kind} with others. Change it under YAML source.`);
+
+function actions(kind, record) {
+  if (record.shared) return [sharedNote(kind === "interest" ? "filter" : kind, record)];
+  const labels = KINDS[kind].noun ? ["Change", "Remove"] : [];
+  return [changeButton(kind, record, labels[0]), " ", removeButton(kind, record, labels[1])];
+}
+
+function memberNodes(members) {
+  const own = members.filter((member) => !member.shared);
+  const entries = new Set(members.map((member) => member.shared).filter(Boolean));
+  return [
+    ...own.map((member) => h("button", { type: "button", onclick: () => startEditing("broker", member) }, `Change ${member.name}`)),
+    ...[...entries].map((entry) => h("p", { class: "small" }, `The entry at ${entry} declares several members. Change it under YAML source.`)),
+  ];
+}
+
+window.momlint.elementNodes = (kind, index) => {
+  const { estate } = now();
+  if (estate.kind === "sites" || !isEditable()) return [];
+  const record = kind === "link" ? known().links[index] : known().brokers.find(({ name }) => name === estate.brokers[index].id);
+  if (!record) return [h("p", { class: "small" }, `The design has no entry for this ${kind} alone.`)];
+  if (record.members) return memberNodes(record.members);
+  if (!record.shared) return actions(kind, record);
+  return [record.overridable ? changeButton(kind, record) : h("p", {}, sharedNote(kind, record))];
+};
+
+window.momlint.topicNodes = (index) => {
+  const topic = now().estate.kind === "routed" && known().topics.find(({ name }) => name === now().estate.topics[index].name);
+  return topic ? [" ", ...actions("topic", topic)] : [];
+};
+
+window.momlint.repairNodes = (index) => {
+  const instruction = state.repairs[index];
+  if (!instruction) return [];
+  const build = () => {
+    const finding = state.repairs.indexOf(instruction);
+    if (finding < 0) throw new Refusal("A newer edit has changed this finding.");
+    return { finding };
+  };
+  return [onceButton({ class: "apply" }, `Apply: ${instruction.replaceAll("`", "")}`, () => ask("/repair", build))];
+};
+
+// A list that a form cannot show is null.
+const namesText = (names, none) => (names ? names.join(", ") || none : "see YAML source");
+const DESCRIPTIONS = {
+  topic: (one) => `Topic ${one.name}: published at ${namesText(one.publishers, "no broker")}, subscribed at ${namesText(one.subscribers, "no broker")}`,
+  interest: KINDS.interest.key,
+  tolerance: KINDS.tolerance.key,
+  colour: (one) => `Colour ${one.name}: ${namesText(one.failed, "nothing fails")}`,
+  group: (one) => `Group ${one.name}: ${namesText(one.failed, "empty")}`,
+  takeover: (one) => `Takeover of ${one.name}: ${one.targets ? "the clients move to " : ""}${namesText(one.targets, "no broker")}`,
+};
+
+// List the entries that the diagram does not show.
+function listDeclared() {
+  $("declared").replaceChildren(...Object.entries(DESCRIPTIONS).flatMap(([kind, describe]) => {
+    const records = KINDS[kind].records(known());
+    const items = records.slice(0, MOST_LISTED).map((one) => h("li", { "data-kind": kind }, `${describe(one)} `,
+      one.targets === null ? removeButton(kind, one) : actions(kind, one)));
+    const omitted = records.length - items.length;
+    return omitted ? [...items, h("li", { class: "small" }, `${omitted.toLocaleString("en")} more are under YAML source.`)] : items;
+  }));
+}
