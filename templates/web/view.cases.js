@@ -19,8 +19,9 @@ function lengthText([value, budget, unit, isLeast]) {
 }
 
 // Name the failure of a worst case, unless nothing makes it worse than any other.
-function failureText({ result, lengths, state, finding, links: failedLinks = [], brokers: failedBrokers = [] }) {
+function failureText({ result, lengths, state, finding, links: failedLinks = [], brokers: failedBrokers = [], length_states: lengthStates }) {
   if (finding !== undefined) return `see ${data.findings[finding].code}`;
+  if (lengthStates) return lengthStates.map((one, index) => `${lengths[index][2]} with ${stateName(estate.states[one])}`).join("; ");
   if (result !== "fails" && !lengths) return "";
   return stateName(state === undefined ? { links: failedLinks, brokers: failedBrokers } : estate.states[state]);
 }

@@ -39,6 +39,12 @@ function fromTo() {
   view.pair = null;
   view.requirement = null;
   view.finding = null;
+  const forwarded = estate.flows && tail !== head && forwardedWay(Number(tail), Number(head));
+  if (forwarded) {
+    setWalk([forwarded]);
+    say(forwarded.says);
+    return;
+  }
   const known = estate.kind === "routed" || estate.notes.length ? "This page does not include this path. Use `momlint trace` to see it." : "No subscribed topic travels from the source to the destination.";
   setWalk([{ stops: [], cables: [], lines: [], says: tail === head ? `The source and the destination are the same ${estate.noun.singular}.` : known, arrives: true }]);
   say(known);

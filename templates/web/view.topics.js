@@ -64,6 +64,39 @@ function bridgedFlow(topic, source) {
   return { text: sentences.filter(Boolean).join(" "), links: indicesOf(crossed), looping: indicesOf(looping), publishers, subscribers };
 }
 
+// Return the path of a topic that the links forward between two brokers although it has no subscriber there, or null.
+function forwardedWay(tail, head) {
+  const { languages, classes } = estate.flows;
+  const [, separator, glued] = languages.findLast(([first]) => first <= tail);
+  const joint = glued ? "" : separator;
+  const isPublished = (example) => estate.topics.some((one) => !one.is_example && one.name === example && one.publishers.includes(tail));
+  const own = classes.filter(([origin]) => origin === tail).sort((one, other) => isPublished(other[1]) - isPublished(one[1]));
+  for (const [, example, , , carrying, , , arrivals] of own) {
+    const [cut, add] = arrivals.find(([, , reached]) => (bitsOf(reached) >> BigInt(head)) & 1n) || [];
+    if (!add) continue;
+    const renamed = [...add, ...(glued ? [...example] : example.split(separator)).slice(cut)].join(joint);
+    const arrival = `\`${example}\` reaches ${brokerName(head)}${renamed === example ? "" : ` as \`${renamed}\``} in normal operation.`;
+    const path = failedNames(failing()).length ? { stops: [], cables: [] } : pathOver(indicesOf(bitsOf(carrying)), tail, head);
+    return { ...path, lines: [], says: `${arrival} No requirement asks for that.`, arrives: true };
+  }
+  return null;
+}
+
+// Return a path with the fewest hops over some links.
+function pathOver(cables, tail, head) {
+  const paths = new Map([[tail, { stops: [tail], cables: [] }]]);
+  const leaving = Map.groupBy(cables.flatMap((cable) => {
+    const link = estate.links[cable];
+    return [[link.tail, link.head, cable], ...(link.one_way ? [] : [[link.head, link.tail, cable]])];
+  }), ([from]) => from);
+  for (const [broker, path] of paths) {
+    for (const [, next, cable] of leaving.get(broker) || []) {
+      if (!paths.has(next)) paths.set(next, { stops: [...path.stops, next], cables: [...path.cables, cable] });
+    }
+  }
+  return paths.get(head) || { stops: [], cables: [] };
+}
+
 function declaredFlow(name, source) {
   const index = estate.topics.findIndex((one) => one.name === name);
   if (index < 0) return { text: "This page lists no topic with this name." };

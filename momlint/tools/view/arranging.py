@@ -333,7 +333,10 @@ class OverviewArrangement(Arrangement):
         sizes = Counter(broker.site for broker in self._picture.brokers)
         sites = {}
         for site, boxes in super()._site_boxes().items():
-            if boxes[1:] and sum(len(self._brokers[box].members) for box in boxes) == sizes[site]:
+            # The box of a whole site has its name, and needs no frame.
+            within = self._overview.boxes[boxes[0]].within
+            is_unnamed = self._picture.shows_sites and not (within and within.is_site)
+            if (boxes[1:] or is_unnamed) and sum(len(self._brokers[box].members) for box in boxes) == sizes[site]:
                 sites[site] = boxes
         return sites
 

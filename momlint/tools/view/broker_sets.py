@@ -5,6 +5,8 @@
 is one *broker set*, which contains the sets ``shop-eu-*`` and ``shop-us-*``. Brokers without such an entry are
 *listed*. They form a set if they are alike: the members of a cluster, or brokers whose names start with the same word
 and whose links have the same ends and filters. A standby address shares no set with the brokers that it stands in for.
+
+In a routed topology, each site is an outermost set, and no other set crosses its border.
 """
 
 from __future__ import annotations
@@ -39,11 +41,13 @@ def add_broker_sets(picture: Picture, loaded: LoadedTopology | None) -> None:
     """Give a diagram its broker sets. `loaded` is its topology, if a topology file declares the brokers."""
     if picture.clients or picture.parts or picture.kind not in ("routed", "relayed"):
         return
+    site_set_of = _add_sites(picture) if picture.kind == "routed" else {}
     entries = broker_entries(loaded) if loaded else []
     for entry in entries:
         for role in _by_role(picture, entry.members):
-            _add_set(picture, entry.label, {member: entry.members[member] for member in role}, parent=-1)
-    in_entries = {member for brokers in picture.broker_sets for member in brokers.members}
+            for parent, members in _by_site_set(role, site_set_of).items():
+                _add_set(picture, entry.label, {member: entry.members[member] for member in members}, parent)
+    in_entries = {member for brokers in picture.broker_sets if not brokers.is_site for member in brokers.members}
     families: dict[str, list[int]] = defaultdict(list)
     for number, broker in enumerate(picture.brokers):
         if number not in in_entries and broker.shape in ("broker", "member") and not broker.external:
@@ -52,9 +56,40 @@ def add_broker_sets(picture: Picture, loaded: LoadedTopology | None) -> None:
     has_many_classes = len(picture.brokers) > MAX_BOXES and sum(map(len, classes)) > FEW_BROKERS
     for (word, family), of_family in zip(families.items(), classes, strict=True):
         is_whole = has_many_classes and len(family) >= _SMALLEST_FAMILY
-        for members in _stacks(picture, [family] if is_whole else of_family):
-            name = common_text([mask(picture.brokers[member].id) for member in members])
-            _add_brokers(picture, BrokerSet(name, word or "broker", members, -1, parts=len(members)))
+        for stack in _stacks(picture, [family] if is_whole else of_family):
+            for parent, members in _by_site_set(stack, site_set_of).items():
+                if members[1:]:
+                    name = common_text([mask(picture.brokers[member].id) for member in members])
+                    _add_brokers(picture, BrokerSet(name, word or "broker", members, parent, parts=len(members)))
+
+
+def _add_sites(picture: Picture) -> dict[int, int]:
+    """Add a set for each site that a backbone joins, and return the set of each broker in those sites.
+
+    A stack of the routers of all sites would hide that backbone. Among many sites, one with a single broker is a leaf.
+    """
+    by_site: dict[str, list[int]] = defaultdict(list)
+    for number, broker in enumerate(picture.brokers):
+        if broker.site:
+            by_site[broker.site].append(number)
+    if not framed_sites(picture):
+        by_site = {site: members for site, members in by_site.items() if members[1:]}
+    if not 1 < len(by_site) <= _MAX_PARTS:
+        return {}
+    set_of = {}
+    for site, members in by_site.items():
+        set_of.update(dict.fromkeys(members, len(picture.broker_sets)))
+        name = f"site {mask(site)}"
+        picture.broker_sets.append(BrokerSet(name, picture.noun.singular, members, -1, len(members), is_site=True))
+    return set_of
+
+
+def _by_site_set(members: Iterable[int], site_set_of: Mapping[int, int]) -> dict[int, list[int]]:
+    """Divide some brokers by the set of their site. Those outside such a set have -1."""
+    by_set: dict[int, list[int]] = defaultdict(list)
+    for member in members:
+        by_set[site_set_of.get(member, -1)].append(member)
+    return by_set
 
 
 def _stacks(picture: Picture, classes: Iterable[list[int]]) -> Iterator[list[int]]:

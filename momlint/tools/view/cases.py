@@ -111,18 +111,21 @@ def _worst_traced(picture: Picture, requirement: DrawnRequirement, states: Seque
     """Return the worst of some states. Among equal results, prefer a state that changes the path of the example."""
     summaries = {state: requirement.others.get(state, requirement.usual) for state in states}
 
-    def badness(state: int) -> tuple[int, float, bool]:
+    def badness(state: int) -> tuple[int, list[float], bool]:
         result, _, example, lengths, _ = summaries[state]
         is_changed = example >= 0 and state in picture.route(example).others
-        return _SEVERITIES[result], max((length.load for length in lengths), default=0), is_changed
+        return _SEVERITIES[result], sorted((length.load for length in lengths), reverse=True), is_changed
 
     if not summaries:
         return WorstCase("open", state=0)
-    state = max(summaries, key=badness)
+    worst_first = sorted(summaries, key=badness, reverse=True)
+    state = worst_first[0]
     if summaries[state].result == "fails":
         return WorstCase("fails", summaries[state].lengths, state=state)
     lengths = _longest(length for summary in summaries.values() for length in summary.lengths)
-    return WorstCase(summaries[state].result, lengths, state=state)
+    # The latency and the hops may be longest in different failures.
+    own = tuple(next(other for other in worst_first if length in summaries[other].lengths) for length in lengths)
+    return WorstCase(summaries[state].result, lengths, state=state, length_states=own if set(own) - {state} else ())
 
 
 def _longest(lengths: Iterable[Length]) -> tuple[Length, ...]:
@@ -140,7 +143,8 @@ def _with_verdict(
     if searched is not None:
         # The search skips the failures that leave a route as it is, although they may leave it at its longest.
         if any(own.unit == other.unit and own > other for own in traced.lengths for other in searched.lengths):
-            searched = traced._replace(result="open", lengths=_longest((*searched.lengths, *traced.lengths)))
+            lengths = _longest((*searched.lengths, *traced.lengths))
+            searched = traced._replace(result="open", lengths=lengths, length_states=())
         if state is State.FAILS and any(length.value > length.budget for length in searched.lengths):
             return searched._replace(result="fails")
     if traced.result != "fails" and finding is not None:

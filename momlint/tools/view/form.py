@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from momlint.findings import Finding, Place, Position, Witness
     from momlint.model.opened import Opened
     from momlint.model.topology.load import LoadedTopology
-    from momlint.tools.view.results import DrawnRequirement, LostMessage, TopicRole
+    from momlint.tools.view.results import DrawnRequirement, LostMessage, TopicBan, TopicRole
     from momlint.tools.view.spellings import Spelling
 
 #: The outcome for a message: delivered, rerouted, lost, no path left, duplicated, looping, or exempt in the scenario.
@@ -104,6 +104,8 @@ class BrokerSet(NamedTuple):
     parent: int
     #: The number of values of its first variable.
     parts: int
+    #: Whether it has all brokers of one site, and contains their other sets.
+    is_site: bool = False
 
 
 class Focus(NamedTuple):
@@ -408,6 +410,8 @@ class Picture(Sheet):
     #: In a design, the name of each part that is a topic, a queue or a stream, and the filters of each link.
     store_names: dict[int, Spelling] = field(default_factory=dict)
     filter_spellings: dict[int, list[Spelling]] = field(default_factory=dict)
+    #: For each of those parts, the keys of the entries of ``topics`` whose messages it holds.
+    store_keys: dict[int, tuple[str, ...]] = field(default_factory=dict)
     #: The state in which each finding's failure happens, by its names.
     witnessed: dict[frozenset[str], int] = field(default_factory=dict)
     #: The brokers of each cluster, and those that stand in for each other.
@@ -428,6 +432,7 @@ class Picture(Sheet):
     #: The state that `DrawOptions.failed` names.
     asked: int | None = None
     roles: list[TopicRole] = field(default_factory=list)
+    bans: list[TopicBan] = field(default_factory=list)
     #: The failover targets of each broker that has any.
     failover: dict[int, tuple[int, ...]] = field(default_factory=dict)
     #: Whether the boxes state those roles and targets.
@@ -453,6 +458,11 @@ class Picture(Sheet):
     def declared_links(self) -> int:
         """Count the links other than standby links."""
         return sum(link.kind != "standby" for link in self.links)
+
+    @property
+    def shows_sites(self) -> bool:
+        """Return whether the sites are broker sets, so that no stack crosses them."""
+        return any(brokers.is_site for brokers in self.broker_sets)
 
     def route(self, index: int) -> Pair:
         """Return an item of `pairs` followed by `routes`."""

@@ -42,6 +42,8 @@ class _Limits(NamedTuple):
 
 _OF_BROKERS = _Limits(lines=16, labels=10, crossings=1)
 _OF_OVERVIEW = _Limits(lines=24, labels=10, crossings=4)
+#: The frames of sites order the picture, so it can have more lines.
+_OF_SITES = _Limits(lines=40, labels=10, crossings=4)
 
 
 def arrange(picture: Picture, foci: Sequence[Focus]) -> None:
@@ -99,6 +101,9 @@ def _levels(picture: Picture) -> list[tuple[int, ...]]:
     """Return the useful levels, from fine to coarse. Each opens some outermost sets that have few parts."""
     sets = picture.broker_sets
     few = [number for number, brokers in enumerate(sets) if brokers.parent < 0 and brokers.parts <= MAX_VALUES]
+    sites = [number for number, brokers in enumerate(sets) if brokers.is_site]
+    if sites:
+        return [tuple(sites), ()]
     of_stacks = [number for number in few if sets[number].parts < len(sets[number].members)]
     of_brokers = [number for number in few if number not in of_stacks]
     levels = [*dict.fromkeys(map(tuple, (few, of_stacks, of_brokers, ())))]
@@ -113,14 +118,15 @@ def _fill_overview(picture: Picture, height: float) -> DiagramLayout:
     for level in levels:
         picture.opened_sets = level
         overview = Overview(picture, level, Focus())
-        if level != levels[-1] and len(overview.between) > _OF_OVERVIEW.lines:
+        limits = _OF_SITES if level and picture.broker_sets[level[0]].is_site else _OF_OVERVIEW
+        if level != levels[-1] and len(overview.between) > limits.lines:
             continue
         for shows_roles in _role_choices(picture, len(overview.boxes)):
             picture.shows_roles = shows_roles
             layout = OverviewArrangement(picture, overview, is_brief=False).fill(picture, height)
             if layout.fits(height):
                 break
-        if _is_clear(picture, layout, _OF_OVERVIEW, height) and not _repeats_entry(picture):
+        if _is_clear(picture, layout, limits, height) and not _repeats_entry(picture):
             return layout
     if layout.fits(height):
         return layout

@@ -14,6 +14,7 @@ The labels of an overview:
 - ``(7 links each inside)``: Each broker has seven links within its own box.
 - ``(linked)``: The two or three listed brokers are all linked to each other.
 - ``2 gateways per hub``, ``(linked by routes)``: The links have that ``kind``.
+- ``sales/# (3 of 8)``: Only three of the eight linked pairs of brokers have that filter.
 - No count: Each broker of one box is linked to each broker of the other.
 
 A stack is an entry of ``brokers``, or a part of one. Without ``for_each``, it is a cluster, or brokers with similar
@@ -131,10 +132,13 @@ class Overview:
         members, within = self.boxes[number]
         assert within is not None
         brokers = self._picture.brokers
-        if len(members) <= MAX_NAMED:
+        if within.is_site and members == within.members:
+            texts = [within.name, *self._site_contents(members)]
+        elif len(members) <= MAX_NAMED:
             texts = [mask(brokers[member].id) for member in members]
             site, *other_sites = {brokers[member].site for member in members}
-            if site and not other_sites:
+            # Beside the sets of sites, a frame names the site.
+            if site and not other_sites and not self._picture.shows_sites:
                 texts.append(f"(in {site})")
         else:
             share = f"{len(members):,} of " if len(members) < len(within.members) else ""
@@ -144,7 +148,7 @@ class Overview:
             first = self._picture.links[line[0]]
             if self._box_of[first.tail] == number and first.kind != "standby":
                 inside += (self._picture.links[link] for link in line)
-        if inside:
+        if inside and not within.is_site:
             is_complete = len(_pairs(inside)) == len(members) * (len(members) - 1) // 2
             noun = _noun(inside)
             links = f"{_link_range(_degrees(members, inside), noun)} each inside"
@@ -152,6 +156,19 @@ class Overview:
                 links = "linked" if noun == "link" else f"linked by {noun}s"
             texts.append(f"({', '.join([links, *_times(inside)])})")
         return Label([*map(shortened, texts)])
+
+    def _site_contents(self, members: Sequence[int]) -> list[str]:
+        """Name the stacks and the other brokers of a site, or count its brokers."""
+        picture, own = self._picture, set(members)
+        stacks = [
+            brokers
+            for brokers in picture.broker_sets
+            if brokers.parent >= 0 and picture.broker_sets[brokers.parent].is_site and brokers.members[0] in own
+        ]
+        own.difference_update(member for brokers in stacks for member in brokers.members)
+        texts = [mask(picture.brokers[member].id) for member in sorted(own)]
+        texts += (f"{brokers.name} ×{len(brokers.members):,}" for brokers in stacks)
+        return texts if len(texts) <= MAX_NAMED + 1 else [counted(len(members), *picture.noun[:2])]
 
     def line_label(self, line: Sequence[int], *, is_brief: bool) -> Label:
         """Say how many of a line's links each broker has. Unless it `is_brief`, add their filters and latencies."""
@@ -184,6 +201,8 @@ class Overview:
         if len(_pairs(links)) == sizes[0] * sizes[1] and (max(sizes) <= MAX_NAMED or links[0].kind == "standby"):
             return []
         noun = "standby" if links[0].kind == "standby" else _noun(links)
+        if any(box.within and box.within.is_site for box in ends):
+            return [counted(len(links), noun, f"{noun}s")] if links[1:] else []
         nouns = [box.within.noun for box in ends if box.within]
         of_all, of_some = [], []
         for members, within in sorted(ends, key=lambda box: -len(box.members)):
@@ -204,19 +223,21 @@ class Overview:
     def _filter_label(self, links: Sequence[DrawnLink]) -> Label:
         """Merge the filters that differ only in numbers and in the names of their brokers."""
         similar: dict[str, list[str]] = defaultdict(list)
+        users: dict[str, list[DrawnLink]] = defaultdict(list)
         faulty = set()
         for link in links:
             names = f"{self._picture.brokers[link.tail].id} {self._picture.brokers[link.head].id}"
             for row, text in enumerate(link.filters):
                 shape = _SEVERAL_WORDS.sub("…", filter_shape(text, names))
                 similar[shape].append(text)
+                users[shape].append(link)
                 if row in link.faulty:
                     faulty.add(shape)
         merged = {}
         for shape, texts in similar.items():
             # `common_text` compares word by word, so it needs names with equally many words.
             is_aligned = len({text.count("-") + text.count("_") for text in texts}) == 1
-            merged[shape] = common_text(texts) if is_aligned else shape
+            merged[shape] = (common_text(texts) if is_aligned else shape) + share_of(users[shape], links)
         default = ["all topics"] if merged and not all(link.filters for link in links) else []
         return label_of([*merged.values(), *default], {merged[shape] for shape in faulty})
 
@@ -225,6 +246,12 @@ def loop_at(box: DrawnBox, links: list[int]) -> DrawnConnector:
     """Return the loop at the corner of a stack that stands for the links inside it."""
     right, top = round(box.x + box.width / 2, 1), round(box.y - box.height / 2, 1)
     return DrawnConnector(links, f"M{right - 9:.1f} {top}a9 9 0 1 1 9 9", badge=(right + 6, top - 6), is_loop=True)
+
+
+def share_of(some: Iterable[DrawnLink], links: Iterable[DrawnLink]) -> str:
+    """Return a remark such as `` (3 of 8)``, unless `some` of a line's links join all its pairs of brokers."""
+    count, total = len(_pairs(some)), len(_pairs(links))
+    return "" if count == total else f" ({count:,} of {total:,})"
 
 
 def _noun(links: Sequence[DrawnLink]) -> str:

@@ -8,6 +8,7 @@ if TYPE_CHECKING:
     from momlint.analysers.answers import Length
     from momlint.findings import Position
     from momlint.findings.verdict import RequirementState
+    from momlint.model.topology.resolved import ForbiddenBrokers
     from momlint.model.topology.takeover import Role
     from momlint.tools.view.spellings import Spelling
 
@@ -30,6 +31,8 @@ class WorstCase(NamedTuple):
     brokers: tuple[int, ...] = ()
     #: Whether a tolerated failure exempts one of its routes. `result` is that of the other routes and failures.
     has_exemptions: bool = False
+    #: The state of each of the `lengths`, if no single one has them all.
+    length_states: tuple[int, ...] = ()
 
 
 class TopicRole(NamedTuple):
@@ -41,6 +44,13 @@ class TopicRole(NamedTuple):
     name: Spelling
     entry: tuple[str, Position]
     brokers: tuple[int, ...]
+
+
+class TopicBan(NamedTuple):
+    """The `brokers` that a topic must never reach."""
+
+    name: Spelling
+    brokers: ForbiddenBrokers
 
 
 class LostMessage(NamedTuple):

@@ -1,16 +1,19 @@
-"""Say in a box what its brokers are for: what they publish and subscribe to, and where their clients fail over."""
+"""Say in a box what its brokers are for: the topics that they use or must never get, and their failover.
+
+A line about a stack holds for all its brokers, or starts with the number of those for which it does.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Collection, Container, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
 from momlint.tools.view.grouping import common_text
 from momlint.tools.view.labels import shortened
-from momlint.tools.view.results import TopicRole
+from momlint.tools.view.results import TopicBan, TopicRole
 from momlint.tools.view.spellings import Spelling, by_pattern, common_pattern, spelt, topic_spelling
 
 if TYPE_CHECKING:
@@ -23,6 +26,9 @@ _VERBS: Final[dict[Role, tuple[str, str]]] = {
     "publishers": ("publishes", "publish"),
     "subscribers": ("subscribes to", "subscribe to"),
 }
+_NEVER: Final = "must never get", "must never get"
+#: A box has at most this many lines for one role. Each is about other brokers of its stack.
+_MAX_CLAIMS = 3
 #: A box counts its topics if their names need more characters than this.
 _MAX_CHARACTERS, _MAX_NAME = 24, 44
 #: It lists its failover targets in at most this many.
@@ -30,7 +36,7 @@ _MAX_LISTED = 16
 
 
 def add_roles(picture: Picture, loaded: LoadedTopology, places: SourceLocations) -> None:
-    """Record the publishers, the subscribers and the failover targets of a topology."""
+    """Record the publishers, the subscribers, the forbidden brokers and the failover targets of a topology."""
     topology = loaded.topology
     assert topology is not None
     for topic in topology.topics:
@@ -46,6 +52,8 @@ def add_roles(picture: Picture, loaded: LoadedTopology, places: SourceLocations)
         )
         picture.roles.append(TopicRole("publishers", topic.name, published, entry, publishers))
         picture.roles.append(TopicRole("subscribers", topic.name, subscribed, entry, topic.subscribers))
+        if topic.never.always or topic.never.others:
+            picture.bans.append(TopicBan(published, topic.never))
     picture.failover = {broker: targets.brokers for broker, targets in topology.takeover.items()}
 
 
@@ -68,6 +76,8 @@ def roles_of(picture: Picture, members: Sequence[int], most: int = _MAX_CHARACTE
     Topics are counted if their names need more than `most` characters.
     """
     yield from _topic_roles(picture, set(members), most)
+    for phrases in _ban_phrases(picture, set(members), most):
+        yield "never", phrases
     for phrases in _failover_phrases(picture, members):
         yield "failover", phrases
     if picture.is_design and picture.spares.issuperset(members):
@@ -78,7 +88,7 @@ def roles_of(picture: Picture, members: Sequence[int], most: int = _MAX_CHARACTE
 
 
 def _topic_roles(picture: Picture, members: set[int], most: int) -> Iterator[tuple[str, list[str]]]:
-    for role, (singular, plural) in _VERBS.items():
+    for role, verbs in _VERBS.items():
         brokers_by_topic: dict[Spelling, set[int]] = defaultdict(set)
         elsewhere: set[Spelling] = set()
         for topic in picture.roles:
@@ -88,39 +98,75 @@ def _topic_roles(picture: Picture, members: set[int], most: int) -> Iterator[tup
                 brokers_by_topic[topic.name] |= own
             elif picture.is_design:
                 elsewhere.add(topic.name)
-        if not brokers_by_topic:
-            continue
-        active = set[int]().union(*brokers_by_topic.values())
-        subject = _subject(len(active), len(members))
-        groups = by_pattern(brokers_by_topic)
-        if picture.is_design:
-            if subject and len(active) == 1:
-                subject = f"{shortened(mask(picture.brokers[min(active)].id))} "
-            partial = {name.pattern for name in elsewhere.difference(brokers_by_topic)}
-            topics = _written_topics(groups, brokers_by_topic, partial, most)
-        else:
-            topics = _listed([name.text for name in brokers_by_topic], most)
-            topics = topics or _listed([*map(common_pattern, groups)], most)
-        topics = topics or [counted(len({name.text for name in brokers_by_topic}), "topic")]
-        yield role, [f"{subject}{plural if len(active) > 1 else singular}", *topics]
+        partial = {name.pattern for name in elsewhere.difference(brokers_by_topic)}
+        for active, groups in _claims(brokers_by_topic).items():
+            topics = _topic_phrases(picture, groups, brokers_by_topic, partial, most)
+            yield role, [_predicate(picture, active, members, verbs), *topics]
+
+
+def _claims(brokers_by_topic: Mapping[Spelling, set[int]]) -> dict[frozenset[int], list[list[Spelling]]]:
+    """Divide the topics of a box, grouped by pattern, by the brokers that use them. Too many claims become one."""
+    groups = by_pattern(brokers_by_topic)
+    claims: dict[frozenset[int], list[list[Spelling]]] = defaultdict(list)
+    for group in groups:
+        claims[frozenset(broker for name in group for broker in brokers_by_topic[name])].append(group)
+    if len(claims) > _MAX_CLAIMS:
+        return {frozenset[int]().union(*claims): groups}
+    return dict(sorted(claims.items(), key=lambda claim: -len(claim[0])))
+
+
+def _predicate(picture: Picture, active: Collection[int], members: Collection[int], verbs: tuple[str, str]) -> str:
+    """Return a verb, with the brokers of a box to which it applies unless it applies to all."""
+    subject = _subject(len(active), len(members))
+    if picture.is_design and subject and len(active) == 1:
+        subject = f"{shortened(mask(picture.brokers[min(active)].id))} "
+    singular, plural = verbs
+    return subject + (plural if len(active) > 1 else singular)
+
+
+def _topic_phrases(
+    picture: Picture,
+    groups: Sequence[Sequence[Spelling]],
+    brokers: Mapping[Spelling, set[int]],
+    partial: Container[str],
+    most: int,
+) -> list[str]:
+    """Name some topics by their patterns, or count them. `brokers` has those of each topic in one box.
+
+    A list of names means that each of the brokers uses them all. `partial` has the patterns of which the box lacks
+    some topics.
+    """
+    names = [name for group in groups for name in group]
+    active = set[int]().union(*(brokers[name] for name in names))
+    is_common = all(brokers[name] == active for name in names)
+    count = counted(len({name.text for name in names}), "topic")
+    fallback = [count if is_common else f"{count} in all"]
+    if any(set[int]().union(*(brokers[name] for name in group)) != active for group in groups):
+        return fallback
+    if picture.is_design:
+        return _written_topics(groups, brokers, partial, most) or fallback
+    listed = _listed([name.text for name in names], most) if is_common else []
+    return listed or _listed([*map(common_pattern, groups)], most) or fallback
 
 
 def _written_topics(
     groups: Sequence[Sequence[Spelling]], brokers: Mapping[Spelling, set[int]], partial: Container[str], most: int
 ) -> list[str]:
-    """Name the topics of a box by their patterns, and say how many each stands for. Return none if that is too long.
-
-    `brokers` has those of each topic. `partial` has the patterns of which the box lacks some topics.
-    """
+    """Name some topics by their patterns, and say how many each stands for. Return none if that is too long."""
     texts: list[str] = []
     remarks = {}
     for group in groups:
-        names = spelt(group, is_partial=group[0].pattern in partial)
+        is_common = all(brokers[name] == brokers[group[0]] for name in group)
+        names = spelt(group, is_partial=is_common and group[0].pattern in partial)
         texts += names
         if len(names) < len(group):
             owners = [broker for name in group for broker in brokers[name]]
-            is_own = len(owners) == len(set(owners)) == len(group)
-            remarks[names[0]] = "(each its own)" if is_own else f"({counted(len(group), 'topic')})"
+            count = counted(len(group), "topic") + ("" if is_common else " in all")
+            remarks[names[0]] = "(each its own)" if len(owners) == len(set(owners)) == len(group) else f"({count})"
+    return _with_remarks(texts, remarks, most)
+
+
+def _with_remarks(texts: Sequence[str], remarks: Mapping[str, str], most: int) -> list[str]:
     phrases: list[str] = []
     for text, phrase in zip(dict.fromkeys(texts), _listed(texts, most), strict=False):
         if text in remarks:
@@ -129,6 +175,46 @@ def _written_topics(
         else:
             phrases.append(phrase)
     return phrases
+
+
+def _ban_phrases(picture: Picture, members: set[int], most: int) -> Iterator[list[str]]:
+    """Say which topics the brokers of a box must never get."""
+    if not picture.bans:
+        return
+    # The entries of a fleet share their lists, so each list is compared with the box only once.
+    listed: dict[int, frozenset[int]] = {}
+    claims: dict[frozenset[int], list[Spelling]] = defaultdict(list)
+    with_subscribers = set()
+    for name, ban in picture.bans:
+        for brokers in (ban.always, ban.others):
+            if id(brokers) not in listed:
+                listed[id(brokers)] = frozenset(members.intersection(brokers))
+        always, others = listed[id(ban.always)], listed[id(ban.others)]
+        exempt = others & ban.subscribers
+        if exempt:
+            with_subscribers.add(name.pattern)
+        # One pattern stands for the topics of a whole stack, although each broker gets its own.
+        if exempt and not (name.values and members - exempt):
+            others -= exempt
+        if forbidden := always | others if always else others:
+            claims[forbidden].append(name)
+    if len(claims) > _MAX_CLAIMS:
+        count = counted(len({name for names in claims.values() for name in names}), "topic")
+        yield [_predicate(picture, set[int]().union(*claims), members, _NEVER), f"some of {count}"]
+        return
+    published = {
+        topic.name for topic in picture.roles if topic.role == "publishers" and not members.isdisjoint(topic.brokers)
+    }
+    for active, names in claims.items():
+        texts, remarks = [], {}
+        for group in by_pattern(names):
+            texts.append(common_pattern(group))
+            if not published.isdisjoint(group):
+                remarks[texts[-1]] = "(from others)"
+            elif group[1:] and group[0].pattern in with_subscribers:
+                remarks[texts[-1]] = "(of the others)"
+        topics = _with_remarks(texts, remarks, most) or [counted(len(set(names)), "topic")]
+        yield [_predicate(picture, active, members, _NEVER), *topics]
 
 
 def _listed(names: Sequence[str], most: int) -> list[str]:
@@ -149,6 +235,8 @@ def _failover_phrases(picture: Picture, members: Sequence[int]) -> Iterator[list
         destination = "each other" if len(targets) > 1 else names[0]
     else:
         destination = brief_names(names)
+        if len({picture.failover[member] for member in moving}) > 1:
+            destination = destination.replace(", ", " or ")
     subject = _subject(len(moving), len(members))
     if picture.is_design and not subject:
         yield ["clients fail over to", shortened(destination)]

@@ -14,7 +14,8 @@ from tests.reference.cluster_generator import PRODUCTS
 from tests.reference.picture_series import disagreements, edited_design
 from tests.support.budget import seeds
 from tests.support.paths import CHECKOUT
-from tests.tools.view.browsers import needed, open_browser
+from tests.tools.view.browsers import choose, links, needed, open_browser
+from tests.tools.view.browsers import text as text_of
 from tests.tools.view.designs import DESIGNS, REGIONS, RING, write_design
 from tests.tools.view.legibility import OVERLAPS
 
@@ -374,3 +375,24 @@ def test_a_subscribing_cluster_that_refuses_writes_stops_the_routes_through_it()
     # This design is a chain of three clusters, of which the last two subscribe.
     assert disagreements(edited_design("kafka", 2023), seen) == []
     assert seen["failing routes"]
+
+
+def open_example(browser, tmp_path, *path):
+    content = gather([str(CHECKOUT.joinpath("examples", *path))], Options(engine="graph"))
+    (tmp_path / "page.html").write_text(page(content, "example"), encoding="utf-8")
+    browser.get((tmp_path / "page.html").as_uri())
+
+
+def test_the_page_follows_a_mirror_that_has_no_subscriber_yet(browser, tmp_path):
+    open_example(browser, tmp_path, "designs", "kafka-zones.yaml")
+    choose(browser, "from", "east")
+    choose(browser, "to", "west")
+    assert "orders reaches west as east.orders in normal operation." in text_of(browser, "#hops")
+    assert links(browser, "walk") == {0}
+
+
+def test_the_worst_failure_of_the_triangle_has_its_longest_route(browser, tmp_path):
+    """Without 1--3, the route to 3 takes the link of 5 ms. Without 1--2, no route does."""
+    open_example(browser, tmp_path, "triangle", "topology.yaml")
+    worst = text_of(browser, "#case-table td:last-child")
+    assert worst.splitlines() == ["holds", "5 of 40 ms", "2 of 3 hops", "3: 1--3 failed"]

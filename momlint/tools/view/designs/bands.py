@@ -13,6 +13,7 @@ from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
 from momlint.model.facts.stores import majority
 from momlint.report.counts import PRODUCT_WORDS
+from momlint.tools.view.designs.contents import SOURCE
 from momlint.tools.view.designs.lettering import starting_at, width_of, wrapped
 from momlint.tools.view.form import Picture, SiteZone, Stack
 from momlint.tools.view.labels import shortened
@@ -75,8 +76,8 @@ class Band:
             self._note += f" in {counted(stack.own_sites, 'site')}"
         if self.is_routed:
             self._note += ", joined by routes"
-        if first.external:
-            self._note += ", external"
+        if external := sum(picture.brokers[member].external for member in members):
+            self._note += ", external" if external == len(members) else f", {external:,} external"
         self._roles = [*roles_of(picture, members, _MAX_TOPIC_NAMES), *self._quorum(servers)]
         self._stores = self._store_boxes([part for part in parts if picture.parts[part].shape != "member"])
         self._prefix = _common_prefix(mask(first.id), [picture.parts[part].id for part in servers])
@@ -98,14 +99,26 @@ class Band:
         for (pattern, note), parts in alike.items():
             own = dict.fromkeys(names[part] for part in parts)
             is_partial = len(own) > 1 and any(name.pattern == pattern and name not in own for name in names.values())
+            # A few mirrors keep their names, because the file has no variable for their sources.
+            is_partial |= len(own) > 1 and pattern.startswith(f"{{{SOURCE}}}")
             texts = spelt([*own], is_partial=is_partial)
             for text in texts:
                 members = [part for part in parts if names[part].text == text] if texts[1:] else parts
-                boxes.append((members, f"{shortened(mask(text))} {note}"))
+                boxes.append((members, f"{self._store_title(members, text)} {note}{self._share(members)}"))
         if len(boxes) <= _MAX_STORES:
             return boxes
         named, others = boxes[: _MAX_STORES - 1], boxes[_MAX_STORES - 1 :]
         return [*named, ([part for parts, _ in others for part in parts], f"{len(others):,} more")]
+
+    def _store_title(self, parts: Sequence[int], text: str) -> str:
+        """Return the text of a bar. That of a single stream has its name before its subjects."""
+        first, title = self._picture.parts[parts[0]], shortened(mask(text))
+        return f"{shortened(first.id)}: {title}" if first.noun == "stream" and not parts[1:] else title
+
+    def _share(self, parts: Sequence[int]) -> str:
+        """Say how many brokers of a stack have some parts, unless all do."""
+        holders = len({self._picture.parts[part].broker for part in parts})
+        return "" if holders == len(self.members) else f", in {holders:,} of {len(self.members):,}"
 
     def _server_boxes(self, location: SiteZone) -> list[tuple[list[int], str]]:
         """Return the parts and the text of each box of servers in one location."""

@@ -1,39 +1,32 @@
-"""Add the servers of the declared clusters to a diagram, and the topics, queues and streams that the brokers hold."""
+"""Add the servers of the declared clusters to a diagram, and the topics, queues and streams of the design's plan."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING, NamedTuple
+from collections import Counter
+from typing import TYPE_CHECKING
 
 from momlint.base.clock import cpu_seconds
 from momlint.base.phrasing import counted
 from momlint.findings.masking import mask
-from momlint.model.facts.designed_stores import CLUSTERING, stored_subject
-from momlint.model.topology.takeover import targets_of
+from momlint.model.facts.designed_stores import CLUSTERING
 from momlint.report.counts import PRODUCT_WORDS
 from momlint.tools.view.form import DrawnPart, Picture, ServerRole, SiteZone
 from momlint.tools.view.spellings import Spelling, topic_spelling
 
 if TYPE_CHECKING:
-    from momlint.analysers.bridged.answers.streams import Stream
-    from momlint.model.facts.stores import Cluster, ClusterMember, Store
+    from momlint.analysers.bridged.answers.planned_stores import PlannedStore
+    from momlint.model.facts.stores import Cluster, ClusterMember
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topic
 
-#: The remark on a stream that may lie in any one of several clusters.
+#: The remark on a stream that the proof also allows in another cluster.
 ELSEWHERE = "or elsewhere"
+#: The variable for the cluster that a Kafka topic mirrors.
+SOURCE = "source"
 #: A diagram lists this many topics, queues or streams of one broker.
 _MAX_STORES = 1_000
-#: The CPU time for the search for the streams of a design.
-_STREAM_SECONDS = 30
-
-
-class _Held(NamedTuple):
-    """The part for a topic, a queue or a stream, and the name that its bar shows."""
-
-    part: DrawnPart
-    name: Spelling
+#: The CPU time for the plan of a design.
+_PLAN_SECONDS = 30
 
 
 def add_design_parts(picture: Picture, loaded: LoadedTopology) -> None:
@@ -44,21 +37,23 @@ def add_design_parts(picture: Picture, loaded: LoadedTopology) -> None:
         title, _ = PRODUCT_WORDS[topology.product]
         for number, broker in enumerate(picture.brokers):
             picture.brokers[number] = broker._replace(product="" if broker.external else title)
-    stores = _Stores(loaded)
-    held: dict[int, list[_Held]] = defaultdict(list)
+    numbers = {broker.id: number for number, broker in enumerate(topology.brokers)}
     for cluster in topology.clusters:
         if cluster.is_designed:
-            number = stores.numbers[cluster.name]
-            picture.parts += (_server(member, cluster, number) for member in cluster.members)
-            held[number] += stores.of_cluster(cluster)
-    for stream in _streams(picture, loaded):
-        held[stream.broker] += stores.of_stream(stream)
-    for number, own in held.items():
-        for part, name in own[:_MAX_STORES]:
-            picture.store_names[len(picture.parts)] = name
-            picture.parts.append(part)
-        if len(own) > _MAX_STORES:
-            total = counted(len(own), own[0].part.noun)
+            picture.parts += (_server(member, cluster, numbers[cluster.name]) for member in cluster.members)
+    stores = _stores(picture, loaded)
+    topics = {topic.name: topic for topic in topology.topics}
+    counts: Counter[tuple[int, str]] = Counter()
+    for store in stores:
+        counts[store.broker, store.noun] += 1
+        if counts[store.broker, store.noun] <= _MAX_STORES:
+            entry = topics.get(store.keys[0]) if store.keys else None
+            picture.store_names[len(picture.parts)] = _spelling(loaded, store, entry)
+            picture.store_keys[len(picture.parts)] = store.keys
+            picture.parts.append(_store_part(loaded, store))
+    for (number, noun), count in counts.items():
+        if count > _MAX_STORES:
+            total = counted(count, noun)
             picture.notes.append(
                 f"The diagram has {_MAX_STORES:,} of the {total} of {mask(picture.brokers[number].id)}."
             )
@@ -94,80 +89,61 @@ def _server(member: ClusterMember, cluster: Cluster, broker: int) -> DrawnPart:
     )
 
 
-def _streams(picture: Picture, loaded: LoadedTopology) -> list[Stream]:
-    """Return the JetStream origins and sources that the requirements need."""
-    from momlint.analysers.bridged.answers.streams import required_streams
+def _stores(picture: Picture, loaded: LoadedTopology) -> list[PlannedStore]:
+    from momlint.analysers.bridged.answers.planned_stores import planned_stores
     from momlint.tools.view.bridged_routes import within
 
-    topology = loaded.topology
-    assert topology is not None
-    if topology.incomplete or not any(map(stored_subject, topology.entry_stores.values())):
+    assert loaded.topology is not None
+    if loaded.topology.incomplete:
         return []
-    streams = within(cpu_seconds() + _STREAM_SECONDS, lambda: required_streams(loaded))
-    if streams is None:
-        picture.notes.append("The diagram has only some streams: the search space is too large.")
-        return []
-    return streams
+    stores = within(cpu_seconds() + _PLAN_SECONDS, lambda: planned_stores(loaded))
+    if stores is None:
+        picture.notes.append("The diagram has no topics, queues or streams: the search space is too large.")
+    return stores or []
 
 
-class _Stores:
-    """Makes the parts for the topics, queues and streams of one design."""
+def _store_part(loaded: LoadedTopology, store: PlannedStore) -> DrawnPart:
+    assert loaded.topology is not None
+    notes = [f"×{store.replicas}"]
+    facts = [f"{counted(store.replicas, 'replica')}, of which a write needs {store.needs}"]
+    if store.is_pattern:
+        notes.append("each match")
+        facts.append("it stands for each topic that matches")
+    if store.subjects:
+        facts.append(f"it holds {mask(', '.join(store.subjects))}")
+    if store.source is not None:
+        notes.append("sourced copy")
+        facts.append(f"it sources the stream at {mask(loaded.topology.brokers[store.source].id)}")
+    if store.may_move:
+        notes.append(ELSEWHERE)
+        facts.append("without `placement`, the stream may also lie in another cluster")
+    file, span, _ = loaded.locate(store.place)
+    return DrawnPart(
+        id=mask(store.name),
+        broker=store.broker,
+        shape="topic",
+        noun=store.noun,
+        about="; ".join(facts),
+        location=f"{file}:{span.start.line}",
+        note=", ".join(notes),
+    )
 
-    def __init__(self, loaded: LoadedTopology) -> None:
-        assert loaded.topology is not None
-        self._loaded, self._topology = loaded, loaded.topology
-        self.numbers = {broker.id: number for number, broker in enumerate(self._topology.brokers)}
-        self._clusters = {self.numbers[cluster.name] for cluster in self._topology.clusters if cluster.is_designed}
-        self._by_key: Mapping[str, Topic] = {topic.name: topic for topic in self._topology.topics}
-        self._by_filter: Mapping[str, Topic] = {topic.filter: topic for topic in reversed(self._topology.topics)}
 
-    def of_cluster(self, cluster: Cluster) -> Iterator[_Held]:
-        """Yield the stores that a cluster declares. For JetStream, those are the origins that may lie in it."""
-        broker = self.numbers[cluster.name]
-        for store in cluster.stores:
-            if not store.name or store.holds_nothing:
-                continue
-            note = f"×{store.copies or store.requested_copies}"
-            about = f"{counted(store.copies or 0, 'replica')}, of which a write needs {store.needs}"
-            stored = stored_subject(self._topology.entry_stores.get(store.name, ()))
-            if stored and any(cluster.name in origin.brokers and origin.brokers[1:] for origin in stored.origins):
-                note += f", {ELSEWHERE}"
-                about += "; without `placement`, the stream may lie in another cluster"
-            file, span = store.location
-            location = f"{file}:{span.start.line}"
-            part = DrawnPart(mask(store.name), broker, "topic", store.noun, about, location, note=note)
-            names = [self._spelt(stored.subject)] if stored else self._names_at(broker, store)
-            for name in names:
-                yield _Held(part, name)
+def _spelling(loaded: LoadedTopology, store: PlannedStore, entry: Topic | None) -> Spelling:
+    """Spell the name of a topic or a queue, or the subjects of a stream, with the variables of its entry.
 
-    def of_stream(self, stream: Stream) -> Iterator[_Held]:
-        """Yield a part for each subject of a source, or for an origin at a server outside the clusters."""
-        if not stream.sources and stream.broker in self._clusters:
-            return
-        about = counted(stream.replicas, "replica")
-        note = f"×{stream.replicas}"
-        if stream.sources:
-            about += f"; it sources the stream at {mask(self._topology.brokers[stream.sources[0].stream.broker].id)}"
-            note += ", sourced copy"
-        file, span = stream.entry.location
-        location = f"{file}:{span.start.line}"
-        part = DrawnPart(mask(stream.entry.name), stream.broker, "topic", "stream", about, location, note=note)
-        for subject in stream.filters:
-            yield _Held(part, self._spelt(subject))
-
-    def _names_at(self, broker: int, store: Store) -> Iterator[Spelling]:
-        """Yield the names of a store at a broker. Its subscribers' brokers have the name under which it arrives."""
-        topic = self._by_key.get(store.name)
-        if topic is None:
-            yield Spelling(store.name, store.name)
-            return
-        takeover = self._topology.takeover
-        is_published = any(broker in (home, *targets_of(takeover, home, "publishers")) for home in topic.publishers)
-        if is_published or not topic.arrives_as:
-            yield topic_spelling(self._loaded, topic, topic.filter)
-        if topic.arrives_as and (broker in topic.subscribers or not is_published):
-            yield topic_spelling(self._loaded, topic, topic.arrives_as)
-
-    def _spelt(self, subject: str) -> Spelling:
-        topic = self._by_filter.get(subject)
-        return Spelling(subject, subject) if topic is None else topic_spelling(self._loaded, topic, subject)
+    A mirror adds a prefix to the entry's topic, and a queue drops its last wildcard.
+    """
+    text = ", ".join(store.subjects) or store.name
+    if entry is None:
+        return Spelling(text, text)
+    own = topic_spelling(loaded, entry, entry.filter)
+    if text.endswith(own.text):
+        # Like a variable, the prefix stays only if all mirrors of a bar have the same.
+        source, dot, rest = text.removesuffix(own.text).partition(".")
+        if dot and store.noun == "topic":
+            return Spelling(text, f"{{{SOURCE}}}.{rest}{own.pattern}", ((SOURCE, source), *own.values))
+        return Spelling(text, source + dot + rest + own.pattern, own.values)
+    if own.text.startswith(text) and own.pattern.endswith(wildcard := own.text.removeprefix(text)):
+        return Spelling(text, own.pattern.removesuffix(wildcard), own.values)
+    return topic_spelling(loaded, entry, text)

@@ -84,5 +84,5 @@ def _part_entries(picture: Picture) -> Iterator[LegendEntry]:
     if stores:
         yield LegendEntry("store", f"{', '.join(stores)} × replicas", "", is_icon=True)
     if any(part.note.endswith(ELSEWHERE) for part in picture.parts):
-        meaning = f"{ELSEWHERE}: the stream is in one of these clusters, and no placement says which"
+        meaning = f"{ELSEWHERE}: without a placement, the stream may also lie in another cluster of its publishers"
         yield LegendEntry("store", meaning, "", is_icon=True)

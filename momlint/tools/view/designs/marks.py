@@ -40,8 +40,9 @@ def marks_of(picture: Picture, scenario: DrawnScenario) -> DesignMarks:
         return DesignMarks()
     stopped = {(store.broker, store.name) for store in scenario.damage.stopped_stores}
     parts = []
-    for number, part in enumerate(picture.parts):
-        if part.shape != "member" and (part.broker, part.id) in stopped:
+    for number, keys in picture.store_keys.items() if stopped else ():
+        part = picture.parts[number]
+        if any((part.broker, name) in stopped for name in (part.id, *keys)):
             parts.append(number)
     frames = tuple(_frames(picture, scenario))
     return DesignMarks(

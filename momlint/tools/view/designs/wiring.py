@@ -7,7 +7,7 @@ number that the legend explains. So do the equal labels, and those of the same e
 from __future__ import annotations
 
 import math
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 from typing import TYPE_CHECKING
@@ -20,7 +20,7 @@ from momlint.tools.view.designs.lettering import centred, width_of
 from momlint.tools.view.designs.routing import Router, path_through
 from momlint.tools.view.form import DrawnLink, Picture
 from momlint.tools.view.labels import Label, label_of, shortened
-from momlint.tools.view.overview import loop_at
+from momlint.tools.view.overview import loop_at, share_of
 from momlint.tools.view.roles import brief_names
 from momlint.tools.view.shapes import link_entries, link_entry
 from momlint.tools.view.sheets import DrawnBox, DrawnConnector, DrawnFailover, LegendEntry, MissingLink
@@ -151,7 +151,9 @@ class Wiring:
         if all(members[1:] and linked.issuperset(members) for members in boxes):
             texts += self._overview.line_label(line, is_brief=True).lines
         traffic = self._overview.traffic_label(links, self._written_filters(line))
-        backlogs = dict.fromkeys(shortened(link.backlog) for link in links if link.backlog)
+        backlogs = []
+        for backlog in dict.fromkeys(link.backlog for link in links if link.backlog):
+            backlogs.append(shortened(backlog) + share_of((link for link in links if link.backlog == backlog), links))
         return Label([*texts, *traffic.lines, *backlogs], traffic.faulty)
 
     def _written_filters(self, line: Sequence[int]) -> Label | None:
@@ -160,7 +162,15 @@ class Wiring:
         if not all(link in picture.filter_spellings for link in line):
             return None
         spellings = [spelling for link in line for spelling in picture.filter_spellings[link]]
-        texts = {group[0].pattern: mask(common_pattern(group)) for group in by_pattern(spellings)}
+        users: dict[str, list[DrawnLink]] = defaultdict(list)
+        for link in line:
+            for spelling in picture.filter_spellings[link]:
+                users[spelling.pattern].append(picture.links[link])
+        links = [picture.links[link] for link in line]
+        texts = {
+            group[0].pattern: mask(common_pattern(group)) + share_of(users[group[0].pattern], links)
+            for group in by_pattern(spellings)
+        }
         faulty: set[str] = set()
         for link in line:
             faulty.update(texts[picture.filter_spellings[link][row].pattern] for row in picture.links[link].faulty)
