@@ -25,6 +25,10 @@ if TYPE_CHECKING:
 
 #: The rules about an invalid value, an unknown broker and an unknown link.
 _CODES: Final = frozenset({"MOM102", "MOM104", "MOM108"})
+#: The reasons of errors that a later edit of another entry resolves. Refusing them would dictate the order of edits.
+_UNFINISHED: Final = frozenset(
+    {"idle-key", "tolerate-no-sites", "member-lacks-label", "members-differ", "cluster-lacks-role"}
+)
 #: The fields that are not named after their key.
 _FIELD_OF_KEY: Final = {"id": "name", "between": "to", "topics": "filters", "backlog": "max_age"}
 
@@ -38,8 +42,7 @@ def require_valid_values(
     for problem in after.problems:
         file = problem.file or after.source.file
         is_error = problem.code in _CODES and problem.severity in (None, Severity.ERROR)
-        # A key that has no effect yet may get one from the next edit.
-        if not is_error or reason_of(problem.message) == "idle-key":
+        if not is_error or reason_of(problem.message) in _UNFINISHED:
             continue
         if (problem.code, problem.message) in known or file not in new:
             continue

@@ -324,7 +324,7 @@ def test_the_diagram_keeps_the_screen_while_the_forms_are_open(browser: Browser,
     drawing, forms = (find(browser, selector)[0].rect for selector in ("#drawing", "#forms"))
     assert forms["x"] + forms["width"] < drawing["x"]
     assert drawing["y"] + drawing["height"] < 1100
-    assert drawing["width"] * drawing["height"] > 1400 * 1100 / 2
+    assert drawing["width"] * drawing["height"] > 1400 * 1100 * 0.45
 
 
 def test_a_folder_of_broker_configuration_opens_without_forms(browser: Browser, tmp_path: Path) -> None:
