@@ -7,7 +7,7 @@ chooses their detail and layout, and `momlint.tools.view.page` and `momlint.tool
 - The page's content security policy blocks all requests and foreign scripts.
 - The state of a requirement comes from the verdict record. Python repeats the analysers' checks for each scenario on
   the page, because the record has no result for a single route. A route shows as "not proved" unless the record agrees.
-- `momlint.tools.view.designs` places the boxes of a design on a grid of its sites and zones.
+- `momlint.tools.view.designs` places the boxes of a design on a grid of its sites and zones, with the plan's contents.
 - Graphviz lays out other diagrams, because it reserves room for labels and ships in a wheel, whereas ELK needs Java or
   JavaScript. It receives only numbers, so it never parses a user's text. It cannot keep boxes in place, so each edit
   gets a new layout, and the page holds one layout for each way to expand brokers. `momlint.tools.view.anchoring` fits

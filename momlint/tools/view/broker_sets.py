@@ -6,7 +6,7 @@ is one *broker set*, which contains the sets ``shop-eu-*`` and ``shop-us-*``. Br
 *listed*. They form a set if they are alike: the members of a cluster, or brokers whose names start with the same word
 and whose links have the same ends and filters. A standby address shares no set with the brokers that it stands in for.
 
-In a routed topology, each site is an outermost set, and no other set crosses its border.
+In a routed topology with links between its sites, each site is an outermost set, and no other set crosses its border.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from momlint.tools.view.grouping import FEW_BROKERS, common_text, filter_shape, 
 
 if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
+    from momlint.model.topology.written_entries import WrittenEntry
 
 #: About this many boxes are readable on one screen.
 MAX_BOXES = 60
@@ -41,8 +42,22 @@ def add_broker_sets(picture: Picture, loaded: LoadedTopology | None) -> None:
     """Give a diagram its broker sets. `loaded` is its topology, if a topology file declares the brokers."""
     if picture.clients or picture.parts or picture.kind not in ("routed", "relayed"):
         return
-    site_set_of = _add_sites(picture) if picture.kind == "routed" else {}
     entries = broker_entries(loaded) if loaded else []
+    _add_stacks(picture, entries, {})
+    sites = _backbone_sites(picture) if picture.kind == "routed" else {}
+    site_set_of = {member: number for number, members in enumerate(sites.values()) for member in members}
+    # A stack of the routers of several sites would hide the backbone.
+    if any(len(_by_site_set(brokers.members, site_set_of).keys() - {-1}) > 1 for brokers in picture.broker_sets):
+        noun = picture.noun.singular
+        picture.broker_sets = [
+            BrokerSet(f"site {mask(site)}", noun, members, -1, len(members), is_site=True)
+            for site, members in sites.items()
+        ]
+        _add_stacks(picture, entries, site_set_of)
+
+
+def _add_stacks(picture: Picture, entries: Sequence[WrittenEntry], site_set_of: Mapping[int, int]) -> None:
+    """Add the sets of some entries and of the listed brokers, each inside the set of its site if there is one."""
     for entry in entries:
         for role in _by_role(picture, entry.members):
             for parent, members in _by_site_set(role, site_set_of).items():
@@ -63,25 +78,17 @@ def add_broker_sets(picture: Picture, loaded: LoadedTopology | None) -> None:
                     _add_brokers(picture, BrokerSet(name, word or "broker", members, parent, parts=len(members)))
 
 
-def _add_sites(picture: Picture) -> dict[int, int]:
-    """Add a set for each site that a backbone joins, and return the set of each broker in those sites.
-
-    A stack of the routers of all sites would hide that backbone. Among many sites, one with a single broker is a leaf.
-    """
+def _backbone_sites(picture: Picture) -> dict[str, list[int]]:
+    """Return the brokers of each site, if links join the sites. Among many sites, a single broker is a leaf."""
     by_site: dict[str, list[int]] = defaultdict(list)
     for number, broker in enumerate(picture.brokers):
         if broker.site:
             by_site[broker.site].append(number)
     if not framed_sites(picture):
         by_site = {site: members for site, members in by_site.items() if members[1:]}
-    if not 1 < len(by_site) <= _MAX_PARTS:
-        return {}
-    set_of = {}
-    for site, members in by_site.items():
-        set_of.update(dict.fromkeys(members, len(picture.broker_sets)))
-        name = f"site {mask(site)}"
-        picture.broker_sets.append(BrokerSet(name, picture.noun.singular, members, -1, len(members), is_site=True))
-    return set_of
+    ends = ({picture.brokers[link.tail].site, picture.brokers[link.head].site} for link in picture.links)
+    has_backbone = any(len(sites & by_site.keys()) == 2 for sites in ends)
+    return by_site if has_backbone and len(by_site) <= _MAX_PARTS else {}
 
 
 def _by_site_set(members: Iterable[int], site_set_of: Mapping[int, int]) -> dict[int, list[int]]:

@@ -199,9 +199,8 @@ def test_a_message_stops_at_the_standby_that_it_reaches(draw):
     [
         ("regions", ("--fail", "north"), ("", "")),
         ("regions", (), ('from: "*-in"', "from: north-in")),
-        ("regions", (), ('to: "*-out"', "to: south-out")),
+        ("regions", (), ("topics: [fares]", "topics: [fares, refunds]")),
         ("fleet", (), ('"server-*", to: office', "server-main, to: office")),
-        ("kafka", (), ("from: east, to: west", "from: west, to: east")),
         ("mosquitto", (), ("alternatives: {hub: [standby]}  ", "")),
     ],
 )
