@@ -16,6 +16,7 @@ from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import features_of, sound_topology
 from tests.reference.routed_levels import with_levels
 from tests.reference.routed_series import Outcome, checked, command, run_series, text_of
+from tests.reference.routed_specs import random_spec
 
 
 def proved_topology(seed, *, has_levels=False):
@@ -27,6 +28,8 @@ def proved_topology(seed, *, has_levels=False):
         network = RoutedNetwork(topology)
         if not network.is_sound():
             continue
+        if seed % 3 == 0:
+            topology["specs"] = [random_spec(Random(f"planned specs {seed} {attempt}"), network, "spec")]
         if (network.colours or network.tolerated) and checked(topology).verdict.status == "proved":
             return topology
     raise AssertionError

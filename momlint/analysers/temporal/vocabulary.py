@@ -20,6 +20,19 @@ class TopicEnds(NamedTuple):
     subscribers: tuple[int, ...]
 
 
+class ExemptMessages(NamedTuple):
+    """The messages from some `sources` to some `dests` in some `colours`. None stands for all brokers."""
+
+    colours: frozenset[int]
+    sources: frozenset[int] | None = None
+    dests: frozenset[int] | None = None
+
+    def conditions(self) -> dict[str, list[int]]:
+        """Return the values of each variable of the path model that selects the messages."""
+        values = {"colour": self.colours, "src": self.sources, "dest": self.dests}
+        return {variable: sorted(among) for variable, among in values.items() if among is not None}
+
+
 @dataclass(frozen=True, slots=True)
 class SpecVocabulary:
     """The names in one topology, indexed by id.
@@ -39,6 +52,8 @@ class SpecVocabulary:
     bridged: bool = False
     internal: frozenset[int] = frozenset()
     intact: frozenset[int] = frozenset()
+    #: The messages that the formulas of the path model do not cover.
+    exempt: tuple[ExemptMessages, ...] = ()
 
     def adopter(self, broker: int, role: Role) -> int:
         """Return the first other broker that takes over a role from a broker, or the broker itself if there is none."""

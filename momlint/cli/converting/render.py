@@ -199,6 +199,7 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
     from momlint.analysers.routed.overlay.exempt_colours import ExemptColours
     from momlint.analysers.routed.recovery.implied import with_normal_colour
     from momlint.analysers.routed.smv.models import OwnSpec, render_addresses, render_overlay, render_takeover
+    from momlint.analysers.routed.specs.planned import with_planned_exemptions
     from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.vocabulary import names_of
 
@@ -230,7 +231,7 @@ def _smv(topology: Topology, arguments: RenderArguments) -> str:
     else:
         text = render_overlay(
             required,
-            names_of(extended),
+            with_planned_exemptions(names_of(extended), extended, overlay),
             literal=arguments.literal,
             all_pairs=all_pairs,
             specs=specs,

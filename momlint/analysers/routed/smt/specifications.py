@@ -57,6 +57,7 @@ def violation_script(
         counts=counts,
         width=max(counts.values()).bit_length(),
         topics=topics,
+        exempt=[each.conditions() for each in names.exempt],
         successors=_successors(moves),
         rules=rules,
         next_hops=_next_hops(overlay),

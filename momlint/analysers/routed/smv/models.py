@@ -117,6 +117,12 @@ def render_overlay(
     spec_scope = [] if literal else [f"loc = {model.start}"]
     if spec_colours is not None and spec_colours < overlay.colours:
         spec_scope.append(model.one_of_colours(range(spec_colours)))
+    for messages in names.exempt:
+        conditions = []
+        for variable, values in messages.conditions().items():
+            symbols = model.symbols.colours if variable == "colour" else model.symbols.brokers
+            conditions.append(one_of(variable, [symbols[value] for value in values]))
+        spec_scope.append(f"!({' & '.join(conditions)})")
     return template("smv/overlay.smv.j2").render(
         **model.common(),
         literal=literal,

@@ -96,8 +96,16 @@ class _Alternatives:
             if folded == TRUE:
                 continue
             for part, choices in self._search.walks(group.first, group.last, colours):
-                if violating_path(folded, choices) is not None and (example := group.example(part)) is not None:
+                if violating_path(folded, choices) is not None and (example := group.example(part, self._exempt)):
                     yield self._trace(topic, *example)
+
+    def _exempt(self, source: int, dest: int) -> int:
+        """Return the colours in which the formula does not cover the messages between two homes."""
+        exempt = 0
+        for colours, sources, dests in self._names.exempt:
+            if (sources is None or source in sources) and (dests is None or dest in dests):
+                exempt |= sum(1 << colour for colour in colours)
+        return exempt
 
     def _message(self, topic: int, first: RouteEnd, last: RouteEnd) -> TracedMessage:
         return TracedMessage(first.home, last.home, topic, first.server, last.server)

@@ -175,7 +175,8 @@ class PathChecker:
                 continue
             is_checked = np.zeros(len(self.down), np.bool_)
             is_checked[colours] = ~self.subscribers_move[colours, dest]
-            for colour, source in self._column_failing(folded, states.in_colours(is_checked), is_checked, may_start):
+            in_colours = states.in_colours(is_checked)
+            for colour, source in self._column_failing(folded, dest, in_colours, is_checked, may_start):
                 topic = next(topic for topic in topics if self._sources([topic])[source])
                 yield InitialState(colour, source, dest, topic)
 
@@ -195,7 +196,12 @@ class PathChecker:
     # One destination, one class of colours
 
     def _column_failing(
-        self, formula: Formula, states: PathStates, is_checked: NDArray[np.bool_], may_start: NDArray[np.bool_]
+        self,
+        formula: Formula,
+        dest: int,
+        states: PathStates,
+        is_checked: NDArray[np.bool_],
+        may_start: NDArray[np.bool_],
     ) -> Iterator[tuple[int, int]]:
         """Yield the first colour and source broker whose path violates a formula, for each class of sources.
 
@@ -217,7 +223,7 @@ class PathChecker:
             self._check_time()
             fails = ~evaluator.holds(folded) & is_starting[states.loc]
             if fails.any():
-                yield from self._first_marked(states, fails, is_checked)
+                yield from self._first_marked(dest, states, fails, is_checked)
 
     def _source_classes(self, sets: tuple[frozenset[int], ...]) -> list[NDArray[np.int64]]:
         """Group the brokers that belong to the same sets. Most destinations ask for the same ones."""
@@ -226,13 +232,16 @@ class PathChecker:
         return self._last_classes[1]
 
     def _first_marked(
-        self, states: PathStates, is_marked: NDArray[np.bool_], is_checked: NDArray[np.bool_]
+        self, dest: int, states: PathStates, is_marked: NDArray[np.bool_], is_checked: NDArray[np.bool_]
     ) -> Iterator[tuple[int, int]]:
-        """Yield the first checked colour and broker whose state is marked, unless its publishers have moved."""
+        """Yield the first checked colour and broker whose state is marked, unless it is exempt or has moved."""
         n = self.n
         by_colour = is_checked[:, None] & is_marked[:n]
         by_colour[states.colour, states.loc[n:]] = is_marked[n:]
         by_colour &= ~self.publishers_move
+        for colours, sources, dests in self.names.exempt:
+            if dests is None or dest in dests:
+                by_colour[np.ix_([*colours], range(n) if sources is None else [*sources])] = False
         colour, source = divmod(int(by_colour.argmax()), n)
         if by_colour[colour, source]:
             yield colour, source

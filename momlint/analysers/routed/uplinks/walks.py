@@ -52,10 +52,16 @@ class RouteGroup(NamedTuple):
     lasts: Sequence[RouteEnd]
     colours: int
 
-    def example(self, colours: int) -> tuple[RouteEnd, RouteEnd, int] | None:
-        """Return a route of the group and its first colour among some, or None if no route has any of them."""
+    def example(
+        self, colours: int, exempt: Callable[[int, int], int] = lambda *_: 0
+    ) -> tuple[RouteEnd, RouteEnd, int] | None:
+        """Return a route of the group and its first colour among some, or None if no route has any of them.
+
+        `exempt` returns the colours to skip for two homes.
+        """
         for first, last in _distinct_pairs(self.firsts, self.lasts):
-            if shared := first.colours & last.colours & colours:
+            shared = first.colours & last.colours & colours
+            if shared and (shared := shared & ~exempt(first.home, last.home)):
                 return first, last, first_colour(shared)
         return None
 
