@@ -27,6 +27,7 @@ SMALL: dict[str, list[list[str]]] = {
     "backlogs": [["two-way", "topics", "--brokers", "100", "--topics", "100", "--runs", "1"]],
     "colours": [["--brokers", "96", "--links", "192", "--runs", "1"]],
     "delivery": [["--seeds", "5"]],
+    "depth": [["depth", "--meshes", "takeover-2,hops-4"]],
     "diff": [["--edits", "5"]],
     "recovery": [["--seeds", "5", "--graphs", "1"]],
     "condense": [["--sizes", "16,32,64,96", "--graphs", "1"]],

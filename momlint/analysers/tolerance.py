@@ -96,6 +96,10 @@ class FailureCounter:
         """Return whether any tolerated failure stops a broker."""
         return bool(self._tolerate.brokers or self._groups)
 
+    def stopping(self, brokers: Iterable[int]) -> int:
+        """Count the failures that stop all of some brokers."""
+        return self._stopping(self._profile_of(brokers))
+
     def exempting(self, source: int, dest: int) -> int:
         """Count the failures that exempt the route between two brokers."""
         both = self._profile_of([*self._servers(source, "publishers"), *self._servers(dest, "subscribers")])

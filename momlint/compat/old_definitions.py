@@ -125,7 +125,6 @@ RENAMED_IN = {
     "momlint.analysers.routed.recovery.read": {"Recovery": "RecoveryFile"},
     "momlint.analysers.routed.requests": {
         "Request": "EngineRequest",
-        "SmallestOf": "SmallestCutRequest",
         "SurveyOf": "SinglePointsRequest",
     },
     "momlint.analysers.routed.smt.entries": {"Entries": "EntryGraph"},

@@ -15,10 +15,10 @@ from momlint.analysers.routed import specs as routed_specs
 from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.budgets.search import RouteSearch
+from momlint.analysers.routed.cases.cuts import CutQuery
 from momlint.analysers.routed.checks import find_hop_budget_exceeded
 from momlint.analysers.routed.graph import GraphEngine
 from momlint.analysers.routed.overlay.latency import Delays
-from momlint.analysers.routed.questions.failures import Tolerated
 from momlint.analysers.routed.questions.question import QueryProved
 from momlint.analysers.routed.smt import witnessed
 from momlint.analysers.temporal.result import SpecTrue
@@ -65,7 +65,7 @@ ROUTED_BUGS = {
         RING.replace("  - {between: [c, d], latency_ms: 50}\n", "") + "failures: {tolerate: single-link}\n",
         (GraphEngine, "survey", lambda *_: ()),
     ),
-    "two failures": (RING + "failures: {tolerate: {links: 2}}\n", (GraphEngine, "smallest", lambda *_: Tolerated())),
+    "two failures": (RING + "failures: {tolerate: {links: 2}}\n", (CutQuery, "decide", lambda *_, **__: {})),
     "latency": (
         SOUND.replace(": 100", ": 99").replace("[a, c], ", "[a, c], cost: 2, "),
         (RouteSearch, "count_over", lambda *_: 0),

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
+from momlint.analysers.routed.cases.cuts import CutQuery
 from momlint.analysers.routed.graph import GraphEngine
-from momlint.analysers.routed.graph import cutsets as graph_cutsets
 from momlint.analysers.routed.smt import SmtEngine
 from momlint.base import clock
 from momlint.base.clock import cpu_seconds, limited, listening, with_timer_paused
@@ -232,7 +232,7 @@ def test_a_survey_that_hangs(
 def test_a_search_that_hangs_does_not_double_its_time(monkeypatch: pytest.MonkeyPatch) -> None:
     """A failure search that times out in the graph engine is not retried with smt."""
     asked: list[object] = []
-    monkeypatch.setattr(graph_cutsets, "smallest", spin)
+    monkeypatch.setattr(CutQuery, "decide", spin)
     monkeypatch.setattr(SmtEngine, "smallest", lambda *arguments: asked.append(arguments))
     found, kept = check(TRIANGLE.replace("links: 1}", "links: 2}"), timeout=scaled(0.3), select=("MOM502", "MOM901"))
     assert len(found["MOM901"]) == 1

@@ -96,9 +96,9 @@ def _with_current_plan(topology):
     return patch("momlint.analysers.routed.recovery.record.network_digest", return_value=DIGEST)
 
 
-def checked(topology, engine="graph", *, is_reduced=False):
-    """Return the report of `check`."""
-    reductions = forced_reductions() if is_reduced else nullcontext()
+def checked(topology, engine="graph", *, is_reduced=False, usual=()):
+    """Return the report of `check`. See `forced_reductions` for `usual`."""
+    reductions = forced_reductions(usual) if is_reduced else nullcontext()
     with reductions, without_root_causes(), _with_current_plan(topology), configuration_of(topology) as config:
         return momlint.check_text(text_of(topology), "topology.yaml", engine=engine, config=config)
 

@@ -9,6 +9,7 @@ import pytest
 from tests.reference import (
     bridged_fleets,
     bridged_twins,
+    depth_series,
     reduction_series,
     routed_series,
     tolerated_specs,
@@ -43,6 +44,11 @@ def _routed_files():
         yield routed_series.compare(seed, has_levels=True)
 
 
+def _deep_failures():
+    for seed in range(1, 8):
+        yield depth_series.compare(seed)
+
+
 def _routed_specifications():
     for seed in range(0, 24, len(tolerated_specs.KINDS)):
         yield tolerated_specs.compare(seed)
@@ -54,6 +60,7 @@ SAMPLES = {
     "trial_series": _trials,
     "bridged_twins": _twins,
     "routed_series": _routed_files,
+    "depth_series": _deep_failures,
     "tolerated_specs": _routed_specifications,
 }
 #: The tests that assert their own counts.

@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 from tests.analysers.routed.engines.nusmv import nusmv
-from tests.reference import routed_certificates, routed_exports, routed_plans
+from tests.reference import depth_series, routed_certificates, routed_exports, routed_plans
 from tests.reference.routed import RoutedNetwork
 from tests.reference.routed_generator import random_topology
 from tests.reference.routed_laws import LAWS, alone, broken_laws, size
@@ -33,6 +33,12 @@ def test_check_agrees_with_the_reference_and_the_laws(seed):
 def test_service_levels_agree_with_the_reference_and_the_laws(seed):
     assert compare(seed, has_levels=True).wrong == []
     assert broken_laws(seed, (alone, LAWS[seed % len(LAWS)]), has_levels=True).wrong == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(40))
+def test_combined_failures_agree_with_the_reference(seed):
+    assert depth_series.compare(seed).wrong == []
 
 
 @pytest.mark.slow

@@ -13,6 +13,7 @@ from tests.support.reductions import THRESHOLDS, short_name
 
 #: The functions that apply a reduction, unless they return None. Passing its threshold is not enough.
 FUNCTIONS = [
+    "momlint.analysers.routed.cases.cuts:_grow",
     "momlint.analysers.routed.second_opinion:_derives_together",
     "momlint.analysers.routed.specs.tolerated:ToleratedSearch._cut_routes",
     "momlint.lint.trials.narrowing:Narrowing.outcome",

@@ -12,7 +12,8 @@ from itertools import combinations, product
 
 import networkx as nx
 
-from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
+from momlint.analysers.routed.overlay.elements import Elements, connected_pairs
 from momlint.analysers.routed.overlay.form import Overlay
 from tests.support.strategies import COSTS, L, make_overlay
 
@@ -124,3 +125,9 @@ def random_topology(seed: int, *, most: int = 8, one_way: float = 0.3, stubs: fl
         groups.append((tuple(sorted(of_links)), tuple(sorted(draw.sample(range(n), draw.randrange(2))))))
     some = draw.sample(range(n), draw.randrange(1, 1 + n // 2)) if draw.random() < stubs else []
     return Topology(n, links, sorted(pairs), groups, some)
+
+
+def first_cut(topology, tolerate):
+    """Return the first smallest failure that the search by cases finds for the connected pairs, or None."""
+    query = CutQuery(topology.overlay, topology.elements, tolerate, takeover={})
+    return CutFinder(query).first(connected_pairs(topology.overlay))

@@ -102,17 +102,14 @@ def _context(
     """Build an overlay that has the declared colours, and the tolerated failures that must be checked one by one."""
     needs = Needs.of(len(topology.brokers), topology.topics)
     implied: Sequence[FailedElements] = ()
-    has_failover_cuts = False
     if topology.colours_declared or topology.tolerate is not None:
         from momlint.analysers.routed.listed_failures import listed_failures
 
         # Computed paths have no loops.
         has_no_loops = only_loops and not (topology.table_rows or hub_routed(topology))
-        listed = listed_failures(
+        implied = listed_failures(
             replace(topology, tolerate=None) if has_no_loops else topology, ask, only_loops=only_loops
         )
-        implied = listed.failures
-        has_failover_cuts = listed.has_failover_cuts
     routed = None
     if is_large:
         from momlint.analysers.routed.recovery.implied import budget_destinations
@@ -121,7 +118,6 @@ def _context(
     overlay, entries = build(topology, needs, implied, routed=routed)
     context = CheckContext(topology, overlay, ask, entries, needs)
     context.checks_only_loops = only_loops
-    context.has_failover_cuts = has_failover_cuts
     context.selects = request.selects
     return context
 

@@ -1,26 +1,25 @@
 """Choose the tolerated failures that the rules check one by one, as colours without a name.
 
-Usually those are all failures in which a route can go wrong although it has a path (see `implied_failures`). If they
-are too many, two searches select the ones that matter:
+Usually those are all failures in which a route can go wrong although it has a path (see `implied_failures`). Two
+searches select the ones that matter instead:
 
-- `with_failover_cuts` selects those that disconnect a route after failover.
-- The solver selects those in which static routes lose a message (see `momlint.analysers.routed.smt.lost_routes`).
+- If messages take shortest paths, or the failures are too many, `FailoverSearch` selects those that break failover.
+- If they are too many, the solver selects those in which static routes lose a message (see
+  `momlint.analysers.routed.smt.lost_routes`).
 
 The rules then report the selected failures like any others. A topic that neither search covers stays undecided.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.query_runner import MORE_TIME, UndecidedScope
 from momlint.analysers.routed.recovery.colours import FailedElements
 from momlint.analysers.routed.recovery.implied import (
     MAX_IMPLIED,
-    ImpliedFailures,
     always_computes_paths,
-    failover_failures,
     implied_failures,
     selects_failures,
 )
@@ -37,64 +36,49 @@ if TYPE_CHECKING:
 SOLVE_FROM = MAX_IMPLIED
 
 
-@dataclass(slots=True)
-class ListedFailures:
-    """The failures to check. With `has_failover_cuts`, the graph engine has selected their links."""
-
-    failures: list[FailedElements] = field(default_factory=list)
-    has_failover_cuts: bool = False
-
-
-def listed_failures(topology: Topology, ask: QueryRunner, *, only_loops: bool) -> ListedFailures:
+def listed_failures(topology: Topology, ask: QueryRunner, *, only_loops: bool) -> list[FailedElements]:
     """Return the failures to check besides the declared colours, and record the topics that stay undecided.
 
     With `only_loops`, the caller looks only for messages that circle.
     """
     if selects_failures(topology):
         return _for_failover(topology, ask)
-    if not _is_solvable(topology, ask):
-        return _all_failures(topology, ask)
-    unsolved = _unsolved_topics(topology, only_loops=only_loops)
-    implied = implied_failures(topology, MAX_IMPLIED if unsolved else SOLVE_FROM)
+    is_solvable = _is_solvable(topology, ask)
+    unsolved = _unsolved_topics(topology, only_loops=only_loops) if is_solvable else []
+    implied = implied_failures(topology, SOLVE_FROM if is_solvable and not unsolved else MAX_IMPLIED)
     if not implied.beyond:
-        return ListedFailures(list(implied.failures))
+        return list(implied.failures)
 
-    result = ListedFailures(list(implied.failures))
-    if topology.takeover and not only_loops:
-        result = _for_failover(topology, ask)
     subject = phrase("whether-survives-failures", count=implied.beyond)
+    if not is_solvable:
+        ask.leave_too_many(subject, [topic.name for topic in _needing_each_failure(topology)])
+        return list(implied.failures)
+    failures = list(implied.failures) if only_loops else _for_failover(topology, ask)
     if unsolved:
         ask.leave_too_many(subject, [topic.name for topic in unsolved])
-    known = {*result.failures, FailedElements()}
-    known.update(
-        FailedElements(tuple(colour.failed_links), tuple(colour.failed_brokers)) for colour in topology.colours
-    )
-    selected = _selected_by_solver(topology, ask, unsolved, subject, only_loops=only_loops) - known
-    result.failures += sorted(selected, key=lambda failure: (sum(map(len, failure)), len(failure.brokers), failure))
-    return result
+    selected = _selected_by_solver(topology, ask, unsolved, subject, only_loops=only_loops)
+    ordered = sorted(selected, key=lambda failure: (sum(map(len, failure)), len(failure.brokers), failure))
+    return _with_new(topology, failures, ordered)
 
 
-def _all_failures(topology: Topology, ask: QueryRunner) -> ListedFailures:
-    implied = implied_failures(topology)
-    _leave_too_many(ask, implied, _needing_each_failure(topology))
-    return ListedFailures(list(implied.failures))
+def _for_failover(topology: Topology, ask: QueryRunner) -> list[FailedElements]:
+    """Return normal operation if it needs no colour, and the failures that break failover."""
+    failures = list(implied_failures(replace(topology, tolerate=None)).failures)
+    assert topology.tolerate is not None
+    if not topology.takeover or not (topology.tolerate.brokers or topology.tolerate.groups):
+        return failures
+    from momlint.analysers.routed.cases.failover import FailoverSearch
+
+    return _with_new(topology, failures, FailoverSearch(topology, ask).failures())
 
 
-def _for_failover(topology: Topology, ask: QueryRunner) -> ListedFailures:
-    """Return the failures that move clients, with the links that then disconnect them."""
-    implied = failover_failures(topology)
-    has_failover_cuts = implied.beyond > 0
-    if has_failover_cuts:
-        from momlint.analysers.routed.failover_cuts import with_failover_cuts
-
-        implied = with_failover_cuts(topology, implied)
-    _leave_too_many(ask, implied, [topic for topic in topology.topics if _may_move(topology, topic)])
-    return ListedFailures(list(implied.failures), has_failover_cuts)
-
-
-def _leave_too_many(ask: QueryRunner, implied: ImpliedFailures, topics: Sequence[Topic]) -> None:
-    if implied.beyond:
-        ask.leave_too_many(phrase("whether-survives-failures", count=implied.beyond), [topic.name for topic in topics])
+def _with_new(
+    topology: Topology, failures: Sequence[FailedElements], selected: Sequence[FailedElements]
+) -> list[FailedElements]:
+    """Add the `selected` failures that are neither among the `failures` nor declared."""
+    known = {*failures, FailedElements()}
+    known.update(FailedElements(tuple(each.failed_links), tuple(each.failed_brokers)) for each in topology.colours)
+    return [*failures, *(failure for failure in dict.fromkeys(selected) if failure not in known)]
 
 
 def _is_solvable(topology: Topology, ask: QueryRunner) -> bool:

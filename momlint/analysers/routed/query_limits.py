@@ -2,38 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from functools import partial
-from typing import TYPE_CHECKING, TypeVar
+from collections.abc import Callable
+from typing import TypeVar
 
-from momlint.analysers.routed.questions.failures import CutAnswer, CutSearch, FailureEngine
 from momlint.analysers.routed.questions.question import QueryUndecided
-from momlint.base.clock import cpu_seconds, limited
+from momlint.base.clock import limited
 from momlint.base.errors import InputTooLarge
 from momlint.base.phrasing import phrase
-
-if TYPE_CHECKING:
-    import numpy as np
-    from numpy.typing import NDArray
-
 
 T = TypeVar("T")
 
 #: Solvers give better messages when their own timeouts expire, so our fallback timeout is longer by this factor.
 _GRACE = 1.5
-
-
-def search_each(
-    engine: FailureEngine, search: CutSearch, topics: Sequence[NDArray[np.int64]], limit: float
-) -> list[CutAnswer]:
-    """Run a search for the pairs of each topic. They share `limit` seconds, and each gets half of what is left."""
-    deadline = cpu_seconds() + limit
-    answers: list[CutAnswer] = []
-    for number, pairs in enumerate(topics, 1):
-        seconds = max(deadline - cpu_seconds(), 0) / (2 if number < len(topics) else 1)
-        arguments = search.overlay_of(pairs), search.elements, search.promise, search.at_least
-        answers.append(in_time(engine.name, seconds, partial(engine.for_part(seconds).smallest, *arguments), limit))
-    return answers
 
 
 def in_time(

@@ -10,7 +10,7 @@ There are four exceptions:
 
 - Specifications always go to momlint's own CTL checker. With ``auto``, the solver repeats them in a small network.
 - The rules measure the budgets themselves, and queue their results with `confirm`, also with ``smt``.
-- With ``auto``, the solver alone answers a search for failures on which the graph engine gives up, and each later one.
+- A search by cases decides combined failures and failover. `confirm_cases` queues its proofs, also with ``smt``.
 - The solver alone selects the failures that break static routes, if they are too many to list (`losing_failures`).
 
 Suppose that a rule asks whether ``a`` reaches ``c`` in every colour. With ``auto``, `decide` returns the graph engine's
@@ -34,31 +34,31 @@ arrays, and a *pair* is a route.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from momlint.analysers.interface import EngineChoice
-from momlint.analysers.routed.query_limits import in_time, search_each
-from momlint.analysers.routed.questions.failures import CutAnswer, FailureEngine, Survey
+from momlint.analysers.routed.query_limits import in_time
+from momlint.analysers.routed.questions.failures import Survey
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, RoutingQuery, Verdict
 from momlint.analysers.routed.questions.witness import Witnesses, WrongWitness
 from momlint.analysers.routed.requests import (
     Answer,
+    CasesRequest,
     Decide,
     EngineRequest,
     SinglePointsRequest,
-    SmallestCutRequest,
     Specification,
     joined,
 )
 from momlint.analysers.solving.limits import QUICK_RLIMIT, QUICK_STEPS, StepBudget
-from momlint.base.clock import cpu_seconds
+from momlint.base.clock import cpu_seconds, limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
-from momlint.findings.verdict import EngineUse, Property, SolverCheck, Trusted, add_engine_use
+from momlint.findings.verdict import EngineUse, Property, SolverCheck, add_engine_use
 
 if TYPE_CHECKING:
     import numpy as np
@@ -66,11 +66,13 @@ if TYPE_CHECKING:
 
     from momlint.analysers.answers import Failure
     from momlint.analysers.routed.budgets.model import BudgetModel
+    from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
     from momlint.analysers.routed.graph import GraphEngine
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.excerpt import Deliveries
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.moves import Moves
+    from momlint.analysers.routed.questions.cases import CutClaim, FailedIndices
     from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.smt import SmtEngine
     from momlint.analysers.routed.smt.delivery import Senders
@@ -84,6 +86,7 @@ if TYPE_CHECKING:
 QUESTION_SECONDS = 60.0
 #: The advice for a query that ran out of time.
 MORE_TIME = "increase `--timeout`"
+TIME_OR_FEWER_FAILURES = f"{MORE_TIME}, or {phrase('tolerate-fewer-failures')}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -160,14 +163,14 @@ class QueryRunner:
     engine_uses: dict[Property, EngineUse] = field(default_factory=dict)
     #: What the query with each subject leaves undecided if it gives up. By default, that is every topic.
     scopes: dict[str, UndecidedScope] = field(default_factory=dict)
+    #: The claims whose proofs by cases the solver has accepted.
+    checked_claims: list[CutClaim] = field(default_factory=list)
     #: The answers that `settle` must confirm.
     _waiting: list[_PendingCheck] = field(default_factory=list)
     #: The delivery and connectivity queries that the first engine has proved since the last `settle`.
     _proved: list[Decide] = field(default_factory=list)
     #: The `cpu_seconds` at which the cross-checks must end.
     _deadline: float = 0.0
-    #: Whether the solver has had to take over a search for failures.
-    _graph_gave_up: bool = False
     #: The steps that are left for the cross-checks of a run that has failed.
     _budget: StepBudget | None = None
 
@@ -223,46 +226,33 @@ class QueryRunner:
             return ()
         return self.decide(SinglePointsRequest(overlay, elements, asked, subject))
 
-    def smallest(self, request: SmallestCutRequest, passed: float = 0.0) -> CutAnswer:
-        """Return the smallest tolerated failure that disconnects a pair. The caller records an undecided search.
+    def cut_finder(self, query: CutQuery, at_least: int = 0) -> CutFinder:
+        """Return a search by cases, which may use the workers."""
+        from momlint.analysers.routed.cases.cuts import CutFinder
 
-        With ``auto``, the SMT engine takes over searches that are too large for the graph engine. `passed` is the
-        number of seconds that earlier searches for this query have used.
+        return CutFinder(query, at_least, None if self.spread is None else self.spread.route_proofs)
+
+    def first_cuts(self, finder: CutFinder, remaining: NDArray[np.bool_]) -> Iterator[FailedIndices]:
+        """Yield the first smallest cut of the `remaining` routes, as long as there is one and time is left.
+
+        The caller must clear the routes of each cut. If the time ends, the last cut may not be the smallest.
         """
-        return self.decide(request, passed, is_final=False)
+        self.engines_used.add("graph")
+        deadline = cpu_seconds() + self._seconds
+        while remaining.any() and (seconds := deadline - cpu_seconds()) > 0:
+            limited(seconds, lambda: [finder.first(remaining)])
+            if finder.best is None:
+                return
+            yield finder.best
 
-    def smallest_by_topic(
-        self, request: SmallestCutRequest, topics: Sequence[NDArray[np.int64]], whole: QueryUndecided
-    ) -> list[CutAnswer]:
-        """Repeat a search for each topic alone, after it gave up with `whole`. `topics` holds positions of pairs.
+    def confirm_cases(self, claim: CutClaim, subject: str) -> None:
+        """Queue a proof by cases for `settle`."""
+        self.confirm(CasesRequest(claim, subject), answer=True)
 
-        Each engine has one more time limit. With ``auto``, the SMT engine takes the topics that the graph engine
-        leaves, and cross-checks none.
-        """
-        limit = self._seconds
-        answers: list[CutAnswer] = [whole] * len(topics)
-        engines: list[FailureEngine] = []
-        if self.engine != "smt":
-            engines.append(self._graph())
-        if self.engine in ("auto", "smt"):
-            engines.append(self._smt(limit))
-        for engine in engines:
-            waiting = [index for index, answer in enumerate(answers) if isinstance(answer, QueryUndecided)]
-            # The smallest topics come first, so that a large one cannot use up their time.
-            waiting.sort(key=lambda index: len(topics[index]))
-            waiting_topics = [topics[index] for index in waiting]
-            local_engine = engine.for_part()  # A copy that starts no workers of its own.
-            new_answers = None
-            if self.spread is not None:
-                new_answers = self.spread.smallest_by_topic(local_engine, request, waiting_topics, limit)
-            if not new_answers:
-                new_answers = search_each(local_engine, request, waiting_topics, limit)
-            for index, answer in zip(waiting, new_answers, strict=True):
-                answers[index] = answer
-            if not all(isinstance(answers[index], QueryUndecided) for index in waiting):
-                self.engines_used.add(engine.name)
-                self._record_alone(request.subject, request.properties, engine.name)
-        return answers
+    def leave_unfinished(self, subject: str, topics: Sequence[str] | None) -> None:
+        """Record that `first_cuts` has had no time for some topics, or for a topology without topics."""
+        reason = phrase("engine-timeout", engine="graph", limit=self._seconds)
+        self.leave_undecided(subject, reason, UndecidedScope(topics, TIME_OR_FEWER_FAILURES))
 
     def losing_failures(
         self, model: BudgetModel, senders: Mapping[int, Senders], subject: str, *, only_loops: bool
@@ -315,16 +305,14 @@ class QueryRunner:
 
     # The first answer
 
-    def decide(self, request: EngineRequest[Answer], passed: float = 0.0, *, is_final: bool = True) -> Answer:
+    def decide(self, request: EngineRequest[Answer]) -> Answer:
         """Choose an engine, run the request locally or on workers, and record the outcome.
 
         With ``auto``, a complete answer from the graph engine is queued for `settle`.
-        `passed` is the number of seconds already used. Without `is_final`, the caller records a request that is
-        undecided as a whole.
         """
         began = cpu_seconds()
-        seconds = max(self._seconds - passed, 0)
-        engine = self._first_engine(request, seconds)
+        seconds = self._seconds
+        engine = self._first_engine(request)
         answer, undecided_parts = self._run(request, engine, seconds)
         if not isinstance(answer, QueryUndecided) and not request.is_decidable(answer):
             return answer  # An invalid request, such as a specification with a syntax error, counts as no query.
@@ -338,28 +326,17 @@ class QueryRunner:
         if isinstance(request, Decide) and isinstance(answer, QueryProved):
             self._proved.append(request)
 
-        if self.engine == "auto" and request.is_confirmable(engine.name):
-            used_seconds = cpu_seconds() - began
-            solver_seconds = max(seconds - used_seconds, seconds / 2)
-            if not isinstance(answer, QueryUndecided):
-                self._waiting.append(_PendingCheck(request, answer, solver_seconds, engine.name))
-                return answer
-            if request.falls_to_smt and used_seconds < seconds:
-                # The graph engine gave up because of the size of the search, and time remains.
-                self._graph_gave_up = True
-                engine = self._smt(solver_seconds)
-                self.engines_used.add(engine.name)
-                answer = in_time(engine.name, solver_seconds, partial(request.decided_by, engine))
-
         if isinstance(answer, QueryUndecided):
-            return self._give_up(request, engine.name, answer, is_final=is_final)
-        self._record_alone(request.subject, request.properties, engine.name)
+            return self._give_up(request, engine.name, answer)
+        if self.engine == "auto" and request.is_confirmable(engine.name):
+            solver_seconds = max(seconds - (cpu_seconds() - began), seconds / 2)
+            self._waiting.append(_PendingCheck(request, answer, solver_seconds, engine.name))
+        else:
+            self._record_alone(request.subject, request.properties, engine.name)
         return answer
 
-    def _first_engine(self, request: EngineRequest[Any], seconds: float) -> NamedEngine:
+    def _first_engine(self, request: EngineRequest[Any]) -> NamedEngine:
         """Return the engine that answers a request at once."""
-        if self._graph_gave_up and request.falls_to_smt:
-            return self._smt(seconds)  # The graph engine would give up on the remaining routes too.
         name = request.decider(self.engine)
         if name == "graph":
             return self._graph()
@@ -379,13 +356,12 @@ class QueryRunner:
                 return parts.answer, parts.undecided
         return in_time(engine.name, seconds, partial(request.decided_by, engine), self._seconds), ()
 
-    def _give_up(self, request: EngineRequest[Answer], engine: str, why: QueryUndecided, *, is_final: bool) -> Answer:
+    def _give_up(self, request: EngineRequest[Answer], engine: str, why: QueryUndecided) -> Answer:
         """Record that no engine has answered. Return a placeholder, from which the rules derive no finding."""
         if why.advice is not None:
             scope = self.scopes.get(request.subject, UndecidedScope())
             self.scopes[request.subject] = scope._replace(advice=why.advice)
-        if is_final:
-            self._record_undecided(request, engine, [why.reason])
+        self._record_undecided(request, engine, [why.reason])
         return request.unanswered(why)
 
     def _record_undecided(self, request: EngineRequest[Any], engine: str, reasons: Sequence[str]) -> None:
@@ -469,6 +445,8 @@ class QueryRunner:
             self.decided_twice += 1
         if second.difference is not None:
             self.disagreements.append(Disagreement(request.subject, second.difference))
+        elif isinstance(request, CasesRequest):
+            self.checked_claims.append(request.claim)
 
     def _cross_check(self, request: EngineRequest[Answer], answer: Answer, seconds: float) -> _SecondAnswer:
         """Let the SMT engine repeat a request, and compare its answer."""
@@ -477,8 +455,7 @@ class QueryRunner:
         self.engines_used.add(engine.name)
         if self._budget is not None and self._budget.left < 0:
             return _SecondAnswer(QueryUndecided(phrase("search-too-large")), EngineUse())
-        # A witness concerns the paths that the graph engine has computed, so the solver takes those as given.
-        by_witness = EngineUse((engine.name,), SolverCheck.WITNESS).trusting(Trusted.PATHS)
+        by_witness = EngineUse((engine.name,), SolverCheck.WITNESS).trusting(*request.trusted)
         try:
             second = in_time(engine.name, seconds, lambda: request.decided_by(engine, answer))
         except WrongWitness as refusal:
@@ -501,7 +478,7 @@ class QueryRunner:
     def _graph(self) -> GraphEngine:
         from momlint.analysers.routed.graph import GraphEngine
 
-        return GraphEngine(self.spread)
+        return GraphEngine()
 
     def _smv(self) -> SmvEngine:
         from momlint.analysers.routed.smv.engine import SmvEngine

@@ -16,7 +16,7 @@ import numpy as np
 from momlint.analysers.interface import EngineChoice
 from momlint.analysers.routed.overlay.entries_used import for_pairs
 from momlint.analysers.routed.overlay.routing import with_routes
-from momlint.analysers.routed.questions.failures import CutAnswer, CutSearch, Smallest, Survey
+from momlint.analysers.routed.questions.failures import Survey
 from momlint.analysers.routed.questions.question import (
     QueryProved,
     QueryUndecided,
@@ -25,7 +25,7 @@ from momlint.analysers.routed.questions.question import (
     Verdict,
 )
 from momlint.analysers.routed.questions.spread import InParts
-from momlint.findings.verdict import Property
+from momlint.findings.verdict import Property, Trusted
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, UplinkGoal
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.moves import Moves
+    from momlint.analysers.routed.questions.cases import CutClaim
     from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.formula import Formula
@@ -51,13 +52,16 @@ class EngineRequest(ABC, Generic[Answer]):
 
     #: The description of the query for reports.
     subject: str
-    #: Whether ``auto`` falls back to a full SMT run if the graph engine gives up.
-    falls_to_smt: bool
 
     @property
     def properties(self) -> tuple[Property, ...]:
         """Return the properties whose proofs need the answer."""
         return (Property.FAULT_TOLERANCE,)
+
+    @property
+    def trusted(self) -> tuple[Trusted, ...]:
+        """Return what the solver takes as given if it only checks a witness."""
+        return (Trusted.PATHS,)
 
     def decider(self, choice: EngineChoice) -> Decider:
         """Return the name of the primary engine for this request. The NuSMV model has no links."""
@@ -127,7 +131,6 @@ class Decide(EngineRequest[Verdict]):
     overlay: Overlay
     question: RoutingQuery
     subject: str
-    falls_to_smt: bool = False
 
     @property
     def properties(self) -> tuple[Property, ...]:
@@ -194,7 +197,6 @@ class SinglePointsRequest(EngineRequest[Survey]):
     elements: Elements
     asked: Sequence[int]
     subject: str
-    falls_to_smt: bool = False
 
     def decided_by(self, engine: Any, guess: Survey | None = None) -> Survey | QueryUndecided:
         """Find the single points of failure with `engine`."""
@@ -213,24 +215,25 @@ class SinglePointsRequest(EngineRequest[Survey]):
 
 
 @dataclass(frozen=True, slots=True)
-class SmallestCutRequest(CutSearch, EngineRequest[CutAnswer]):
-    """A request for the smallest tolerated failure that disconnects a required broker pair.
+class CasesRequest(EngineRequest[bool]):
+    """A request to check the proof of a `claim`. The search gives the first answer, so only a solver runs it."""
 
-    Failures of fewer than `at_least` elements are known to be safe. Each engine distributes its own search.
-    """
-
+    claim: CutClaim
     subject: str
-    falls_to_smt: bool = True
 
-    def decided_by(self, engine: Any, guess: CutAnswer | None = None) -> CutAnswer:
-        """Find the smallest disconnecting failure with `engine`."""
-        guess_argument = (guess.failed,) if isinstance(guess, Smallest) else ()
-        result: CutAnswer = engine.smallest(self.overlay, self.elements, self.promise, self.at_least, *guess_argument)
-        return result
+    @property
+    def trusted(self) -> tuple[Trusted, ...]:
+        """Return nothing, because the solver reads the links and the failover targets from the topology."""
+        return ()
 
-    def unanswered(self, undecided: QueryUndecided) -> CutAnswer:
-        """Return the undecided result unchanged."""
-        return undecided
+    def decided_by(self, engine: Any, guess: bool | None = None) -> bool | QueryUndecided:
+        """Return True if an SMT engine accepts the proof. Raises `WrongWitness`."""
+        undecided: QueryUndecided | None = engine.check_cuts(self.claim)
+        return undecided or True
+
+    def unanswered(self, undecided: QueryUndecided) -> bool:
+        """Return False, because the proof is unchecked."""
+        return False
 
 
 @dataclass(frozen=True, slots=True)
@@ -239,12 +242,16 @@ class BudgetsRequest(EngineRequest["frozenset[Budget]"]):
 
     paths: LongestPaths
     subject: str
-    falls_to_smt: bool = False
 
     @property
     def properties(self) -> tuple[Property, ...]:
         """Return the property of the budgets."""
         return (Property.BUDGETS,)
+
+    @property
+    def trusted(self) -> tuple[Trusted, ...]:
+        """Return the paths, unless each route has a proof by cases."""
+        return () if self.paths.is_proved_by_cases else (Trusted.PATHS,)
 
     def decided_by(self, engine: Any, guess: frozenset[Budget] | None = None) -> frozenset[Budget] | QueryUndecided:
         """Find the exceeded budgets with an SMT engine."""
@@ -271,7 +278,6 @@ class UplinksRequest(EngineRequest["frozenset[UplinkGoal]"]):
     model: BudgetModel
     goals: Sequence[UplinkGoal]
     subject: str
-    falls_to_smt: bool = False
 
     @property
     def properties(self) -> tuple[Property, ...]:
@@ -308,7 +314,6 @@ class Specification(EngineRequest["SpecResult"]):
     walks: WalkSearch
     timeout: float | None
     subject: str
-    falls_to_smt: bool = False
     dests: Container[int] | None = None
 
     @property

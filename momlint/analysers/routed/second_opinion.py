@@ -14,10 +14,11 @@ from momlint.analysers.routed.accounting import needed_rules
 from momlint.analysers.routed.overlay.entries_used import may_omit_entries
 from momlint.analysers.routed.query_runner import Disagreement
 from momlint.analysers.routed.questions.question import QueryUndecided
-from momlint.analysers.routed.recovery.implied import selects_failures
+from momlint.analysers.routed.recovery.implied import always_takes_shortest_paths, selects_failures
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import EngineUse, Property, SolverCheck, Trusted
 from momlint.model.topology.service_levels import pooled
+from momlint.model.topology.takeover import ROLES
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.diagnosis.context import CheckContext
@@ -34,14 +35,30 @@ def confirm_delivery(levels: Sequence[CheckContext], silent: Set[str]) -> None:
     trusted = [work for context in levels for work in _work_in_overlay(context)]
     if not trusted or all(engine_use.solver is SolverCheck.NONE for engine_use in ask.engine_uses.values()):
         return
-    is_derived = all(_is_proved(context, silent) for context in levels) and _derives_all(levels)
+    is_proved = all(_is_proved(context, silent) for context in levels)
+    is_derived = is_proved and _derives_all(levels)
     for name, engine_use in ask.engine_uses.items():
-        if name in _DELIVERY and not is_derived:
+        if name in _DELIVERY and not is_derived and is_proved and all(map(_has_checked_cases, levels)):
+            ask.engine_uses[name] = engine_use._replace(solver=SolverCheck.WITNESS, trusted=())
+        elif name in _DELIVERY and not is_derived:
             ask.engine_uses[name] = engine_use.trusting(*trusted)
         elif name in _DELIVERY and engine_use.solver is SolverCheck.WITNESS:
             ask.engine_uses[name] = engine_use._replace(solver=SolverCheck.SEARCH, trusted=())
         elif name is Property.SPECIFICATIONS and Trusted.PATHS in trusted:
             ask.engine_uses[name] = engine_use.trusting(Trusted.PATHS)
+
+
+def _has_checked_cases(context: CheckContext) -> bool:
+    """Return whether the solver has checked a proof by cases that covers each route of a level in each scenario."""
+    topology = context.topology
+    if context.ask.engine != "auto" or context.ask.unconfirmed or not always_takes_shortest_paths(topology):
+        return False
+    if topology.tolerate is None or topology.colours_declared or context.needs_each_uplink:
+        return False
+    claims = [claim for claim in context.ask.checked_claims if claim.topology.topics is topology.topics]
+    checked = {claim.moved for claim in claims if claim.topology.tolerate == topology.tolerate}
+    may_move = topology.takeover and (topology.tolerate.brokers or topology.tolerate.groups)
+    return checked >= {"nobody", *(ROLES if may_move else ())}
 
 
 def _computes_next_hops(context: CheckContext) -> bool:
@@ -56,7 +73,7 @@ def _work_in_overlay(context: CheckContext) -> Iterator[Trusted]:
         yield Trusted.PATHS
     if may_omit_entries(context.overlay):
         yield Trusted.REDUCED_NETWORK
-    if topology.tolerate is not None and (context.keeps or context.has_failover_cuts):
+    if topology.tolerate is not None and context.keeps:
         yield Trusted.SELECTED_FAILURES
 
 
@@ -64,6 +81,8 @@ def _budget_reductions(context: CheckContext) -> Iterator[Trusted]:
     scope = context.budget_scope
     if scope is not None and scope.search.twins.is_used:
         yield Trusted.REDUCED_NETWORK
+    if scope is not None and scope.is_proved_by_cases:
+        return
     if selects_failures(context.topology) or (scope is not None and scope.search.selects_failures):
         yield Trusted.SELECTED_FAILURES
 

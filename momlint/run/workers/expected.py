@@ -34,6 +34,8 @@ SMT_BROKER_COLOUR_SECONDS = 50.0e-6
 TABLE_BYTE_SECONDS = 0.5e-6
 #: CPU seconds for a budgeted route's paths after one failure: fixed, and per broker (bench/parallel/bench_driver.py).
 PATH_SECONDS, PATH_BROKER_SECONDS = 60e-6, 1.6e-6
+#: CPU seconds of one path of a proof by cases, for each square root of the brokers (bench/topologies/bench_depth.py).
+_CASE_PATH_SECONDS = 3e-6
 #: A typical path has this many hops times the square root of the number of brokers, as in a grid.
 _HOPS_PER_ROOT = 0.6
 #: From this many simultaneous failures, each route needs a search in every colour.
@@ -120,20 +122,21 @@ def path_seconds(brokers: int, routes: int, depth: int, colours: int) -> float:
     return float(routes * searches * (PATH_SECONDS + PATH_BROKER_SECONDS * brokers))
 
 
+def case_seconds(brokers: int, routes: int, depth: int) -> float:
+    """Estimate the CPU seconds to find a path for each of `depth` failures of some routes, and one more."""
+    return float(routes * (depth + 1) * _CASE_PATH_SECONDS * brokers**0.5)
+
+
 def _tolerance_seconds(topology: Topology) -> float:
-    """Estimate the CPU seconds for the budgets and the combined failures under ``tolerate``."""
+    """Estimate the CPU seconds for the budgets under ``tolerate``."""
     from momlint.analysers.routed.recovery.implied import MAX_IMPLIED
-    from momlint.analysers.routed.smt.expected import expected_cut_seconds
 
     if topology.tolerate is None or topology.protocol == "relay":
         return 0.0
     depth = max((case.size for case in topology.tolerate.cases), default=0)
     budgeted = [topic for topic in topology.topics if topic.has_latency_budget or topic.max_hops is not None]
     routes = sum(len(topic.publishers) * len(topic.subscribers) for topic in budgeted)
-    seconds = path_seconds(sum(broker.transit for broker in topology.brokers), routes, depth, MAX_IMPLIED)
-    if depth > 1:
-        seconds += expected_cut_seconds(len(topology.brokers) + 2 * len(topology.links), depth)
-    return seconds
+    return path_seconds(sum(broker.transit for broker in topology.brokers), routes, depth, MAX_IMPLIED)
 
 
 def _scenario_seconds(path: str, by_smt: bool) -> float:

@@ -15,11 +15,10 @@ import numpy as np
 
 from momlint.analysers.routed.overlay.arcs import is_two_way, known_connected
 from momlint.analysers.routed.overlay.columns import blocks
-from momlint.analysers.routed.questions.failures import CutSearch
 from momlint.analysers.routed.questions.question import RoutingQuery
 from momlint.analysers.routed.questions.spread import InParts, PartSolver
 from momlint.model.topology.takeover import Takeovers
-from momlint.run.workers.expected import path_seconds
+from momlint.run.workers.expected import case_seconds, path_seconds
 from momlint.run.workers.parts import (
     DecideParts,
     SurveyParts,
@@ -47,16 +46,18 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.storage.store_detours import Previews, StoreTrialResult
     from momlint.analysers.interface import Request
     from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes
-    from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
+    from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery, Route
     from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
+    from momlint.analysers.routed.cases.cuts import CutQuery
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.excerpt import BlockReport
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.latency import Timings
     from momlint.analysers.routed.overlay.super_tables import RecoveryTable
     from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
+    from momlint.analysers.routed.questions.cases import Cases
     from momlint.analysers.routed.questions.destinations import DestinationQuery, DestinationReport
-    from momlint.analysers.routed.questions.failures import Branch, BranchSearch, CutAnswer, FailureEngine, Survey
+    from momlint.analysers.routed.questions.failures import Survey
     from momlint.analysers.routed.questions.question import Verdict
     from momlint.analysers.solving.limits import SolverLimits
     from momlint.lint.classes.slices import Check, Slice, SliceResult
@@ -346,41 +347,16 @@ class Parts:
         reports = [report for report in self._run(work, seconds) if report is not None]
         return DestinationReport.joined(reports) if len(reports) == count else None
 
-    def branches(self, overlay: Overlay, search: BranchSearch, seconds: float) -> Sequence[Branch] | None:
-        """Search the graph engine's combined failures in parallel, split by their first element."""
-        from momlint.run.workers.cuts import BranchParts, links_only
+    def route_proofs(self, query: CutQuery, routes: Sequence[Route]) -> dict[Route, Cases] | None:
+        """Prove the routes of some topics by cases, in parallel."""
+        from momlint.run.workers.cuts import ProveRouteParts, links_only
 
-        if seconds < self._min_seconds or search.branches < 2:
+        seconds = case_seconds(query.overlay.n, len(routes), query.elements.largest(query.tolerate))
+        if seconds < self._min_seconds or not routes:
             return None
-        work = BranchParts(links_only(overlay), search, min(search.branches, self._part_count(seconds)))
-        return [branch for part in self._run(work, seconds) for branch in part]
-
-    def smallest(self, engine: PartSolver, search: CutSearch, guess: Sequence[int]) -> CutAnswer | None:
-        """Run a solver's search for combined failures in parallel, split by the destinations of the topics."""
-        from momlint.analysers.routed.smt.expected import expected_cut_seconds
-        from momlint.run.workers.cuts import SolveCutParts, links_only
-
-        largest = len(guess) or search.elements.largest(search.promise)
-        seconds = expected_cut_seconds(search.overlay.n + len(search.overlay.arc_tail), largest)
-        dests = len(np.unique(search.overlay.pair_dest))
-        if seconds < self._min_seconds or not dests:
-            return None
-        # Each part repeats some of the solver's reasoning about the network, so further parts would only add work.
-        pairs = blocks_of_pairs(search.overlay.pair_dest, dests / self._min_parts(seconds))
-        search = CutSearch(links_only(search.overlay), search.elements, search.promise, search.at_least)
-        return search.first(self._run(SolveCutParts(engine, search, guess, pairs), seconds))
-
-    def smallest_by_topic(
-        self, engine: FailureEngine, search: CutSearch, topics: Sequence[NDArray[np.int64]], timeout: float
-    ) -> list[CutAnswer] | None:
-        """Search each topic for combined failures in parallel. This follows a joint search that gave up."""
-        from momlint.run.workers.cuts import TopicCutParts, links_only
-
-        if len(topics) < 2:
-            return None
-        search = CutSearch(links_only(search.overlay), search.elements, search.promise, search.at_least)
-        work = TopicCutParts(engine, search, topics, timeout, min(len(topics), self._min_parts(timeout)))
-        return work.merged(self._run(work, timeout * work.units))
+        query = replace(query, overlay=links_only(query.overlay))
+        work = ProveRouteParts(query, routes, min(len(routes), self._min_parts(seconds)))
+        return {route: cases for part in self._run(work, seconds) for route, cases in part.items()}
 
     def route_lengths(self, model: BudgetModel, query: LengthQuery) -> MeasuredRoutes | None:
         """Measure the budgeted routes in blocks."""

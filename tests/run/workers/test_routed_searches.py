@@ -14,7 +14,7 @@ import yaml
 from momlint.analysers.routed import analyser
 from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.budgets.routing import Router
-from momlint.analysers.routed.graph import cutsets
+from momlint.analysers.routed.cases.cuts import CutQuery
 from momlint.analysers.routed.graph.witnesses import GraphWitnesses
 from momlint.analysers.routed.recovery import implied
 from momlint.analysers.routed.smt import witnessed
@@ -76,7 +76,6 @@ def test_workers_and_one_process_agree_with_a_brute_force(monkeypatch, seed):
         monkeypatch.setattr(witnessed, "SEARCH_UP_TO", 0)
     has_limits = rng.random() < 0.5
     if has_limits:
-        monkeypatch.setattr(cutsets, "MAX_WORK", int(2 ** rng.uniform(6, 13)))
         monkeypatch.setattr(implied, "MAX_IMPLIED", rng.choice([10, 40, 20_000]))
     options = Options(engine=rng.choice(["auto", "auto", "graph", "graph", "smt"]))
 
@@ -135,24 +134,21 @@ FAR = {"publishers": ["b0-0"], "subscribers": ["b2-2", "b2-3", "b3-2"]}
 BUDGETS = {"near": NEAR | {"max_latency_ms": 50}, "far": FAR | {"max_latency_ms": 50}, "plain": NEAR}
 
 
-def test_a_large_search_for_combined_failures_leaves_only_its_topic_undecided(monkeypatch):
-    wide = {"publishers": ["b0-0"], "subscribers": ["b*"]}
-    topics = {"wide": wide, "near": NEAR, "weak": {"publishers": ["edge"], "subscribers": ["b0-0"]}}
-    monkeypatch.setattr(cutsets, "MAX_WORK", 5_000)
-    options = Options(engine="graph")
-    torus(6, {"links": 2, "brokers": 1}, topics)
-    report = lint_files(["t.yaml"], options)
-    assert states(report) == {"wide": "undecided", "near": "holds", "weak": "fails"}
-    (finding,) = [finding for finding in report.findings if finding.code == "MOM901"]
-    assert "the routes of `wide` tolerate" in finding.message
-    assert rendered(sharded(Copying(2), options)) == rendered(report)
+def test_a_slow_route_leaves_only_its_topic_undecided(monkeypatch):
+    decide = CutQuery.decide
 
-    # Both pieces of advice decide the topic.
-    assert "`--engine smt`" in finding.message
-    assert states(lint_files(["t.yaml"], Options(engine="smt")))["wide"] == "holds"
-    assert finding.help.startswith("tolerate fewer failures")
-    torus(6, {"links": 2}, topics)
-    assert states(lint_files(["t.yaml"], options))["wide"] == "holds"
+    def slow_for_far(query, route, size, *, is_quick):
+        if route[0] == 0 and not is_quick:
+            raise clock.OutOfTime(clock._Clock.running)
+        return decide(query, route, size, is_quick=is_quick) if route[0] else None
+
+    monkeypatch.setattr(CutQuery, "decide", slow_for_far)
+    torus(6, {"links": 2, "brokers": 1}, {"far": FAR, "near": NEAR})
+    report = lint_files(["t.yaml"], Options())
+    assert states(report) == {"far": "undecided", "near": "holds"}
+    (finding,) = report.findings
+    assert "the routes of `far` tolerate" in finding.message
+    assert finding.help.startswith("increase `--timeout`, or tolerate fewer failures")
 
 
 @pytest.mark.parametrize(("job", "tolerate"), [("MeasureParts", {"links": 1}), ("PathParts", None)])
@@ -162,11 +158,11 @@ def test_a_lost_part_leaves_only_its_budgets_undecided(job, tolerate):
     assert states(report) == {"near": "undecided", "far": "holds", "plain": "holds"}
 
 
-def test_the_driver_repeats_a_lost_part_of_a_limited_search():
+def test_the_driver_repeats_a_lost_part_of_the_proofs():
     torus(4, {"links": 1, "brokers": 1}, BUDGETS)
-    runner, options = Copying(2, failing="BranchParts"), Options(engine="graph")
+    runner, options = Copying(2, failing="ProveRouteParts"), Options(engine="graph")
     assert rendered(sharded(runner, options)) == rendered(lint_files(["t.yaml"], options))
-    assert runner.units["BranchParts"]
+    assert runner.units["ProveRouteParts"]
 
 
 @pytest.mark.parametrize(

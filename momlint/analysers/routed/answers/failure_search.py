@@ -13,6 +13,7 @@ from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.budgets.routing import Router
 from momlint.analysers.routed.budgets.search import RouteSearch, WorstRoute
 from momlint.analysers.routed.overlay.build import build
+from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.recovery.implied import always_computes_paths
 from momlint.analysers.routed.uplinks.network import Scenario, Target
 
@@ -43,7 +44,7 @@ def changing_failures(walks: Walks, route: Route) -> list[Failure] | None:
         brokers = {end for link in links for end in (topology.links[link].tail, topology.links[link].head)}
         return Failure.of(links, (*ends, *brokers, *choices.brokers))
 
-    search = FailureSearch(network.model, topology.tolerate)
+    search = FailureSearch(Elements.of(topology), topology.tolerate)
     ranks = search.ranks(dependencies, MAX_FAILURES)
     return None if ranks is None else [search.failed(elements) for _, _, elements in ranks]
 
@@ -56,7 +57,7 @@ def worst_failures(topology: Topology, topics: Sequence[Topic], seconds: float) 
     # A declared colour may be worse than every tolerated failure.
     topology = replace(topology, topics=budgeted, colours=(), colours_declared=False)
     model = BudgetModel(topology, build(topology, dests=range(0), routed=())[0])
-    search, router = RouteSearch(model, seconds), Router(model)
+    search, router = RouteSearch(model, seconds, is_exact=True), Router(model)
     worst = {}
     for number, topic in enumerate(budgeted):
         if number in search.incomplete or number in search.unfinished:

@@ -6,7 +6,7 @@ A *scenario* is a declared colour or a tolerated failure. The *own* path of a me
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from graphlib import CycleError
 from itertools import accumulate
@@ -18,6 +18,9 @@ from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.budgets.model import BudgetModel, Measure, Route
 from momlint.analysers.routed.budgets.paths import LengthChecker, LengthWitness
 from momlint.analysers.routed.budgets.routing import Router
+from momlint.analysers.routed.cases.lengths import LengthSearch
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.questions.cases import Cases, LengthClaim
 from momlint.base.clock import limited
 from momlint.base.phrasing import phrase
 from momlint.model.topology.resolved import Tolerate
@@ -45,6 +48,8 @@ class RouteLengths:
     has_latency: set[bool] = field(default_factory=set)
     #: Whether the tolerated failures were measured.
     is_complete: bool = True
+    #: The limits that a proof by cases shows. A length is then exact only above the route's lowest limit.
+    proved: dict[Aspect, int] | None = None
 
     def highest(self, aspects: Sequence[Aspect]) -> int:
         """Return the highest length in some aspects, or -1 if no message arrives."""
@@ -57,13 +62,18 @@ class RouteLengths:
 
 
 class LengthQuery(NamedTuple):
-    """Some `routes` to measure within `seconds`, each in at most `most` failures. A `solver` needs the witness."""
+    """Some `routes` to measure within `seconds`. A `solver` needs the witness.
+
+    A route that may meet a static row gets at most `most` failures. With 0, no route gets any. If several elements may
+    fail, any other route needs exact lengths only above its `limits`, unless it has the highest latency of all.
+    """
 
     routes: Sequence[Route]
     tolerate: Tolerate
     most: int
     solver: LengthChecker | None
     seconds: float
+    limits: Mapping[Route, Collection[tuple[Aspect, int]]]
 
 
 @dataclass(slots=True)
@@ -119,7 +129,12 @@ class RouteMeter:
         self._most = query.most
         self._witness = witness
         self._router = Router(model)
-        self._failures = FailureSearch(model, query.tolerate)
+        elements = Elements.of(model.topology)
+        self._failures = FailureSearch(elements, query.tolerate)
+        self._by_cases = LengthSearch(model, self._failures) if elements.largest(query.tolerate) > 1 else None
+        self._limits = query.limits
+        #: The highest latency so far of a route that has a latency budget.
+        self._slowest = -1
         self._measures = sorted({budget.measure for budget in model.budgets})
         self._shared_ends = SharedEnds(query.routes)
         self._colours = _DeclaredColours(model)
@@ -145,14 +160,60 @@ class RouteMeter:
                 return NOTHING_FAILED
             return Failure(frozenset(choices.links), frozenset((choices.source, choices.dest, *choices.brokers)))
 
-        tolerated = self._failures.ranks(dependencies, self._most) if with_tolerated else None
-        scenarios = self._colours.ranks(dependencies(NOTHING_FAILED)) + (tolerated or [NO_FAILURE])
-        lengths = RouteLengths(is_complete=tolerated is not None)
+        scenarios = self._colours.ranks(dependencies(NOTHING_FAILED)) if self._colours.failed else []
+        lengths = RouteLengths()
+        by_cases = self._by_cases if with_tolerated and self._most and self._takes_cheapest_paths(route) else None
+        if by_cases is None:
+            tolerated = self._failures.ranks(dependencies, self._most) if with_tolerated else None
+            lengths.is_complete = tolerated is not None
+            scenarios += tolerated or [NO_FAILURE]
         for scenario in scenarios:
             failed = self.failed(scenario)
             if (choices := known.get(failed) or choices_after(failed)) is not None:
                 self._add(lengths, choices, scenario, has_failure=any(failed), is_outward=is_outward)
+        if by_cases is not None:
+            self._add_cases(lengths, route, by_cases, is_outward=is_outward)
         return lengths
+
+    def _takes_cheapest_paths(self, route: Route) -> bool:
+        servers = self._model.servers_of(route[1:], "subscribers")
+        return not any(self._model.leaves_shortest_paths(server.broker) for server in servers)
+
+    def _add_cases(self, lengths: RouteLengths, route: Route, search: LengthSearch, *, is_outward: bool) -> None:
+        """Measure a route in normal operation and in the tolerated failures, and add its proof to the witness."""
+        limits = self._limits.get(route, ())
+        measures = {aspect.measure for aspect, _ in limits}
+
+        def ceilings() -> dict[Measure, int]:
+            """Return the lengths up to which a further failure would change no result."""
+            peaks = {
+                each: lengths.highest([Aspect(each, has_failure=True, any_tie=False)])
+                for each in measures or self._measures
+            }
+            for measure in measures:
+                floors = [limit for aspect, limit in limits if aspect.measure == measure and aspect.has_failure]
+                if measure == "latency":
+                    self._slowest = max(self._slowest, peaks[measure])
+                    floors.append(self._slowest)
+                peaks[measure] = max(peaks[measure], min(floors))
+            return peaks
+
+        cases: Cases = {}
+        for scenario, has_failure, own, longest in search.scenarios(route, cases, ceilings, is_forward=not is_outward):
+            for measure in self._measures:
+                lengths.keep(Aspect(measure, has_failure, any_tie=False), own[measure], scenario)
+                lengths.keep(Aspect(measure, has_failure, any_tie=True), longest[measure], scenario)
+        lengths.proved = {}
+        for aspect, limit in sorted(limits, reverse=True):
+            if limit >= lengths.highest([aspect, aspect._replace(has_failure=False)]):
+                lengths.proved[aspect] = limit
+        if self._witness is not None:
+            normal, failure = (
+                {aspect.measure: limit for aspect, limit in lengths.proved.items() if aspect.has_failure == has_failure}
+                for has_failure in (False, True)
+            )
+            self._witness.claims.append(LengthClaim(route, normal, failure, cases))
+            self._witness.model = self._model
 
     def _add(
         self, lengths: RouteLengths, choices: Choices, scenario: Rank, *, has_failure: bool, is_outward: bool

@@ -139,6 +139,15 @@ class BudgetModel:
         """Return the length of a path before its first arc."""
         return self.processing[source] if measure == "latency" else 0
 
+    @cached_property
+    def steepest(self) -> dict[Measure, tuple[int, int]]:
+        """Return the length and the cost of the arc that adds the most to each measure for a unit of cost."""
+        steepest = {}
+        for measure in MEASURES:
+            arcs = {(arc.length(measure), arc.cost) for arc in self.arcs}
+            steepest[measure] = max(arcs, key=lambda arc: Fraction(*arc), default=(0, 1))
+        return steepest
+
     def servers(self, budget: Budget, role: Role) -> list[Server]:
         """Return each broker that may serve the publishers or the subscribers of a budget's topic."""
         topic = self.topology.topics[budget.topic]

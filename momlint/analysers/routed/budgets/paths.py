@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.overlay.form import Overlay
+    from momlint.analysers.routed.questions.cases import LengthClaim
 
 
 @dataclass(slots=True)
@@ -36,11 +37,16 @@ class LengthWitness:
     rows: set[BoundRow] = field(default_factory=set)
     refusal: str | None = None
     undecided: str | None = None
+    #: The proofs by cases that the solver has yet to check, and the model that they concern.
+    claims: list[LengthClaim] = field(default_factory=list)
+    model: BudgetModel | None = None
 
     def add(self, other: LengthWitness) -> None:
         """Include the witness of other subscriptions."""
         self.exceeded |= other.exceeded
         self.rows |= other.rows
+        self.claims += other.claims
+        self.model = self.model or other.model
         self.refusal = self.refusal or other.refusal
         self.undecided = self.undecided or other.undecided
 
@@ -149,6 +155,8 @@ class LongestPaths(Protocol):
     """The longest paths of the budgets of a `model`, if brokers may break ties in any way."""
 
     model: BudgetModel
+    #: Whether the witness covers each route and scenario with a proof by cases.
+    is_proved_by_cases: bool
 
     @property
     def found(self) -> FoundPaths:
@@ -174,6 +182,7 @@ class OverlayPaths:
     seconds: float
     solver: LengthChecker | None = None
     on_workers: Callable[[BudgetModel, Overlay, PathQuery], FoundPaths | None] | None = None
+    is_proved_by_cases: bool = False
 
     @cached_property
     def _tied(self) -> list[Measure]:

@@ -6,8 +6,10 @@ the failures of one route, `routing` finds its paths, and `lengths` measures the
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property
+from itertools import product
 from typing import NamedTuple
 
 from momlint.analysers.answers import Failure
@@ -45,7 +47,7 @@ class RouteSearch:
     """The lengths of the budgeted routes. The constructor measures them, and may take `seconds` for the failures.
 
     `solver` is the engine that may ask for the witness later. `on_workers` runs the measurement in parts, or returns
-    None if it is too small. A topic is given by its index.
+    None if it is too small. A topic is given by its index. With `is_exact`, the lengths within a limit are exact too.
     """
 
     def __init__(
@@ -54,6 +56,8 @@ class RouteSearch:
         seconds: float,
         solver: LengthChecker | None = None,
         on_workers: Callable[[BudgetModel, LengthQuery], MeasuredRoutes | None] | None = None,
+        *,
+        is_exact: bool = False,
     ) -> None:
         topology = model.topology
         self.model = model
@@ -73,13 +77,26 @@ class RouteSearch:
         tolerate = topology.tolerate if needs_failures else None
         self.selects_failures = tolerate is not None
         routes = _in_search_order(groups_of_ends.values())
-        self._query = LengthQuery(routes, tolerate or Tolerate(), implied.MAX_IMPLIED, solver, seconds)
+        limits = {} if is_exact or tolerate is None or max(case.size for case in tolerate.cases) < 2 else self._limits()
+        self._query = LengthQuery(routes, tolerate or Tolerate(), implied.MAX_IMPLIED, solver, seconds, limits)
         self._measured = self._measure(self._query)
         self._lengths = self._measured.lengths
         #: The topics that have a route with too many failures, and the reason for each topic with an unfinished one.
         self.incomplete: list[int] = []
         self.unfinished: dict[int, str] = {}
         self._record_undecided()
+        #: Whether the witness covers each route and scenario with a proof by cases.
+        self.is_proved_by_cases = bool(limits) and not topology.colours_declared
+        self.is_proved_by_cases &= all(lengths.proved is not None for lengths in self._lengths.values())
+
+    def _limits(self) -> dict[Route, set[tuple[Aspect, int]]]:
+        """Return the limits of each measured route."""
+        limits: dict[Route, set[tuple[Aspect, int]]] = defaultdict(set)
+        for budget in self.model.budgets:
+            of_budget = limits_of(budget).items()
+            for group in self._groups[budget.topic]:
+                limits[group.measured].update(of_budget)
+        return dict(limits)
 
     def _measure(self, query: LengthQuery) -> MeasuredRoutes:
         measured = None if self._on_workers is None else self._on_workers(self.model, query)
@@ -146,12 +163,14 @@ class RouteSearch:
         witness = LengthWitness(undecided=next(iter(measured.unfinished.values()), None))
         witness.add(measured.witness)
         for budget in self.model.budgets:
-            for aspect, limit in limits_of(budget).items():
-                bound = self.highest(budget.topic, aspect)
-                if bound > limit:
-                    witness.exceeded.add(budget)
-                elif bound >= 0:
-                    witness.rows.add((limit, 0, bound))
+            limits = limits_of(budget).items()
+            if any(self.highest(budget.topic, aspect) > limit for aspect, limit in limits):
+                witness.exceeded.add(budget)
+                continue
+            for (aspect, limit), (_, lengths) in product(limits, self.lengths_of(budget.topic)):
+                witness.rows.add((limit, 0, max(lengths.highest([aspect]), 0)))
+                if lengths.proved is not None:
+                    witness.rows.add((limit, 0, lengths.proved.get(aspect, limit + 1)))
         return witness
 
 

@@ -99,12 +99,16 @@ def _fails_with_targets(context: CheckContext) -> Iterator[Draft]:
             context.topology, (failed, *targets), clients, when=context.when(colour), colour=context.colour_name(colour)
         )
         assert draft.witness is not None
-        noun = "other failure scenario" if int(colours[-1]) < context.named_colours else "other failure"
-        more = f", and in {counted(len(colours) - 1, noun)}" if len(colours) > 1 else ""
+        count, in_file = len(colours), int(np.count_nonzero(colours < context.named_colours))
+        if count > in_file:  # The overlay has only some of the tolerated failures.
+            exemptions = context.exemptions
+            count = exemptions.tolerance.stopping((failed, *targets)) + int(np.isin(colours, exemptions.colours).sum())
+        noun = "other failure" if count > in_file else "other failure scenario"
+        more = f", and in {counted(count - 1, noun)}" if count > 1 else ""
         yield replace(
             draft,
             label=draft.label + more,
-            data={**draft.data, "colours": len(colours)},
+            data={**draft.data, "colours": count},
             related=context.colour_defined(draft.witness),
         )
 

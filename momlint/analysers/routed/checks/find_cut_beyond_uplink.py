@@ -13,13 +13,8 @@ import numpy as np
 
 from momlint.analysers.routed.checks.find_failure_not_tolerated import describe_tolerance, smallest_cuts
 from momlint.analysers.routed.diagnosis.context import CheckContext
-from momlint.analysers.routed.overlay.arcs import with_arcs
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists
-from momlint.analysers.routed.overlay.elements import connected_pairs
 from momlint.analysers.routed.overlay.ragged import distinct
-from momlint.analysers.routed.overlay.unprotected import UnprotectedEnds
-from momlint.analysers.routed.questions.failures import Tolerated
-from momlint.analysers.routed.requests import SmallestCutRequest
 from momlint.analysers.unprotected import RouteEnd, core_cut, core_of, judge_cut
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import counted, phrase
@@ -31,9 +26,6 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.model.topology.resolved import Tolerate
-
-#: From this many unprotected brokers, it pays to ask first whether any failure splits their hubs from the other ends.
-MANY_UNPROTECTED = 30
 
 
 class _Cut(NamedTuple):
@@ -72,39 +64,12 @@ def _cuts_at_home(context: CheckContext, tolerate: Tolerate) -> Iterator[_Cut]:
     """Yield the smallest cut of each topic, among the routes whose clients stay at their own brokers."""
     overlay, cutting = context.overlay, context.cutting
     asked = cutting.connected & ~cutting.protected
-    if not asked.any() or (len(tolerate.unprotected) >= MANY_UNPROTECTED and _core_holds(context, tolerate, asked)):
+    if not asked.any():
         return
     all_pairs = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
     subject = phrase("whether-cut-beyond-uplink", failures=describe_tolerance(tolerate))
-    for failed in smallest_cuts(context, tolerate, asked, cutting.beyond_uplinks, subjects=(subject, subject)):
+    for failed in smallest_cuts(context, tolerate, asked, cutting.beyond_uplinks, subject):
         yield _Cut(failed, all_pairs[cutting.beyond_uplinks(failed)])
-
-
-def _core_holds(context: CheckContext, tolerate: Tolerate, asked: NDArray[np.bool_]) -> bool:
-    """Return whether the core alone always joins every hub to the other ends. No `asked` pair then has such a cut.
-
-    A *hub* is a broker of the core that has a link with an unprotected one. An end that is not cut off reaches a hub.
-    """
-    overlay, tail, head = context.overlay, context.overlay.arc_tail, context.overlay.arc_head
-    core, is_listed, _ = UnprotectedEnds.of(overlay, tolerate.unprotected)
-    first_hubs, last_hubs = distinct(head[is_listed[tail] & core[head]]), distinct(tail[core[tail] & is_listed[head]])
-    sources, dests = overlay.pair_source[asked], overlay.pair_dest[asked]
-    products = [(first_hubs, distinct(dests[~is_listed[dests]])), (distinct(sources[~is_listed[sources]]), last_hubs)]
-    if (is_listed[sources] & is_listed[dests]).any():
-        products.append((first_hubs, last_hubs))
-    pairs = distinct(np.concatenate([overlay.keys.pair(firsts[:, None], lasts).ravel() for firsts, lasts in products]))
-    sources, dests = (ends.astype(np.int32) for ends in overlay.keys.split_pair(pairs))
-    between_hubs = replace(
-        with_arcs(overlay, ~is_listed[tail] & ~is_listed[head]),
-        transit=core,
-        pair_source=sources[sources != dests],
-        pair_dest=dests[sources != dests],
-    )
-    if not connected_pairs(between_hubs).all():
-        return False
-    subject = phrase("whether-hubs-stay-joined", failures=describe_tolerance(tolerate))
-    request = SmallestCutRequest(between_hubs, context.cutting.elements, tolerate, 1, subject)
-    return isinstance(context.ask.smallest(request), Tolerated)
 
 
 def _cuts_after_failover(context: CheckContext) -> Iterator[_Cut]:

@@ -17,18 +17,15 @@ import numpy as np
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.subjects import FIXED_ROUTES
-from momlint.analysers.routed.diagnosis.topic_cuts import TopicCuts
 from momlint.analysers.routed.overlay.elements import Elements, with_failures
 from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.ragged import among, distinct
-from momlint.analysers.routed.questions.failures import Smallest
-from momlint.analysers.routed.questions.question import QueryUndecided, Refuted, RoutingQuery
-from momlint.analysers.routed.requests import SmallestCutRequest
+from momlint.analysers.routed.questions.cases import CutClaim
+from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
 from momlint.analysers.unprotected import with_uplink_advice
-from momlint.base.clock import cpu_seconds
 from momlint.base.errors import ReplayError
-from momlint.base.phrasing import arrow, counted, phrase
+from momlint.base.phrasing import arrow, counted, listed, phrase
 from momlint.findings import Affected, Draft, Place, Witness
 from momlint.model.topology.resolved import Tolerate
 from momlint.model.topology.tolerated import ToleratedCase, describe_cases
@@ -124,10 +121,9 @@ def disconnecting_combinations(context: CheckContext, promise: Tolerate) -> list
     cutting = context.cutting
     if cutting.elements.largest(promise) < 2:
         return []
-    failures = describe_tolerance(promise)
-    subjects = phrase("whether-tolerates", failures=failures), phrase("whether-topics-tolerate", failures=failures)
+    subject = phrase("whether-tolerates", failures=describe_tolerance(promise))
     reported = _cut_by_single_failures(context, promise)
-    return smallest_cuts(context, promise, cutting.protected, cutting.pairs, subjects, reported)
+    return smallest_cuts(context, promise, cutting.protected & cutting.connected, cutting.pairs, subject, reported)
 
 
 def smallest_cuts(
@@ -135,50 +131,38 @@ def smallest_cuts(
     promise: Tolerate,
     asked_pairs: NDArray[np.bool_],
     pairs_cut_by: Callable[[tuple[int, ...]], NDArray[np.bool_]],
-    subjects: tuple[str, str],
+    subject: str,
     reported: NDArray[np.bool_] | None = None,
 ) -> list[tuple[int, ...]]:
-    """Return the smallest failures that cut some `asked_pairs`. `subjects` names the first search and the later ones.
+    """Return the smallest failures that cut some `asked_pairs`. Each affects topics that the earlier ones do not.
 
     `reported` marks the pairs that single failures cut, if those are known. Their topics need no search.
-
-    Each failure affects topics that the earlier ones do not. All searches share one time limit. If one gives up, each
-    remaining topic gets its own search, and only the topics whose own search gives up are undecided.
     """
-    cutting, overlay = context.cutting, context.overlay
+    ask, cutting, overlay, topics = context.ask, context.cutting, context.overlay, context.topology.topics
     all_pairs = overlay.keys.pair(overlay.pair_source, overlay.pair_dest)
     cut = np.zeros(len(all_pairs), np.bool_)
     at_least, reported = (1, cut.copy()) if reported is None else (2, reported)
     remaining = asked_pairs & ~reported & pairs_of_unreported_topics(context, all_pairs, reported)
+    if not remaining.any():
+        return []
+    from momlint.analysers.routed.cases.cuts import CutQuery
+
+    finder = ask.cut_finder(CutQuery(overlay, cutting.elements, promise, takeover={}), at_least)
     combinations: list[tuple[int, ...]] = []
-    subject, began = subjects[0], cpu_seconds()
-    by_topic: TopicCuts | None = None
-    while remaining.any():
-        if by_topic is None:
-            asked = replace(overlay, pair_source=overlay.pair_source[remaining], pair_dest=overlay.pair_dest[remaining])
-            request = SmallestCutRequest(asked, cutting.elements, promise, at_least, subject)
-            smallest_cut = context.ask.smallest(request, cpu_seconds() - began)
-            if isinstance(smallest_cut, QueryUndecided):
-                by_topic = TopicCuts(context, request, smallest_cut, all_pairs[reported | cut])
-        if by_topic is not None:
-            smallest_cut = by_topic.smallest()
-        if not isinstance(smallest_cut, Smallest):
-            break
-        combinations.append(smallest_cut.failed)
-        # The next search covers a subset of these pairs, so its result cannot be smaller.
-        at_least = len(smallest_cut.failed)
-        subject = subjects[1]
-        new = pairs_cut_by(smallest_cut.failed) & ~reported
+    for failed in ask.first_cuts(finder, remaining):
+        combinations.append(failed)
+        new = pairs_cut_by(failed) & ~reported
         if not (new & remaining).any():
-            raise ReplayError(phrase("failures-not-replayed", failed=cutting.words(smallest_cut.failed)))
+            raise ReplayError(phrase("failures-not-replayed", failed=cutting.words(failed)))
         cut |= new
-        remaining &= ~cut & pairs_of_unreported_topics(context, all_pairs, reported | cut)
-        if by_topic is not None:
-            by_topic.remove(all_pairs[new])
-        if not context.topology.topics:
-            break
-    if by_topic is not None:
-        by_topic.record_undecided()
+        remaining &= ~cut & pairs_of_unreported_topics(context, all_pairs, reported | cut) & bool(topics)
+    if (unproved := remaining & ~finder.is_proved).any() or not finder.is_finished:
+        names = list(context.topics_of(all_pairs[unproved]))
+        about = phrase("whether-named-topics-tolerate", topics=listed(names), failures=describe_tolerance(promise))
+        ask.leave_unfinished(about if names else subject, names if topics else None)
+    if (proved := remaining & finder.is_proved).any():
+        ends = overlay.pair_source[proved], overlay.pair_dest[proved]
+        ask.confirm_cases(CutClaim(replace(context.topology, tolerate=promise), "nobody", *ends, finder.proof), subject)
     return combinations
 
 
@@ -189,12 +173,9 @@ def pairs_of_unreported_topics(
 
     If the topology has no topics, all pairs are selected.
     """
-    needs = context.needs
     if not context.topology.topics:
         return np.ones(len(every), np.bool_)
-    known = needs.topics_of(every[reported])
-    mask: NDArray[np.bool_] = np.isin(every, needs.pair[~np.isin(needs.topic, known)])
-    return mask
+    return context.needs.of_other_topics(every, every[reported])
 
 
 def _disconnection_finding(

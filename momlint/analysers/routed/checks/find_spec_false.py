@@ -82,10 +82,9 @@ def _first_violation(context: CheckContext, walks: WalkSearch, spec: Spec) -> li
     formula = formula_when_tolerated(context.topology, context.spec_names, spec)
     if formula == TRUE:
         return []
-    from momlint.analysers.routed.graph.engine import GraphEngine
     from momlint.analysers.routed.specs.tolerated import ToleratedSearch
 
-    violations = ToleratedSearch(walks, context.spec_names, formula, GraphEngine()).violations()
+    violations = ToleratedSearch(walks, context.spec_names, formula).violations()
     try:
         return limited((context.ask.timeout or QUESTION_SECONDS) * WIDER_SEARCH_SHARE, lambda: [*islice(violations, 1)])
     except GaveUp:

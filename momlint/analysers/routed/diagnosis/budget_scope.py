@@ -39,6 +39,7 @@ class BudgetScope:
     def __init__(self, search: RouteSearch) -> None:
         self.search = search
         self.model = search.model
+        self.is_proved_by_cases = search.is_proved_by_cases
         self._latency_budgets = [budget for budget in self.model.budgets if budget.measure == "latency"]
 
     def over_limit(

@@ -56,8 +56,6 @@ class CheckContext(EngineResults):
         self.settling: ConvergenceCheck | None = None
         #: The highest latency that MOM308 has found for a route with a budget.
         self.slowest_uplink_ms = 0.0
-        #: Whether the graph engine has selected the links that fail together with a failover.
-        self.has_failover_cuts = False
         #: The brokers whose clients all belong to other service levels.
         self.other_clients: Set[int] = frozenset()
         #: What the checks have left out of their claims.
@@ -75,9 +73,10 @@ class CheckContext(EngineResults):
     def spec_names(self) -> SpecVocabulary:
         """Return the names that the specifications may use."""
         from momlint.analysers.routed.recovery.implied import with_normal_colour
+        from momlint.analysers.routed.specs.planned import with_planned_exemptions
         from momlint.analysers.temporal.vocabulary import names_of
 
-        return names_of(with_normal_colour(self.topology))
+        return with_planned_exemptions(names_of(with_normal_colour(self.topology)), self.topology, self.overlay)
 
     @cached_property
     def spec_overlay(self) -> Overlay:

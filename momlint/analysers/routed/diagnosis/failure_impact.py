@@ -19,19 +19,25 @@ from momlint.analysers.routed.overlay.dead_ends import pairs_by_only_link, with_
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_alone, cut_pairs
 from momlint.analysers.routed.overlay.ragged import among
 from momlint.analysers.routed.overlay.unprotected import UnprotectedEnds, pairs_at
+from momlint.analysers.routed.questions.cases import CutClaim
 from momlint.analysers.routed.questions.failures import Cut, Survey
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import joined, phrase
 from momlint.base.search import reachable
 from momlint.findings import Affected, Place, RelatedDraft, Witness
+from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.tolerated import FailureLimit, ToleratedCase
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.routed.diagnosis.evidence import EngineResults
+    from momlint.analysers.routed.overlay.form import Overlay
 
 #: A batch caches one mask over the required pairs for each element. It has at least so many elements and values.
 _TOGETHER, _CACHED_PAIRS = 64, 1 << 24
+#: From this many transit brokers, and so many for each route, a proof by cases is faster than the test of each element.
+CASES_FROM, _BROKERS_PER_ROUTE = 1_000, 4
 
 
 class FailureImpact:
@@ -64,7 +70,27 @@ class FailureImpact:
         if not self.protected.all():
             sources, dests = overlay.pair_source[self.protected], overlay.pair_dest[self.protected]
             overlay = replace(overlay, pair_source=sources, pair_dest=dests)
-        return self.context.ask.survey(overlay, self.elements, asked, phrase("which-failures-disconnect"))
+        subject = phrase("which-failures-disconnect")
+        if self._survives_each_element(overlay, subject):
+            return ()
+        return self.context.ask.survey(overlay, self.elements, asked, subject)
+
+    def _survives_each_element(self, overlay: Overlay, subject: str) -> bool:
+        """Return whether a proof by cases shows that a large network with few routes has no single point of failure."""
+        ask, routes = self.context.ask, overlay.pair_source.size
+        relays = overlay.n if overlay.transit is None else int(np.count_nonzero(overlay.transit))
+        if ask.engine == "smt" or not routes or relays < CASES_FROM or relays < _BROKERS_PER_ROUTE * routes:
+            return False
+        from momlint.analysers.routed.cases.cuts import CutQuery
+
+        limits = ({f"{kind}s": FailureLimit(kind, 1)} for kind in ("link", "broker", "group"))
+        any_one = Tolerate(1, 1, 1, alternatives=tuple(ToleratedCase(**limit) for limit in limits))
+        finder = ask.cut_finder(CutQuery(overlay, self.elements, any_one, takeover={}))
+        if finder.has_cut(np.ones(routes, np.bool_)):
+            return False
+        topology = replace(self.context.topology, tolerate=any_one)
+        ask.confirm_cases(CutClaim(topology, "nobody", overlay.pair_source, overlay.pair_dest, finder.proof), subject)
+        return True
 
     @cached_property
     def cutting(self) -> dict[int, Cut]:

@@ -2,26 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace
 
 import numpy as np
 
+from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
+from momlint.analysers.routed.cases.search import Ends
 from momlint.analysers.routed.diagnosis.context import CheckContext
-from momlint.analysers.routed.graph.cutsets import smallest
-from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
-from momlint.analysers.routed.overlay.unprotected import pairs_at, unprotected_cuts
-from momlint.analysers.routed.questions.failures import Tolerated
+from momlint.analysers.routed.overlay.unprotected import pairs_at
 from momlint.analysers.unprotected import idle_entry, separate_entries
 from momlint.findings import Draft
 from momlint.model.topology.resolved import Topology
-
-#: The searches for all items together visit at most this many brokers and arcs.
-_MAX_WORK = 3_000_000
+from momlint.model.topology.takeover import ROLES
 
 
 def idle_entries(levels: Sequence[CheckContext], whole: CheckContext) -> Iterator[Draft]:
-    """Yield a finding for each item that no service level needs. An item whose search is too large gets none."""
+    """Yield a finding for each item that no service level needs."""
     exempting = [level for level in levels if level.topology.unprotected]
     if not exempting:
         yield from _all_entries(whole.topology)
@@ -45,32 +42,26 @@ def _idle_in(context: CheckContext) -> Iterator[Draft]:
     tolerate = topology.tolerate
     if tolerate is None or topology.incomplete or context.ask.undecided:
         return
-    used = _cut_off_after_failover(context)
-    most_work = _MAX_WORK // len(tolerate.unprotected_entries)
-    all_cuts = replace(tolerate, unprotected=frozenset())
+    at_home = CutQuery(overlay, cutting.elements, replace(tolerate, unprotected=frozenset()), takeover={})
+    with_failover = CutQuery(overlay, cutting.elements, tolerate, topology.takeover)
     for place, brokers in separate_entries(topology).items():
         pairs = pairs_at(overlay, brokers)
         # MOM301 reports a route that has no path in normal operation.
-        if not used.isdisjoint(brokers) or not cutting.connected[pairs].all():
+        if not cutting.connected[pairs].all() or CutFinder(at_home).has_cut(pairs):
             continue
-        asked = replace(overlay, pair_source=overlay.pair_source[pairs], pair_dest=overlay.pair_dest[pairs])
-        if isinstance(smallest(asked, cutting.elements, all_cuts, most_work=most_work), Tolerated):
+        if not topology.takeover or not _is_cut_after_failover(context, with_failover, set(brokers)):
             yield idle_entry(topology, place, brokers)
 
 
-def _cut_off_after_failover(context: CheckContext) -> set[int]:
-    """Return the home brokers and the serving brokers of the moved, unprotected routes that lose their path."""
-    topology, overlay = context.topology, context.overlay
-    brokers: set[int] = set()
-    if not topology.takeover:
-        return brokers
+def _is_cut_after_failover(context: CheckContext, query: CutQuery, brokers: Set[int]) -> bool:
+    """Return whether a moved route with an unprotected end loses its path, and has one of some brokers at an end."""
+    takeover, size = query.takeover, query.elements.largest(query.tolerate)
+    homes = brokers | {home for home, entry in takeover.items() if not brokers.isdisjoint(entry.brokers)}
     sources, dests = context.failover_pairs
-    colours, pairs = failed_ends(overlay, sources, dests)
-    for colour in np.unique(colours).tolist():
-        moved = pairs[colours == colour]
-        cuts = unprotected_cuts(topology, overlay, colour, overlay.keys.pair(sources[moved], dests[moved]))
-        cut = moved[cuts.exempt | cuts.beyond_uplinks]
-        homes = sources[cut], dests[cut]
-        servers = placed_ends(overlay, np.full(len(cut), colour), *homes, topology.takeover)
-        brokers.update(np.concatenate((*homes, *servers)).tolist())
-    return brokers
+    is_named = np.isin(sources, [*homes]) | np.isin(dests, [*homes])
+    for route in zip(sources[is_named].tolist(), dests[is_named].tolist(), strict=True):
+        for role, home in zip(ROLES, route, strict=True):
+            for cut in query.search.cuts(Ends.of(takeover, *route, role), size, {}) if home in takeover else ():
+                if cut.unprotected and not brokers.isdisjoint((*route, *cut.servers)):
+                    return True
+    return False

@@ -50,8 +50,12 @@ class UplinkFindings:
         # The solver reads the scenarios from the topology, so the search must have covered all of them.
         if not results.checked or any(colour.incomplete for colour in self._topology.colours):
             return
-        deliveries = UplinksRequest(self._model, [*map(UplinkGoal, results.checked)], phrase("whether-uplinks-deliver"))
-        ask.confirm(deliveries, frozenset(map(UplinkGoal, results.lost)))
+        subject = phrase("whether-uplinks-deliver")
+        if results.joined_hubs is not None and not self._topology.colours_declared:
+            ask.confirm_cases(results.joined_hubs, subject)
+        else:
+            deliveries = UplinksRequest(self._model, [*map(UplinkGoal, results.checked)], subject)
+            ask.confirm(deliveries, frozenset(map(UplinkGoal, results.lost)))
         checked = set(results.checked)
         if goals := [UplinkGoal(budget.topic, budget) for budget in self._model.budgets if budget.topic in checked]:
             exceeded = frozenset(goal for goal in goals if goal.budget in self._exceeded)

@@ -1,7 +1,7 @@
 """The graph engine, which answers queries exactly with numpy on the condensed routing tables.
 
-Start with `engine`. `arrivals` answers delivery queries. `cutsets` and `stubs` find the failures that disconnect
-brokers. `witnesses` computes the labels that the SMT engine confirms.
+Start with `engine`. `arrivals` answers delivery queries. `cutsets` and `stubs` find the single failures that
+disconnect brokers. `witnesses` computes the labels that the SMT engine confirms.
 """
 
 from __future__ import annotations

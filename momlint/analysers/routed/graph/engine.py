@@ -16,26 +16,17 @@ from momlint.analysers.routed.questions.question import QueryProved, QueryUndeci
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.elements import Elements
-    from momlint.analysers.routed.questions.failures import CutAnswer, Survey
-    from momlint.analysers.routed.questions.spread import Distributor
-    from momlint.model.topology.resolved import Tolerate
+    from momlint.analysers.routed.questions.failures import Survey
 
 
 class GraphEngine:
-    """An exact engine based on graph search. It gives up only if there are too many failure combinations.
+    """An exact engine based on graph search.
 
     ``arrive`` and ``arrive-within`` cost time in the number of base entries and deltas, not in colours ×
-    brokers². `spread` distributes the search for combined failures.
+    brokers².
     """
 
     name = "graph"
-
-    def __init__(self, spread: Distributor | None = None) -> None:
-        self._spread = spread
-
-    def for_part(self, seconds: float | None = None) -> GraphEngine:
-        """Return an engine for one part of a query. The caller limits its time."""
-        return GraphEngine()
 
     def decide(self, overlay: Overlay, question: RoutingQuery) -> Verdict:
         """Decide the query. Raise ValueError for ``arrive-within`` without a bound."""
@@ -53,10 +44,6 @@ class GraphEngine:
     def survey(self, overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey | QueryUndecided:
         """Return the single points of failure among the given links, brokers and groups."""
         return cutsets.survey(overlay, elements, asked)
-
-    def smallest(self, overlay: Overlay, elements: Elements, promise: Tolerate, at_least: int = 1) -> CutAnswer:
-        """Return the smallest tolerated failure that disconnects a required broker pair, within the work limit."""
-        return cutsets.smallest(overlay, elements, promise, at_least, spread=self._spread)
 
 
 def _unconnected_pairs(overlay: Overlay, question: RoutingQuery) -> NDArray[np.int64]:

@@ -37,15 +37,6 @@ def with_dead_ends_as_leaves(overlay: Overlay) -> Overlay:
     brokers, _ = _dead_ends(overlay)
     if brokers.size < max(_MANY, _SHARE * (overlay.n - brokers.size), 1):
         return overlay
-    return _as_leaves(overlay, brokers)
-
-
-def with_all_dead_ends_as_leaves(overlay: Overlay) -> Overlay:
-    """Return an overlay with the same paths, in which no dead end is a transit broker."""
-    return _as_leaves(overlay, _dead_ends(overlay)[0])
-
-
-def _as_leaves(overlay: Overlay, brokers: NDArray[np.int64]) -> Overlay:
     transit = np.ones(overlay.n, np.bool_) if overlay.transit is None else overlay.transit.copy()
     transit[brokers] = False
     return replace(overlay, transit=transit)

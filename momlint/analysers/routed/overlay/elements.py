@@ -146,14 +146,6 @@ class Elements:
         """Return the number of elements in the largest tolerated failure."""
         return max(sum(min(limit.most, len(self.pool(limit))) for limit in case) for case in promise.cases)
 
-    def rank(self, promise: Tolerate, failure: Sequence[int]) -> tuple[int, int, list[int]]:
-        """Return a key that sorts tolerated failures by size, and then in the order of `failures`."""
-        for position, split in enumerate(self.splits(promise, len(failure))):
-            drawn = [[element for element in failure if element in draw.pool] for draw in split]
-            if [*map(len, drawn)] == [draw.number for draw in split]:
-                return len(failure), position, [element for chosen in drawn for element in sorted(chosen)]
-        raise ValueError(f"the failure {failure} is not tolerated")
-
     def failures(self, promise: Tolerate, size: int, spared: Set[int] = frozenset()) -> Iterator[tuple[int, ...]]:
         """Yield every tolerated failure of `size` elements once, in canonical order. No `spared` element fails."""
         seen: set[tuple[int, ...]] = set()

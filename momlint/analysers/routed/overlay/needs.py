@@ -88,6 +88,10 @@ class Needs:
         is_needed[topics[np.repeat(first, times) + ramp(times)]] = True
         return np.flatnonzero(is_needed).astype(np.int64)
 
+    def of_other_topics(self, asked: NDArray[np.int64], known: NDArray[np.int64]) -> NDArray[np.bool_]:
+        """Mark the `asked` pairs of the topics that need no `known` pair."""
+        return np.isin(asked, self.pair[~np.isin(self.topic, self.topics_of(known))])
+
     def topics_of_pair(self, pair: int) -> NDArray[np.int64]:
         """Return the sorted topics that require this pair. Repeated calls are fast."""
         pairs, topics = self._by_pair

@@ -54,8 +54,7 @@ class UnprotectedEnds(NamedTuple):
     def _joined(self, overlay: Overlay, near: NDArray[np.int32], far: NDArray[np.int32]) -> NDArray[np.bool_]:
         """Mark the brokers from which arcs lead to the core. Each arc leads from `near` to `far`."""
         if overlay.transit is not None:
-            # The search treats a dead end as a non-transit broker, even if it belongs to the core.
-            may_enter = (overlay.transit | self.core)[far]
+            may_enter = overlay.transit[far]
             near, far = near[may_enter], far[may_enter]
         is_joined = self.core.copy()
         while (joining := near[is_joined[far] & ~is_joined[near]]).size:

@@ -49,13 +49,9 @@ class Refuted:
 
 @dataclass(frozen=True, slots=True)
 class QueryUndecided:
-    """The result that the engine gave up, which never counts as a pass. `reason` is a clause shown to the user.
-
-    `is_too_large` means that the query exceeds a fixed size limit, which more time does not lift.
-    """
+    """The result that the engine gave up, which never counts as a pass. `reason` is a clause shown to the user."""
 
     reason: str
-    is_too_large: bool = False
     #: What the user can do, if more time would not help.
     advice: str | None = None
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Generic, NamedTuple, Protocol, TypeVar
 
-from momlint.analysers.routed.questions.failures import FailureEngine
 from momlint.analysers.routed.questions.question import Engine
 from momlint.model.topology.takeover import Takeovers
 
@@ -18,19 +17,21 @@ if TYPE_CHECKING:
 
     from momlint.analysers.interface import Request
     from momlint.analysers.routed.budgets.lengths import LengthQuery, MeasuredRoutes
-    from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery
+    from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery, Route
     from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
+    from momlint.analysers.routed.cases.cuts import CutQuery
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.excerpt import BlockReport
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.latency import Timings
     from momlint.analysers.routed.overlay.super_tables import RecoveryTable
     from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
+    from momlint.analysers.routed.questions.cases import Cases
     from momlint.analysers.routed.questions.destinations import DestinationQuery, DestinationReport
-    from momlint.analysers.routed.questions.failures import Branch, BranchSearch, CutAnswer, CutSearch, Survey
-    from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
+    from momlint.analysers.routed.questions.failures import Survey
+    from momlint.analysers.routed.questions.question import QueryUndecided, RoutingQuery, Verdict
     from momlint.analysers.solving.limits import SolverLimits
-    from momlint.model.topology.resolved import Tolerate, Topology
+    from momlint.model.topology.resolved import Topology
 
 
 Answer = TypeVar("Answer")
@@ -43,21 +44,13 @@ class InParts(NamedTuple, Generic[Answer]):
     undecided: tuple[str, ...] = ()
 
 
-class PartSolver(Engine, FailureEngine, Protocol):
+class PartSolver(Engine, Protocol):
     """An SMT engine that travels to the workers. It has `timeout` seconds for each part."""
 
     timeout: float | None
 
-    def smallest(
-        self,
-        overlay: Overlay,
-        elements: Elements,
-        promise: Tolerate,
-        at_least: int,
-        guess: Sequence[int] = (),
-        at_most: int | None = None,
-    ) -> CutAnswer:
-        """Return the smallest tolerated disconnecting failure; see `SmtEngine.smallest`."""
+    def survey(self, overlay: Overlay, elements: Elements, asked: Sequence[int]) -> Survey | QueryUndecided:
+        """Return the single points of failure among the given links, brokers and groups, which must be sorted."""
         ...
 
 
@@ -119,18 +112,8 @@ class Distributor(Protocol):
         """Heal and check blocks of destinations on the workers. A lost block leaves all to the caller."""
         ...
 
-    def branches(self, overlay: Overlay, search: BranchSearch, seconds: float) -> Sequence[Branch] | None:
-        """Search the branches of the graph engine's search for combined failures. The caller searches missing ones."""
-        ...
-
-    def smallest(self, engine: PartSolver, search: CutSearch, guess: Sequence[int]) -> CutAnswer | None:
-        """Run a solver's search for combined failures on the workers; see `SmtEngine.smallest`."""
-        ...
-
-    def smallest_by_topic(
-        self, engine: FailureEngine, search: CutSearch, topics: Sequence[NDArray[np.int64]], timeout: float
-    ) -> list[CutAnswer] | None:
-        """Search the pairs of each topic on the workers; see `momlint.analysers.routed.query_limits.search_each`."""
+    def route_proofs(self, query: CutQuery, routes: Sequence[Route]) -> dict[Route, Cases] | None:
+        """Prove the routes of some topics on the workers. The caller searches those that get no proof."""
         ...
 
     def route_lengths(self, model: BudgetModel, query: LengthQuery) -> MeasuredRoutes | None:

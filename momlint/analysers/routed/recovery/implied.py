@@ -6,7 +6,6 @@ tolerated failures are therefore checked as unnamed colours.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.routed.recovery.colours import FailedElements, count_tolerated, groups_of, tolerated
@@ -124,36 +123,12 @@ def always_takes_shortest_paths(topology: Topology) -> bool:
 def selects_failures(topology: Topology) -> bool:
     """Return whether budgets or failover need tolerated failures, and brokers always compute shortest paths.
 
-    `failover_failures` then replaces `implied_failures`, and the budgets select their own failures (see
-    `momlint.analysers.routed.budgets.failures`).
+    `momlint.analysers.routed.cases` then selects the failures that matter, and `implied_failures` need not list any.
     """
     if topology.tolerate is None or not always_takes_shortest_paths(topology):
         return False
     has_budget = any(topic.max_latency_ms is not None or topic.max_hops is not None for topic in topology.topics)
     return has_budget or bool(topology.takeover)
-
-
-def failover_failures(topology: Topology) -> ImpliedFailures:
-    """Return the `implied_failures` that stop a broker with clients, or a broker together with its failover targets."""
-    assert topology.tolerate is not None
-    cases = tuple(case for case in topology.tolerate.cases if case.size > case.links.most)
-    if not topology.takeover or not cases:
-        return implied_failures(replace(topology, tolerate=None))
-    implied = implied_failures(replace(topology, tolerate=replace(topology.tolerate, alternatives=cases)))
-    clients = {broker for topic in topology.topics for broker in (*topic.publishers, *topic.subscribers)}
-    if not clients:
-        return implied
-
-    def matters(broker: int, down: tuple[int, ...]) -> bool:
-        entry = topology.takeover.get(broker)
-        is_stranded = entry is not None and any(set(targets) <= set(down) for _, targets in entry.by_noun())
-        return is_stranded or broker in clients
-
-    failures = []
-    for failure in implied.failures:
-        if not any(failure) or any(matters(broker, failure.brokers) for broker in failure.brokers):
-            failures.append(failure)
-    return implied._replace(failures=tuple(failures))
 
 
 def _with_different_parallel_latency(topology: Topology) -> frozenset[int]:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterator
 from fractions import Fraction
 from typing import TYPE_CHECKING
 
-from momlint.analysers.routed.budgets.model import MEASURES, Budget, BudgetModel
+from momlint.analysers.routed.budgets.model import Budget, BudgetModel
 from momlint.analysers.routed.smt.scenarios import ScenarioChoice
 from momlint.base.rendering import template
 
@@ -27,12 +27,7 @@ class DistanceScript:
         self.scenarios = ScenarioChoice(model, range(len(model.topology.links)), range(len(model.hops)))
         self.budgets = budgets
         #: The most that one unit of cost adds to each measure.
-        self._rate = {
-            measure: max(
-                (Fraction(*pair) for pair in {(arc.length(measure), arc.cost) for arc in model.arcs}), default=0
-            )
-            for measure in MEASURES
-        }
+        self._rate = {measure: Fraction(*arc) for measure, arc in model.steepest.items()}
 
     def _arrival(self, broker: int) -> str:
         """Name the distance at which arcs enter a broker. A stub has a second one, so that no path leads through it."""

@@ -4,14 +4,11 @@ from __future__ import annotations
 
 from copy import copy
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING, Self
 
 import numpy as np
 
 from momlint.analysers.routed.overlay.ragged import distinct
-from momlint.analysers.routed.overlay.unprotected import pairs_at
-from momlint.analysers.routed.questions.failures import CutSearch, Smallest, Tolerated
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, Refuted
 from momlint.analysers.routed.questions.witness import WrongWitness
 from momlint.analysers.routed.smt.expected import (
@@ -39,14 +36,16 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.paths import LengthWitness, LongestPaths
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.analysers.routed.questions.failures import CutAnswer, Survey
+    from momlint.analysers.routed.questions.cases import CutClaim
+    from momlint.analysers.routed.questions.failures import Survey
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
     from momlint.analysers.routed.questions.spread import Distributor
+    from momlint.analysers.routed.smt.cases import CaseShapes
     from momlint.analysers.routed.smt.delivery import Senders
     from momlint.analysers.routed.smt.entries import EntryGraph
     from momlint.analysers.routed.smt.script_data import CutScript, PathScript
     from momlint.analysers.solving.session import SolverSession
-    from momlint.model.topology.resolved import Tolerate, Topology
+    from momlint.model.topology.resolved import Topology
 
 #: z3 resource units that one call may use when the user sets no limit: about a minute of one core.
 DEFAULT_RLIMIT = 300_000_000
@@ -67,7 +66,7 @@ class SmtEngine:
     - `timeout`: the CPU seconds per query, or None. It also sets a machine-independent resource limit per call.
     - `rlimit`: overrides that resource limit.
     - `solver`: the name of an installed solver.
-    - `spread`: distributes the searches for combined failures and for exceeded budgets.
+    - `spread`: distributes the searches for exceeded budgets.
     """
 
     def __init__(
@@ -193,17 +192,39 @@ class SmtEngine:
         return frozenset(witness.exceeded) if witness.undecided is None else QueryUndecided(witness.undecided)
 
     def check_lengths(self, witness: LengthWitness, limits: SolverLimits | None = None) -> None:
-        """Let the solver check the rows of a witness, and replace them with the outcome."""
-        rows, witness.rows = sorted(witness.rows), set()
+        """Let the solver check the rows and the claims of a witness, and replace them with the outcome."""
+        rows, claims, model = witness.rows, witness.claims, witness.model
+        witness.rows, witness.claims, witness.model = set(), [], None
         if witness.undecided is not None:
             return
-        bits = max(map(max, rows), default=0).bit_length() + 1
+        limits = limits or self._limits()
         try:
-            self._check("path_lengths", limits or self._limits(), rows=rows, bits=bits)
+            if model is not None and claims:
+                from momlint.analysers.routed.smt.case_lengths import CaseLengths
+
+                lengths = CaseLengths(model, claims)
+                rows |= lengths.rows
+                self._check_cases(lengths.shapes, limits)
+            self._check("path_lengths", limits, rows=sorted(rows), bits=max(map(max, rows), default=0).bit_length() + 1)
         except WrongWitness as refusal:
             witness.refusal = str(refusal)
         except GaveUp as reason:
             witness.undecided = str(reason)
+
+    def check_cuts(self, claim: CutClaim) -> QueryUndecided | None:
+        """Raise `WrongWitness` if a tolerated failure escapes the proof of a claim."""
+        from momlint.analysers.routed.smt.cases import cut_shapes
+
+        self.has_used_witness = True
+        try:
+            self._check_cases(cut_shapes(claim), self._limits())
+        except GaveUp as reason:
+            return QueryUndecided(str(reason))
+        return None
+
+    def _check_cases(self, shapes: CaseShapes, limits: SolverLimits) -> None:
+        for cases in shapes.scripts():
+            self._check("cases", limits, cases=cases)
 
     def _search_budgets(self, paths: LongestPaths, limits: SolverLimits) -> frozenset[Budget] | None:
         """Search for exceeded budgets, or return None to check a witness instead."""
@@ -250,8 +271,6 @@ class SmtEngine:
     ) -> Survey | QueryUndecided:
         """Return the single points of failure among the given links, brokers and groups.
 
-        See `FailureEngine`.
-
         `guesses` are another engine's results. They are verified first and wrong ones are dropped. The solver then
         proves that the list is complete.
         """
@@ -263,55 +282,6 @@ class SmtEngine:
             return self._session(overlay.n, section, limits)
 
         return cutsets.survey(overlay, elements, asked, open_cuts, guesses)
-
-    def smallest(
-        self,
-        overlay: Overlay,
-        elements: Elements,
-        promise: Tolerate,
-        at_least: int = 1,
-        guess: Sequence[int] = (),
-        at_most: int | None = None,
-    ) -> CutAnswer:
-        """Return the smallest tolerated failure that disconnects a required broker pair. See `FailureEngine`.
-
-        `guess` is another engine's result. If it is right, the solver needs fewer calls to prove that it is the first.
-        With `at_most`, larger failures count as harmless.
-        """
-        from momlint.analysers.routed.smt import cutsets, leaf_cuts
-        from momlint.analysers.routed.smt.scripts import failures as render
-
-        if self._spread is not None:
-            search = CutSearch(overlay, elements, promise, at_least)
-            if (answer := self._spread.smallest(self.for_part(), search, guess)) is not None:
-                return answer
-        limits = self._limits()
-        # Ignore pairs that are disconnected even without a failure.
-        intact, joined = cutsets.singles(overlay, elements, ())
-        apart = self.decide(intact, joined)
-        if isinstance(apart, QueryUndecided):
-            return apart
-        connected = np.ones(len(overlay.pair_source), dtype=np.bool_)
-        if isinstance(apart, Refuted):
-            keys = overlay.keys.cell(overlay.pair_dest, overlay.pair_source)
-            connected = ~np.isin(keys, apart.failing)
-
-        def choose_from(script: cutsets.FailureScript) -> SolverSession:
-            return open_session(self._solver, render(script), limits)
-
-        if not connected.any():
-            return Tolerated()
-        first_failure = cutsets.first_failure if overlay.transit is None else leaf_cuts.first_failure
-        if pairs_at(overlay, promise.unprotected).any():
-            first_failure = partial(cutsets.first_failure, unprotected=promise.unprotected)
-        try:
-            for size in range(at_least, (at_most or elements.largest(promise)) + 1):
-                for split in elements.splits(promise, size):
-                    if failed := first_failure(overlay, elements, split, connected, choose_from, guess):
-                        return Smallest(failed)
-        except GaveUp as reason:
-            return QueryUndecided(str(reason))
-        return Tolerated()
 
     def _limits(self) -> SolverLimits:
         deadline = None if self._seconds is None else cpu_seconds() + self._seconds

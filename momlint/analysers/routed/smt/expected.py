@@ -36,8 +36,6 @@ _PER_RUN, _PER_DELTA, _PER_CELL = 0.6, 1e-6, 2e-7
 _PER_ARC, _EASY_ARCS = 90e-6, 250
 #: CPU seconds for each arc and route of the script of distances.
 _PER_DISTANCE = 10e-6
-#: CPU seconds of a search for two failures, per squared number of brokers and arcs (bench/parallel/bench_driver.py).
-_PER_CUT = 1e-7
 #: CPU seconds of the scripts that derive delivery: each link, broker or client in the search for a separated route, and
 #: each link or broker in the search for a lost message. Beyond the easy size, the time grows with the square.
 _PER_SEPARATION, _EASY_SEPARATION = 200e-6, 1_000
@@ -99,11 +97,6 @@ def expected_survey_seconds(overlay: Overlay, elements: Elements, asked: Sequenc
     if seconds > _ENOUGH:
         return seconds
     return seconds + expected_seconds(*singles(overlay, elements, asked))
-
-
-def expected_cut_seconds(size: int, largest: int) -> float:
-    """Estimate the CPU seconds of `SmtEngine.smallest`, for `size` brokers and arcs and up to `largest` failures."""
-    return (PER_HOP * size + _PER_CUT * size**2) * int(_PER_FAILURE ** min(max(largest - 2, 0), 20))
 
 
 def expected_run_seconds(overlay: Overlay) -> float:

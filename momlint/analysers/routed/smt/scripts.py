@@ -16,7 +16,6 @@ if TYPE_CHECKING:
 
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.questions.question import RoutingQuery
-    from momlint.analysers.routed.smt.cutsets import FailureScript
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,8 +89,3 @@ def bare(n: int, section: EntryGraph | PathScript | CutScript) -> str:
         return template("smt/entries.smt2.j2").render(s=section)
     name = "smt/cut.smt2.j2" if isinstance(section, CutScript) else "smt/bounded.smt2.j2"
     return template(name).render(sections=(section,), brokers=range(n), names=None, named=False)
-
-
-def failures(script: FailureScript, names: CommentNames | None = None) -> str:
-    """Render ``failures.smt2.j2``, with comments if `names` is given."""
-    return template("smt/failures.smt2.j2").render(s=script, names=names)

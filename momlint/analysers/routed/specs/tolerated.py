@@ -19,9 +19,9 @@ import numpy as np
 from momlint.analysers.answers import NOTHING_FAILED, Failure
 from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.budgets.longest import Choices
+from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_pairs, with_failures
 from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
-from momlint.analysers.routed.questions.failures import FailureEngine, Smallest, Tolerated
 from momlint.analysers.routed.recovery.implied import MAX_IMPLIED, always_takes_shortest_paths
 from momlint.analysers.routed.specs.alternatives import demands_of, holds_for_any_length, violating_path
 from momlint.analysers.routed.specs.ctl import by_topic
@@ -67,12 +67,11 @@ class _Route(NamedTuple):
 
 
 class ToleratedSearch:
-    """The search for one formula, which has no condition on `colour`. `engine` searches for cuts."""
+    """The search for one formula, which has no condition on `colour`."""
 
-    def __init__(self, walks: WalkSearch, names: SpecVocabulary, formula: Formula, engine: FailureEngine) -> None:
+    def __init__(self, walks: WalkSearch, names: SpecVocabulary, formula: Formula) -> None:
         topology = walks.model.topology
         assert topology.tolerate is not None
-        self._engine = engine
         self._walks = walks
         self._model = walks.model
         self._topology = topology
@@ -153,7 +152,7 @@ class ToleratedSearch:
         return sorted({server.broker for server in self._model.servers_of(homes, role)})
 
     def _cut_routes(self, sources: list[int], dests: list[int]) -> list[tuple[int, int]] | None:
-        """Return the routes that the smallest tolerated cut disconnects, or None if the search has no answer."""
+        """Return the routes that the smallest tolerated cut disconnects, or None if one never has a path."""
         pair_source = np.tile(np.array(sources, np.int32), len(dests))
         pair_dest = np.repeat(np.array(dests, np.int32), len(sources))
         is_remote = pair_source != pair_dest
@@ -161,17 +160,15 @@ class ToleratedSearch:
         is_connected = connected_pairs(overlay)
         if not is_connected.all():
             return None
-        match self._engine.smallest(overlay, self._elements, self._tolerate, at_least=1):
-            case Tolerated():
-                return []
-            case Smallest(failed):
-                is_cut = cut_pairs(overlay, self._elements, failed, is_connected)
-                return [*zip(overlay.pair_source[is_cut].tolist(), overlay.pair_dest[is_cut].tolist(), strict=True)]
-        return None
+        failed = CutFinder(CutQuery(overlay, self._elements, self._tolerate, takeover={})).first(is_connected)
+        if failed is None:
+            return []
+        is_cut = cut_pairs(overlay, self._elements, failed, is_connected)
+        return [*zip(overlay.pair_source[is_cut].tolist(), overlay.pair_dest[is_cut].tolist(), strict=True)]
 
     @cached_property
     def _failures(self) -> FailureSearch:
-        return FailureSearch(self._model, self._tolerate)
+        return FailureSearch(self._elements, self._tolerate)
 
     def _of_route(self, formula: Formula, route: _Route) -> Iterator[ToleratedViolation]:
         """Yield the violation of a route in the smallest failure that has one."""

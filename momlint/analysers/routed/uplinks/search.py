@@ -11,15 +11,21 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain, product
 from typing import NamedTuple
+
+import numpy as np
 
 from momlint.analysers.answers import NOTHING_FAILED, Failure
 from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.budgets.model import Arc, Budget, Measure
+from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
+from momlint.analysers.routed.overlay.elements import Elements
+from momlint.analysers.routed.questions.cases import CutClaim
+from momlint.analysers.routed.recovery.implied import always_takes_shortest_paths
 from momlint.analysers.routed.uplinks.network import (
     Attachment,
     Scenario,
@@ -61,6 +67,8 @@ class UplinkResults:
     #: For each topic, one example for each pair of sides that loses its messages.
     lost: dict[int, list[Example]] = field(default_factory=dict)
     longest: dict[Record, Example] = field(default_factory=dict)
+    #: The proof that no tolerated failure separates the hubs of the checked topics, if there is one.
+    joined_hubs: CutClaim | None = None
 
 
 class _Side(NamedTuple):
@@ -102,14 +110,15 @@ class UplinkSearch:
         topology = model.topology
         # Recovery tables have routes only for the declared colours.
         tolerate = None if model.has_recovery else topology.tolerate
-        self._failures = None if tolerate is None else FailureSearch(model, tolerate)
+        self._failures = None if tolerate is None else FailureSearch(Elements.of(topology), tolerate)
         self._declared = [] if model.has_recovery else [Scenario(NOTHING_FAILED)]
         for index, colour in enumerate(topology.colours):
             if (colour.has_failures or model.has_recovery) and colour.is_checked:
                 failed = Failure(frozenset(colour.failed_links), frozenset(colour.failed_brokers))
                 self._declared.append(Scenario(failed, index))
+        self._takes_cheapest_paths = always_takes_shortest_paths(topology)
         self._linked_edges = {edge for ends in network.direct for edge in ends}
-        self._known: dict[tuple[int, Target, Failure], list[_Crossing]] = {}
+        self._known: dict[tuple[int, Target, Failure, bool], list[_Crossing]] = {}
         self._results = UplinkResults()
 
     def run(self) -> UplinkResults:
@@ -120,17 +129,40 @@ class UplinkSearch:
         if not self._only_loops:
             for budget in self._model.budgets:
                 budgets[budget.topic].append(budget)
-        for index in topics_with_several_uplinks(topology):
-            self._results.checked.append(index)
+        self._results.checked += topics_with_several_uplinks(topology)
+        self._results.joined_hubs = self._proof_of_hubs([topics[index] for index in self._results.checked])
+        for index in self._results.checked:
             self._search_topic(index, topics[index], budgets[index])
         return self._results
+
+    def _proof_of_hubs(self, topics: Sequence[Topic]) -> CutClaim | None:
+        """Prove by cases that the hubs of some topics keep their paths, if several elements may fail."""
+        model, topology = self._model, self._model.topology
+        elements = Elements.of(topology)
+        if topology.tolerate is None or elements.largest(topology.tolerate) < 2 or not self._takes_cheapest_paths:
+            return None
+        pairs: set[tuple[int, int]] = set()
+        for topic in topics:
+            pairs.update(
+                product(self._hubs(topic.publishers, "publishers"), self._hubs(topic.subscribers, "subscribers"))
+            )
+        sources, dests = np.array(sorted(pairs), np.int32).reshape(-1, 2).T
+        tolerate = replace(topology.tolerate, unprotected=frozenset())
+        overlay = replace(model.overlay, pair_source=sources, pair_dest=dests)
+        finder = CutFinder(CutQuery(overlay, elements, tolerate, takeover={}))
+        if finder.has_cut(np.ones(sources.size, np.bool_)):
+            return None
+        return CutClaim(replace(topology, tolerate=tolerate), "nobody", sources, dests, finder.proof)
+
+    def _hubs(self, homes: Sequence[int], role: Role) -> set[int]:
+        return {side.target.hub for side in self._sides(homes, role)}
 
     def _search_topic(self, index: int, topic: Topic, budgets: Sequence[Budget]) -> None:
         senders, receivers = self._sides(topic.publishers, "publishers"), self._sides(topic.subscribers, "subscribers")
         for (start, firsts), (end, lasts) in product(senders.items(), receivers.items()):
             if not start.is_choice and not end.is_choice:
                 continue
-            crossings = self._crossings(start, end)
+            crossings = self._crossings(start, end, needs_failures=bool(budgets) or not self._results.joined_hubs)
             losses = chain(*(self._losses(crossings, firsts, lasts, by_tie=by_tie) for by_tie in (False, True)))
             if (example := next(losses, None)) is not None:
                 self._results.lost.setdefault(index, []).append(example)
@@ -146,16 +178,16 @@ class UplinkSearch:
                 sides[_Side(target, server.after, attachment.is_choice, linked_edge)].append(attachment)
         return sides
 
-    def _crossings(self, start: _Side, end: _Side) -> list[_Crossing]:
+    def _crossings(self, start: _Side, end: _Side, *, needs_failures: bool) -> list[_Crossing]:
         """Return the distinct crossings in the scenarios in which messages travel between two sides."""
         direct = self._network.direct.get((start.linked_edge, end.linked_edge), ())
         needed = Failure(frozenset(arc.link for arc in direct), frozenset((*start.after, *end.after)))
         source, dest = start.target.hub, end.target.hub
-        key = source, end.target, needed
+        key = source, end.target, needed, needs_failures
         if key not in self._known:
             scenarios = list(self._declared)
-            if self._failures is not None:
-                scenarios += map(Scenario, self._failures.changing(partial(self._dependencies, *key)))
+            if self._failures is not None and needs_failures:
+                scenarios += map(Scenario, self._failures.changing(partial(self._dependencies, *key[:3])))
             crossings: dict[int, _Crossing] = {}
             for scenario in scenarios:
                 links, brokers = scenario.failed
@@ -178,6 +210,10 @@ class UplinkSearch:
             topology = self._model.topology  # Any failure replaces the tables with shortest paths.
             return Failure(frozenset(range(len(topology.links))), frozenset(range(len(topology.brokers))))
         choices = self._network.crossings(source, target, Scenario(failed))
+        if self._takes_cheapest_paths:
+            # A failure that spares the first path keeps it, and can only remove its ties.
+            path = choices.own_path()
+            return Failure.of((arc.link for arc in path), (arc.head for arc in path[:-1]))
         return Failure(frozenset(choices.links), frozenset(choices.brokers - {target.hub}))
 
     def _losses(

@@ -3,16 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import replace
 from itertools import product
 from random import Random
 
 import pytest
 
 from momlint import check_text
-from momlint.analysers.routed import failover_cuts, listed_failures
-from momlint.analysers.routed.graph.gateways import GatewayCuts
-from momlint.analysers.routed.recovery import implied
 from tests.analysers.unprotected.checking import checked
 from tests.reference.routed import RoutedNetwork
 from tests.support.budget import SCALE
@@ -84,17 +80,7 @@ def disconnected(topology):
 
 
 @pytest.mark.slow
-def test_checks_agree_with_brute_force(monkeypatch):
-    def too_many(topology):
-        return implied.implied_failures(replace(topology, tolerate=None))._replace(beyond=1)
-
-    def recording(owner, name):
-        original, seeds = getattr(owner, name), set()
-        monkeypatch.setattr(owner, name, lambda *arguments: seeds.add(seed) or original(*arguments))
-        return seeds
-
-    monkeypatch.setattr(listed_failures, "failover_failures", too_many)
-    with_gateways, with_failover = recording(GatewayCuts, "start"), recording(failover_cuts, "with_failover_cuts")
+def test_checks_agree_with_brute_force():
     count, codes = 15 * SCALE, Counter()
     for seed in range(count):
         topology = random_estate(Random(seed), has_static_row=seed % 5 == 0)
@@ -108,20 +94,14 @@ def test_checks_agree_with_brute_force(monkeypatch):
         assert not any(result.undecided for result in results), seed
         assert found == expected, seed
         codes.update({code for _, code in expected} or {"sound"})
-    assert min(len(with_gateways), len(with_failover)) >= count * 0.8
     assert codes.keys() == {"sound", "MOM409", "MOM502", "MOM510"}
 
 
-@pytest.mark.slow
-def test_failover_is_decided_without_a_list_of_all_failures(monkeypatch):
-    listing = implied.implied_failures
-    monkeypatch.setattr(implied, "implied_failures", lambda topology: listing(topology, most=10))
+def test_failover_is_decided_among_leaves():
     faulty = SHOPS.replace('[centre-b, "hub-*"]', "[centre-b, hub-1]\n  - [centre-b, centre-a]")
     assert not check_text(SHOPS).findings
     (finding,) = check_text(faulty).findings
     assert (finding.code, finding.witness.cut) == ("MOM409", ("centre-b--hub-1", "centre-a"))
-    monkeypatch.setattr(failover_cuts, "MAX_CUTS", 0)
-    assert [finding.code for finding in check_text(faulty).findings] == ["MOM901"]
 
 
 def test_a_leaf_is_no_spare_path_for_an_unprotected_hub():

@@ -14,8 +14,9 @@ import topohub
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from momlint.analysers.routed.graph import GraphEngine, cutsets
-from momlint.analysers.routed.questions.failures import Cut, Smallest
+from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
+from momlint.analysers.routed.graph import GraphEngine
+from momlint.analysers.routed.questions.failures import Cut
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.analysers.routed.smt import SmtEngine
 from momlint.base.phrasing import LISTED
@@ -269,33 +270,16 @@ def test_all_topics_are_found_however_many_sets_cut_them(engine: str) -> None:
     assert found.affected.pairs == 12
 
 
-def test_graph_search_is_not_retried_after_giving_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    """With ``auto``, the SMT engine runs all remaining searches."""
-    asked: list[object] = []
-
-    def gives_up(*arguments: object, **_: object) -> QueryUndecided:
-        asked.append(arguments)
-        return QueryUndecided("too long")
-
-    monkeypatch.setattr(GraphEngine, "smallest", gives_up)
-    (found,) = check(written(rings(4), (2, 0, 0)), "auto", ("MOM502", "MOM9"))
-    assert (
-        found.label
-        == "no smaller set of failures violates this requirement; 3 more combinations disconnect other topics"
-    )
-    assert len(asked) == 1
-
-
 @pytest.mark.slow
 def test_remaining_topics_are_undecided_after_a_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
-    """All searches share one time limit, and those by topic another. The report has the partial result."""
-    search = cutsets.smallest
+    """All searches share one time limit. The report has the partial result."""
+    search = CutFinder._settle
 
     def slow(*asked: Any, **named: Any) -> Any:
         use_cpu(scaled(0.2))
         return search(*asked, **named)
 
-    monkeypatch.setattr(cutsets, "smallest", slow)
+    monkeypatch.setattr(CutFinder, "_settle", slow)
     began = work_seconds()
     text = written(rings(30), (2, 0, 0))
     found = {finding.code: finding for finding in report(text, select=("MOM502", "MOM9"), timeout=scaled(1)).findings}
@@ -523,31 +507,20 @@ def test_unselected_rules_run_no_queries(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 def test_solver_giving_up_is_undecided(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(SmtEngine, "smallest", lambda *_: QueryUndecided("resource limit"))
-    text = written(Topology(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)]), (2, 0, 0))
+    monkeypatch.setattr(SmtEngine, "check_cuts", lambda *_: QueryUndecided("resource limit"))
+    text = written(Topology(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0), L(0, 2)], [(0, 2)]), (2, 0, 0))
     result = report(text, "smt")
     assert [f.code for f in result.findings] == ["MOM901"]
     assert "resource limit" in result.findings[0].message
     assert result.summary.undecided == 1
     # An undecided cross-check leaves the first answer intact.
-    assert [f.code for f in check(text, "auto")] == ["MOM502"]
-
-
-def test_large_search_falls_back_to_smt(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(GraphEngine, "smallest", lambda *_: QueryUndecided("too many"))
-    text = written(Topology(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)]), (2, 0, 0))
-    assert [f.code for f in check(text, "graph")] == ["MOM901"]
-    result = report(text, "auto")
-    assert [f.code for f in result.findings] == ["MOM502"]
-    assert result.proof.engines == ("graph", "smt")
+    assert check(text, "auto") == []
 
 
 def test_engines_that_differ_are_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     text = written(Topology(4, [L(0, 1), L(1, 2), L(2, 3), L(3, 0)], [(0, 2)]), (2, 0, 0))
-    monkeypatch.setattr(SmtEngine, "smallest", lambda *_: Smallest((0, 3)))
-    assert [f.code for f in check(text, "auto")] == ["MOM902", "MOM502"]
     monkeypatch.setattr(SmtEngine, "survey", lambda *_: (Cut(0, 1, 0, 2),))
-    assert [f.code for f in check(text, "auto")] == ["MOM902", "MOM902", "MOM502"]
+    assert [f.code for f in check(text, "auto")] == ["MOM902", "MOM502"]
 
 
 @pytest.mark.parametrize("topics", [True, False])
@@ -557,7 +530,7 @@ def test_wrong_engine_answer_fails_replay(topics: bool, monkeypatch: pytest.Monk
     (finding,) = check(written(topology, topics=topics), "smt", ("MOM501", "MOM9"))
     assert finding.code == "MOM902"
     monkeypatch.setattr(SmtEngine, "survey", lambda *_: ())
-    monkeypatch.setattr(SmtEngine, "smallest", lambda *_: Smallest((0, 1)))
+    monkeypatch.setattr(CutQuery, "decide", lambda *_, **__: (0, 1))
     (finding,) = check(written(topology, (2, 0, 0)), "smt")
     assert finding.code == "MOM902"
 

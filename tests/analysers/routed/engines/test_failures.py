@@ -10,19 +10,14 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from momlint.analysers.routed.graph import GraphEngine
-from momlint.analysers.routed.graph import cutsets as by_search
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists, forest, immediate_dominators, strong_parts, suspects
-from momlint.analysers.routed.overlay.elements import connected_pairs
-from momlint.analysers.routed.questions.failures import Cut, Smallest, Tolerated
+from momlint.analysers.routed.questions.failures import Cut
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided
 from momlint.analysers.routed.smt import SmtEngine
 from momlint.analysers.routed.smt import render as render_question
-from momlint.analysers.routed.smt.cutsets import script
-from momlint.analysers.routed.smt.scripts import CommentNames
-from momlint.analysers.routed.smt.scripts import failures as render
 from momlint.model.topology.resolved import Tolerate
 from tests.support.budget import SCALE
-from tests.support.failing import Topology, random_topology
+from tests.support.failing import Topology, first_cut, random_topology
 from tests.support.strategies import L, question
 
 SEEDS = st.integers(0, 2**32 - 1)
@@ -63,11 +58,7 @@ def test_single_failures(seed: int) -> None:
 @given(SEEDS, PROMISES)
 def test_the_smallest_failure(seed: int, promise: tuple[int, int, int]) -> None:
     topology = random_topology(seed, most=7, stubs=0.5)
-    smallest = topology.smallest(*promise)
-    expected = Tolerated() if smallest is None else Smallest(smallest)
-    asked = (topology.overlay, topology.elements, Tolerate(*promise))
-    assert GraphEngine().smallest(*asked) == expected
-    assert SmtEngine().smallest(*asked) == expected
+    assert first_cut(topology, Tolerate(*promise)) == topology.smallest(*promise)
 
 
 @pytest.mark.parametrize("engine", [GraphEngine(), SmtEngine()])
@@ -80,7 +71,7 @@ def test_non_transit_broker_offers_no_detour(engine: GraphEngine | SmtEngine) ->
     assert engine.survey(topology.overlay, topology.elements, range(8)) == expected
     # Without 0 → 2 it takes two failures: 1 → 2 is cut by 0--1 and 1--2.
     own = Topology(4, links, [(1, 2)], stubs=[1])
-    assert engine.smallest(own.overlay, own.elements, Tolerate(2)) == Smallest((0, 1))
+    assert first_cut(own, Tolerate(2)) == (0, 1)
     asked = question("connected", topology.overlay, pairs=[(0, 2), (1, 3)], colours=[0])
     assert isinstance(engine.decide(topology.overlay, asked), QueryProved)
 
@@ -105,25 +96,15 @@ def test_no_required_pairs_means_no_cuts() -> None:
     topology = Topology(3, [L(0, 1), L(1, 2)], [])
     for engine in (GraphEngine(), SmtEngine()):
         assert engine.survey(topology.overlay, topology.elements, range(5)) == ()
-        assert engine.smallest(topology.overlay, topology.elements, Tolerate(2, 2)) == Tolerated()
-
-
-@pytest.mark.slow
-def test_another_solver_reads_the_same_text() -> None:
-    for seed in range(12):
-        topology = random_topology(seed, most=6)
-        promise = Tolerate(2, 1, 1)
-        by_z3 = SmtEngine().smallest(topology.overlay, topology.elements, promise)
-        assert SmtEngine(solver="cvc5").smallest(topology.overlay, topology.elements, promise) == by_z3
+    assert first_cut(topology, Tolerate(2, 2)) is None
 
 
 def test_at_most_two_of_forty() -> None:
-    """The failure counter is exact: two links disconnect a ring of forty, and one does not."""
+    """Two links disconnect a ring of forty, and one does not."""
     topology = Topology(40, ring(40), [(0, 20)])
-    for engine in (GraphEngine(), SmtEngine()):
-        assert engine.smallest(topology.overlay, topology.elements, Tolerate(1)) == Tolerated()
-        # The first link, and the first on the other side.
-        assert engine.smallest(topology.overlay, topology.elements, Tolerate(2)) == Smallest((0, 20))
+    assert first_cut(topology, Tolerate(1)) is None
+    # The first link, and the first on the other side.
+    assert first_cut(topology, Tolerate(2)) == (0, 20)
 
 
 @pytest.mark.slow
@@ -132,42 +113,27 @@ def test_a_failure_of_four_links_is_not_enumerated() -> None:
     graph = nx.random_regular_graph(5, 48, seed=7)
     topology = Topology(48, [L(a, b) for a, b in sorted(graph.edges)], every(48))
     assert nx.edge_connectivity(graph) == 5
-    assert SmtEngine().smallest(topology.overlay, topology.elements, Tolerate(4)) == Tolerated()
-    found = SmtEngine().smallest(topology.overlay, topology.elements, Tolerate(5), 5)
-    assert isinstance(found, Smallest)
+    assert first_cut(topology, Tolerate(4)) is None
+    found = first_cut(topology, Tolerate(5))
     rest = graph.copy()
-    rest.remove_edges_from(sorted(graph.edges)[link] for link in found.failed)
-    assert len(found.failed) == 5
+    rest.remove_edges_from(sorted(graph.edges)[link] for link in found)
+    assert len(found) == 5
     assert not nx.is_connected(rest)
 
 
 @pytest.mark.slow
-def test_oversized_search_is_undecided() -> None:
+def test_five_brokers_of_sixty_are_decided_for_all_pairs() -> None:
     graph = nx.random_regular_graph(6, 60, seed=1)
     topology = Topology(60, [L(a, b) for a, b in graph.edges], every(60))
-    found = by_search.smallest(topology.overlay, topology.elements, Tolerate(0, 5), most_work=100_000)
-    assert isinstance(found, QueryUndecided)
-    assert "smt" in found.reason
+    assert nx.node_connectivity(graph) == 6
+    assert first_cut(topology, Tolerate(0, 5)) is None
 
 
 def test_a_solver_without_resources_is_undecided() -> None:
     graph = nx.random_regular_graph(4, 40, seed=1)
     topology = Topology(40, [L(a, b) for a, b in graph.edges], every(40))
     engine = SmtEngine(rlimit=1)
-    assert isinstance(engine.smallest(topology.overlay, topology.elements, Tolerate(3)), QueryUndecided)
     assert isinstance(engine.survey(topology.overlay, topology.elements, range(10)), QueryUndecided)
-
-
-def test_commented_script() -> None:
-    topology = Topology(3, ring(3), [(0, 2)], [((0, 1), (1,))])
-    overlay = topology.overlay
-    text = render(
-        script(overlay, topology.elements, topology.elements.splits(Tolerate(1, 1, 1), 3)[0], connected_pairs(overlay)),
-        CommentNames(("a", "b", "c")),
-    )
-    assert "; b2: broker c" in text
-    assert "1 link, 1 broker, 1 group" in text
-    assert text.count("(check-sat)") == 1
 
 
 # -- graph algorithms -----------------------------------------------------------------------------------------------

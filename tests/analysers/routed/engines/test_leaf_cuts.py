@@ -1,4 +1,4 @@
-"""Compare both engines' searches for combined failures among non-transit brokers with brute force."""
+"""Compare the search for combined failures among non-transit brokers with brute force."""
 
 from __future__ import annotations
 
@@ -9,12 +9,9 @@ from random import Random
 
 import pytest
 
-from momlint.analysers.routed.graph import GraphEngine
-from momlint.analysers.routed.questions.failures import Smallest, Tolerated
-from momlint.analysers.routed.smt import SmtEngine
 from momlint.model.topology.resolved import Tolerate
 from tests.support.budget import seeds
-from tests.support.failing import Pair, Topology
+from tests.support.failing import Pair, Topology, first_cut
 from tests.support.strategies import L
 
 LIMITS = [(2, 0, 0), (2, 0, 0), (3, 0, 0), (1, 1, 0), (0, 2, 0), (0, 3, 0), (2, 1, 0), (1, 0, 1), (0, 1, 2), (1, 1, 1)]
@@ -56,7 +53,7 @@ def lacking_path(topology: Topology, failed: tuple[int, ...]) -> set[Pair]:
 
 
 @pytest.mark.slow
-def test_both_engines_find_the_first_smallest_cut() -> None:
+def test_the_search_finds_the_first_smallest_cut() -> None:
     sizes: Counter[int] = Counter()
     for seed in seeds(80):
         rng = Random(seed)
@@ -70,18 +67,13 @@ def test_both_engines_find_the_first_smallest_cut() -> None:
         first = next((failed for failed in every if lacking_path(topology, failed) - never), ())
         sizes[len(first)] += 1
 
-        expected = Smallest(first) if first else Tolerated()
-        asked = topology.overlay, topology.elements, Tolerate(*limits), min(len(first) or 2, 2)
-        guess = rng.choice([(), first, sorted(rng.sample(range(len(topology.elements)), 2))])
-        assert GraphEngine().smallest(*asked) == expected, seed
-        assert SmtEngine().smallest(*asked, guess=guess) == expected, seed
+        assert first_cut(topology, Tolerate(*limits)) == (first or None), seed
     assert sizes.keys() >= {0, 2, 3}
 
 
-@pytest.mark.parametrize("engine", [GraphEngine(), SmtEngine()], ids=["graph", "smt"])
-def test_an_overlay_may_have_no_transit_broker(engine) -> None:
+def test_an_overlay_may_have_no_transit_broker() -> None:
     topology = Topology(3, [L(0, 2), L(0, 1), L(1, 2), L(0, 1)], [(0, 1)], stubs=[0, 1, 2])
-    assert engine.smallest(topology.overlay, topology.elements, Tolerate(2, 1), 2) == Smallest((1, 3))
+    assert first_cut(topology, Tolerate(2, 1)) == (1, 3)
 
 
 def test_the_last_of_many_leaves_lacks_an_uplink() -> None:
@@ -90,5 +82,5 @@ def test_the_last_of_many_leaves_lacks_an_uplink() -> None:
     sound = Topology(200, links, [(leaf, 0) for leaf in leaves], stubs=leaves)
     faulty = replace(sound, links=links[:-1])
     last_two = len(faulty.links) - 2, len(faulty.links) - 1
-    assert GraphEngine().smallest(sound.overlay, sound.elements, Tolerate(2), 2) == Tolerated()
-    assert GraphEngine().smallest(faulty.overlay, faulty.elements, Tolerate(2), 2) == Smallest(last_two)
+    assert first_cut(sound, Tolerate(2)) is None
+    assert first_cut(faulty, Tolerate(2)) == last_two

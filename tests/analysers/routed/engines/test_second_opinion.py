@@ -67,30 +67,33 @@ def at_last_target(overlay, colour, broker, takeover, role):
     return PLACED(overlay, colour, broker, backwards, role)
 
 
-def no_failures(topology):
+def no_failures(*_):
     return implied.ImpliedFailures()
 
 
 #: A faulty topology, and the attribute and value that hide its fault from the rules.
 BUGS = {
     "healing overrides static rows": (STATIC, (build, "_with_static_routes", lambda _, overlay, __: overlay)),
-    "the last takeover target wins": (FAILOVER, (latency, "placed", at_last_target)),
+    "the last takeover target wins": (
+        FAILOVER.replace("tolerate: {brokers: 1, among: [a]}", "colours: {red: [a]}"),
+        (latency, "placed", at_last_target),
+    ),
     "no tie loses a message": (
         SQUARE + "routing: {tables: {c: {a: [d]}}}\n",
         (Choices, "lost_path", lambda _, **__: None),
     ),
     "static rows need no failures": (STATIC, (listed_failures, "implied_failures", no_failures)),
-    "failover needs no failures": (FAILOVER, (listed_failures, "failover_failures", no_failures)),
+    "failover needs no failures": (FAILOVER, (listed_failures, "_for_failover", lambda *_: [])),
     "targets never fail too": (
         SQUARE + "failures: {tolerate: {brokers: 2, among: [a, b]}, takeover: {a: b}}\n",
-        (listed_failures, "failover_failures", no_failures),
+        (listed_failures, "_for_failover", lambda *_: []),
     ),
     "parallel links never fail together": (
         PARALLEL,
         (find_failure_not_tolerated, "_failures_of_whole_hops", lambda *_: []),
     ),
     "all leaves are twins": (LEAVES, (twins, "classes_of", lambda _: [0, 1, 2, 2])),
-    "budgets need no failures": (LEAVES, (failures.FailureSearch, "_stopping", lambda *_: set())),
+    "budgets need no failures": (LEAVES, (failures.FailureSearch, "stopping", lambda *_: [])),
     "every broker is a leaf": (
         TIED,
         (model, "stubs_of", lambda topology: [True] * len(topology.brokers)),

@@ -16,13 +16,12 @@ from momlint.analysers.routed.graph.witnesses import GraphWitnesses
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.query_runner import QueryRunner
-from momlint.analysers.routed.questions.failures import Cut, Smallest, Tolerated
+from momlint.analysers.routed.questions.failures import Cut
 from momlint.analysers.routed.questions.question import QueryProved, Refuted
 from momlint.analysers.routed.questions.witness import NEVER
-from momlint.analysers.routed.requests import Decide, EngineRequest, SinglePointsRequest, SmallestCutRequest
+from momlint.analysers.routed.requests import Decide, EngineRequest, SinglePointsRequest
 from momlint.analysers.routed.smt import witnessed
 from momlint.analysers.routed.smt.witnessed import WitnessedEngine
-from momlint.model.topology.resolved import Tolerate
 from tests.analysers.routed.engines.answers import failing
 from tests.support.budget import SCALE, seeds
 from tests.support.failing import random_topology
@@ -44,13 +43,6 @@ REQUESTS: dict[str, EngineRequest[Any]] = {
     "arrive-within": Decide(OVERLAY, question("arrive-within", OVERLAY, bound=2), "it"),
     "connected": Decide(OVERLAY, question("connected", OVERLAY), "it"),
     "survey": SinglePointsRequest(OVERLAY, ELEMENTS, range(len(ELEMENTS)), "it"),
-    "smallest": SmallestCutRequest(
-        replace(OVERLAY, pair_source=OVERLAY.pair_source[:1], pair_dest=OVERLAY.pair_dest[:1]),
-        ELEMENTS,
-        Tolerate(links=2),
-        2,
-        "it",
-    ),
 }
 
 
@@ -103,9 +95,6 @@ def test_a_wrong_verdict_is_refused(kind: str, change: Callable[[Any], Any], mon
         ("survey", lambda cuts: cuts[1:]),
         ("survey", lambda cuts: (Cut(0, 1, 1, 0), *cuts)),
         ("survey", lambda cuts: tuple(replace(cut, pairs=2) for cut in cuts)),
-        ("smallest", lambda _: Tolerated()),
-        ("smallest", lambda _: Smallest((0, 4))),  # It disconnects no required pair.
-        ("smallest", lambda _: Smallest((0, 3))),  # It is not the first.
     ],
 )
 def test_a_wrong_failure_is_refused(kind: str, change: Callable[[Any], Any], monkeypatch: pytest.MonkeyPatch) -> None:
