@@ -105,7 +105,8 @@ def test_a_broken_requirement_beside_a_warning_fails_the_run(name, fault, run, t
     Path("rows.csv").write_text(MISTAKES[name].rows, encoding="utf-8")
     ran = run("check", "topology.yaml", "--format", "json")
     found = {(finding["code"], finding["severity"]) for finding in json.loads(ran.out)["findings"]}
-    assert {(MISTAKES[name].code, "warning"), (code, "error")} <= found, found
+    assert (code, "error") in found, found
+    assert MISTAKES[name].code in dict(found), found  # It is an error too if it puts a requirement in doubt.
     assert ran.code == 1
 
 

@@ -89,7 +89,7 @@ EDITS = {
     # A topic does not exist. An application may create an undeclared one.
     "four-copies": Edit(SCRIPT, "factor 3", "factor 4", TOO_MANY_COPIES, TOO_MANY_COPIES),
     "four-replicas": Edit(TOPICS, "replicas: 3", "replicas: 4", TOO_MANY_COPIES, TOO_MANY_COPIES),
-    "no-topic": Edit(SCRIPT, " payments.settled", "", "MOM839 warning", cited="--topic"),
+    "no-topic": Edit(SCRIPT, " payments.settled", "", "MOM839 error", cited="--topic"),
     # A failure loses messages or stops a route.
     "acks": Edit(SHOP, "ACKS: all", 'ACKS: "0"', "MOM820 error"),
     "client-standby": Edit("fleet/compose.yaml", ",mqtt://hub-standby:1883", "", UNDELIVERED),

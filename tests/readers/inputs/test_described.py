@@ -167,7 +167,7 @@ def test_unconnected_families_keep_their_topic_syntax():
     colours = "failures: {colours: {normal: [], both: [hub, core]}}\n"
     write({"topology.yaml": HEADER + topics % "core" + colours})
     report = check()
-    assert (codes(report), report.summary.deployments, report.proof.required_routes) == (["MOM503 warning"], 1, 2)
+    assert (codes(report), report.summary.deployments, report.proof.required_routes) == (["MOM503 error"], 1, 2)
     # A scenario is not empty while it leaves a route in one family.
     write({"topology.yaml": HEADER + topics % "core" + colours.replace("hub, core", "hub")})
     assert codes(check()) == []

@@ -268,8 +268,8 @@ subscriptions: [{at: hub, filter: prices}, {at: hub, filter: prices}]
     ("settings", "more", "expected"),
     [
         # Each subscription causes a copy, so two subscribers each get two.
-        (EACH, TWO, [("warning", "MOM804", "edge.xml", 2)]),
-        (EACH, TWO.replace("hub, filter: prices}]", 'hub, filter: "*"}]'), [("warning", "MOM804", "edge.xml", 2)]),
+        (EACH, TWO, [("error", "MOM804", "edge.xml", 2)]),
+        (EACH, TWO.replace("hub, filter: prices}]", 'hub, filter: "*"}]'), [("error", "MOM804", "edge.xml", 2)]),
         # No duplicates: one subscription, two for different topics, or the default conduit subscriptions.
         (EACH, TWO.replace("{at: hub, filter: prices}, ", ""), []),
         (EACH, TWO.replace("hub, filter: prices}]", "hub, filter: prices.x}]"), [("error", "MOM803", "m.yaml", 4)]),

@@ -31,7 +31,7 @@ def warnings(key: str, *filters: str, syntax: str = "mqtt", **more: object) -> l
         **more,
     }
     report = lint_bytes(json.dumps(topology).encode(), "t.yaml", Options(engine="graph"))
-    assert not [finding for finding in report.findings if finding.severity is Severity.ERROR]
+    assert {finding.code for finding in report.findings if finding.severity is Severity.ERROR} <= {"MOM834"}
     return [finding for finding in report.findings if finding.code == "MOM834"]
 
 

@@ -15,7 +15,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("repository")]
 )
 @pytest.mark.parametrize(
     ("subscribed", "expected"),
-    [("roof/wind/speed", []), ("roof/+/speed", []), ("roof/wind/gusts", ["MOM839 warning"])],
+    [("roof/wind/speed", []), ("roof/+/speed", []), ("roof/wind/gusts", ["MOM839 error"])],
 )
 def test_a_subscriber_must_name_the_topic_that_arrives(key, arrives_as, subscribed, expected):
     services = {

@@ -17,8 +17,8 @@ def test_a_declared_failover(uri, follows):
 
 
 @pytest.mark.parametrize(("options", "failures"), [("", ""), ("?maxReconnectAttempts=5", "colours: {lost: [main]}")])
-def test_a_connector_that_may_keep_working_gets_a_warning(options, failures):
+def test_a_connector_that_may_keep_working_puts_its_requirement_in_doubt(options, failures):
     write(files(f"static:(failover:({PAIR}){options})", failures=failures))
     report = check()
-    assert codes(report) == ["MOM811 warning"]
-    assert report.verdict.status != "proved"
+    assert codes(report) == ["MOM811 error"]
+    assert [entry.state for entry in report.verdict.requirements] == ["doubted"]
