@@ -38,6 +38,7 @@ from momlint.lint.failures import guarded
 from momlint.lint.results import add_problem
 from momlint.lint.units import lint_unit
 from momlint.model.units import Unit
+from momlint.model.written_files import LIST_FILE
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY
 from momlint.revisions.affected import is_grouped, is_within, may_supply_values, names_in
@@ -314,7 +315,8 @@ class BaseComparison:
     def _find_dropped_checks(self, texts: ChangedTexts, options: Options) -> FileResult:
         settings_files = self._edited_settings(texts.edited, options) if options.exclude else []
         edits_topology = self._copy is not None and TOPOLOGY in map(self._copy.kinds.get, self._edited)
-        if not (edits_topology or settings_files):
+        deletes_list = any(os.path.basename(file) == LIST_FILE for file in texts.edited.deleted)
+        if not (edits_topology or settings_files or deletes_list):
             return FileResult()
         from momlint.comparison.promises.check import notes_of
         from momlint.comparison.promises.dropped_checks import DroppedChecks
@@ -323,6 +325,7 @@ class BaseComparison:
         checks = DroppedChecks(self._copied(), texts, self._used.union(self._kinds), options.workspace())
         edited = self._relevant(texts.edited, self._edited)
         dropped = [*checks.of_edits(edited, lambda file: promises is not None and promises.accounts_for(file))]
+        dropped += checks.of_deleted_lists(edited)
         if settings_files:
             paths = [os.curdir] if self.arguments.changed else self.arguments.paths
             dropped += checks.of_settings(settings_files, paths)

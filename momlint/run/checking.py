@@ -139,7 +139,7 @@ class Run:
         if baseline is not None:
             options = replace(options, baseline=baseline)
         unchecked = [
-            *closed_link_results(inputs.closed_links, options),
+            *closed_link_results(inputs.closed_links, inputs.kinds, options),
             *uncompared_results(inputs.kinds, inputs.all_units, units, options),
         ]
         if base is None or inputs.timed_out is not None:

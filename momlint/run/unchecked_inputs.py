@@ -15,18 +15,23 @@ from momlint.lint.results import FileResult, add_problem
 from momlint.model.units import Deployment, Unit
 from momlint.model.written_files import COMPOSE_FILE, WrittenFolder
 from momlint.readers.inputs.discovery.written_folders import written_folders
+from momlint.readers.inputs.kinds import TOPOLOGY
 
 _START = Span(Position(1, 1), Position(1, 1))
 _RENDER = "`momlint render --to compose`"
 
 
-def closed_link_results(links: Sequence[str], options: Options) -> Iterator[FileResult]:
-    """Yield an incomplete result for each YAML file that is a link out of the root. It may be a topology file."""
+def closed_link_results(links: Sequence[str], kinds: Mapping[str, str], options: Options) -> Iterator[FileResult]:
+    """Yield an incomplete result for each YAML file that is a link out of the root. It may be a topology file.
+
+    It leaves a requirement open only in a run with topology files, because most YAML files are none.
+    """
     for link in links:
         help_ = "replace the link with the file, allow its folder with `--root`, or use `exclude` if it is no topology"
         problem = Problem("MOM816", _START, phrase("link-leaves-root"), help_, file=link, kind="absent-input")
         result = FileResult(summary=Summary(complete=False), sources={link: ()})
         result.proof.gaps, result.proof.may_loop = (problem,), 1
+        result.proof.with_requirements = int(TOPOLOGY in kinds.values())
         add_problem(result, problem, link, options)
         yield result
 

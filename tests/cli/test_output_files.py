@@ -73,7 +73,7 @@ def test_a_topology_or_a_deployment_is_replaced_only_by_force(run, command, file
     assert Path(file).read_text() != RECOGNISED[file]
 
 
-@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize("command", sorted(COMMANDS.keys() - {"import design"}))
 def test_an_empty_file_and_the_same_output_are_replaced(run, command):
     file = f"out{COMMANDS[command][1]}"
     Path(file).touch()
@@ -93,11 +93,13 @@ def test_an_earlier_output_that_is_no_topology_is_replaced(run, command):
     assert file.read_text() != earlier
 
 
-def test_an_edited_import_is_kept(run):
-    write_with(run, "import", "out.yaml")
+@pytest.mark.parametrize("command", ["import", "import design", "render yaml"])
+def test_a_written_topology_with_an_edit_is_kept(run, command):
+    Path("out.yaml").touch()
+    assert write_with(run, command, "out.yaml").code == 0
     edited = Path("out.yaml").read_text() + "# Reviewed\n"
     Path("out.yaml").write_text(edited)
-    assert write_with(run, "import", "out.yaml").code == 2
+    assert write_with(run, command, "out.yaml").code == 2
     assert Path("out.yaml").read_text() == edited
 
 

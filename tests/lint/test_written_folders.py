@@ -164,3 +164,14 @@ def test_an_excluded_or_removed_folder_is_not_compared(run):
     assert check(run)[0] == 1
     shutil.rmtree("deploy")
     assert check(run) == (0, [])
+
+
+def test_a_change_that_deletes_the_list_drops_the_comparison(run):
+    render(run, shops())
+    for words in ("init --quiet", "add --all", "-c user.name=a -c user.email=a@example.org commit --quiet -m base"):
+        subprocess.run(["git", *words.split()], check=True)
+    assert check(run, "--base", "HEAD") == (0, [])
+    LIST.unlink()
+    output = run("check", "--base", "HEAD").out
+    assert "MOM857" in output
+    assert "`deploy` has lost its list" in output

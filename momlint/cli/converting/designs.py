@@ -59,6 +59,8 @@ def import_designs(
     path = paths[0]
     if len(paths) > 1 or path == STDIN:
         raise UsageError("--design takes one folder or file, which the design names as its `deployment`")
+    if not force and output is not None and os.path.isfile(output) and os.path.getsize(output):
+        raise UsageError(f"{output} already exists, and was not replaced; choose another file, or pass --force")
     run = topologies.run_of(paths, reading)
     if run.inputs.failures:
         raise UsageError(*run.inputs.failures)

@@ -5,6 +5,7 @@ The topology may promise the same routes afterwards, but nothing checks them aga
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import product
 from typing import Final
@@ -16,6 +17,7 @@ from momlint.base.read_cache import real_path
 from momlint.comparison.promises.records import EntrySpan, Weakening
 from momlint.findings import Position, Span
 from momlint.findings.locations import FILE_START
+from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
 from momlint.readers.inputs.discovery.discover import kind_on_disk
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.revisions.affected import is_within, names_in
@@ -48,6 +50,13 @@ class DroppedChecks:
                 yield from self._dropped_keys(file, successors[file])
             elif file in edited and not is_compared(file) and self._has_own_promises(file, self._former_files):
                 yield _weakening(phrase("topology-dropped", file=file), EntrySpan(file, FILE_START, is_old=True))
+
+    def of_deleted_lists(self, edited: Collection[str]) -> Iterator[Weakening]:
+        """Yield each written folder that stays, but loses the list which makes `check` compare it with its design."""
+        for file in sorted(self._texts.edited.deleted.intersection(edited)):
+            folder, name = posixpath.split(file)
+            if name == LIST_FILE and posixpath.join(folder, COMPOSE_FILE) in self._used:
+                yield _weakening(phrase("list-dropped", folder=folder or "."), EntrySpan(file, FILE_START, is_old=True))
 
     def of_settings(self, settings_files: Sequence[str], paths: Sequence[str]) -> Iterator[Weakening]:
         """Yield the topology files at some `paths` that the edited `settings_files` newly exclude."""

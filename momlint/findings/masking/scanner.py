@@ -47,7 +47,7 @@ _JOINED_LINE = re.compile(
 #: A secret's key in YAML that has lost its colon, as in `{external: true, password sesame}`.
 _WITHOUT_COLON = re.compile(
     r"(?im)(?:[{,]|^[ \t]*+-?)[ \t]*+[\w-]{0,40}?(?:password|passwd|secret|token)[ \t]++"
-    r"([^\s,}:=#{$][^\s,}]*+)[ \t\r]*+(?:[,}#]|$)"
+    r"""["']?([^\s,}:=#{$"'][^\s,}"']*+)["']?[ \t\r]*+(?:[,}#]|$)"""
 )
 #: A value such as `${PASSWORD}`, `${USER}:${PASSWORD}` or `{{ password | quote }}`, which reveals nothing.
 _PLACEHOLDERS = re.compile(r"\$\{[\w.]++\}(?::\$\{[\w.]++\})?|\{\{-? *+\.?[A-Za-z_][\w.]*+(?: *+\| *+\w++)*+ *+-?\}\}")

@@ -34,7 +34,7 @@ def tree(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def test_a_folder(tree: Path) -> None:
     found = discover(["."])
-    assert found.files == ["sub/deep/topology.yml", "sub/keyed.yml", "topology.yaml", "z.mom.yml"]
+    assert found.files == [".hidden/a.mom.yaml", "sub/deep/topology.yml", "sub/keyed.yml", "topology.yaml", "z.mom.yml"]
     assert found.failures == []
     assert discover([str(tree / "sub")]).files == [f"{tree}/sub/deep/topology.yml", f"{tree}/sub/keyed.yml"]
 
@@ -77,7 +77,7 @@ def test_missing_paths_are_reported(tree: Path) -> None:
 
 def test_excluded_folders_are_not_entered(tree: Path) -> None:
     found = discover(["."], lambda path: matches("sub", path, "."))
-    assert found.files == ["topology.yaml", "z.mom.yml"]
+    assert found.files == [".hidden/a.mom.yaml", "topology.yaml", "z.mom.yml"]
 
 
 def test_standard_input_is_kept(tree: Path) -> None:

@@ -62,7 +62,8 @@ def test_a_yaml_link_out_of_the_root_is_not_followed(run, monkeypatch, link, tar
     monkeypatch.chdir("repository")
     Path(link).parent.mkdir(exist_ok=True)
     Path(link).symlink_to(target)
-    output = run("check", "--format", "json").out
+    code, output, _ = run("check", "--format", "json")
+    assert code == 3
     report = json.loads(output)
     assert report["verdict"]["status"] == "incomplete"
     assert [(finding["code"], finding["file"]) for finding in report["findings"]] == [("MOM816", link)]
