@@ -20,6 +20,7 @@ from momlint.tools.compose.project import (
     OVERRIDE_FILE,
     OWNER_FOLDER,
     SECRETS_FOLDER,
+    SECRETS_MARK,
     Certificate,
     Condition,
     Project,
@@ -42,7 +43,7 @@ def printed(design: Design, numbers: Numbers, name: str) -> Project:
     if refusals := _name_clashes(design, project) or [*_login_clashes(design, project)]:
         raise Refused(refusals)
     if project.clients:
-        project.services += _waiting_service(project.services)
+        project.services.append(_waiting_service(project.services))
     project.files[COMPOSE_FILE] = rendered(
         "compose.yaml.j2",
         name=name,
@@ -56,23 +57,26 @@ def printed(design: Design, numbers: Numbers, name: str) -> Project:
     return project
 
 
-def _waiting_service(services: Sequence[Service]) -> Iterator[Service]:
-    """Yield a lasting service that depends on the jobs, if there are any.
+def _waiting_service(services: Sequence[Service]) -> Service:
+    """Return a lasting service that starts once the promises begin.
 
     ``docker compose up --wait`` waits for the end of a job only if a service depends on it.
     """
-    jobs: dict[str, Condition] = {job.name: "service_completed_successfully" for job in services if job.runs_once}
-    if jobs:
-        taken = {name.lower() for service in services for name in (service.name, *service.aliases)}
-        names = chain(["ready"], (f"ready-{number}" for number in count(2)))
-        yield Service(
-            next(name for name in names if name not in taken),
-            _WAITING_IMAGE,
-            comment="Starts once all jobs have succeeded, so that `up --wait` waits for them.",
-            # The first process of a container ignores SIGTERM unless it has a handler.
-            command=["sh", "-c", "trap exit TERM; sleep 2147483647 & wait"],
-            depends_on=jobs,
-        )
+    awaited: dict[str, Condition] = {}
+    for service in services:
+        if service.runs_once or service.health_check:
+            awaited[service.name] = "service_completed_successfully" if service.runs_once else "service_healthy"
+    taken = {name.lower() for service in services for name in (service.name, *service.aliases)}
+    names = chain(["ready"], (f"ready-{number}" for number in count(2)))
+    return Service(
+        next(name for name in names if name not in taken),
+        _WAITING_IMAGE,
+        comment="Starts once the promises begin. `up --wait` waits for it, and your own services can depend on it.",
+        # The first process of a container ignores SIGTERM unless it has a handler.
+        command=["sh", "-c", "trap exit TERM; sleep 2147483647 & wait"],
+        env_files=[SECRETS_MARK],
+        depends_on=awaited,
+    )
 
 
 def project_name(design: Design) -> str:

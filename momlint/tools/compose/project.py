@@ -16,6 +16,8 @@ PLACEHOLDER_PASSWORD: Final = "change-me"
 #: The folder that Git ignores, and the folder of the files that the owner edits.
 SECRETS_FOLDER: Final = "secrets"
 OWNER_FOLDER: Final = "overrides"
+#: Compose needs this file to start. Otherwise Docker would create the missing folders of a fresh clone, as root.
+SECRETS_MARK: Final = f"{SECRETS_FOLDER}/made-by-momlint-render.env"
 #: Compose applies this file of the owner to ``compose.yaml``.
 OVERRIDE_FILE: Final = "compose.override.yaml"
 #: A container finds its own secrets in this folder, and the certificate of the authority at that path.

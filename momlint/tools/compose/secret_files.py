@@ -28,7 +28,15 @@ from momlint.base.writing import atomic_replacement
 from momlint.tools.compose import certificates
 from momlint.tools.compose.certificates import Authority, InvalidPem
 from momlint.tools.compose.folder import Folder, digest
-from momlint.tools.compose.project import AUTHORITY_FILE, SECRETS_FOLDER, Certificate, Project, Service, Trusted
+from momlint.tools.compose.project import (
+    AUTHORITY_FILE,
+    SECRETS_FOLDER,
+    SECRETS_MARK,
+    Certificate,
+    Project,
+    Service,
+    Trusted,
+)
 
 _AUTHORITY: Final = f"{SECRETS_FOLDER}/authority/ca.pem"
 _SETTINGS_LIST: Final = f"{SECRETS_FOLDER}/settings.json"
@@ -74,7 +82,7 @@ def write_secrets(folder: Folder, update: SecretsUpdate) -> None:
             if path.count("/") > 1 and not path.startswith(_MOUNTABLE):
                 os.chmod(temporary, 0o600)
             stream.write(content)
-    folder.open_to_containers([*(f"{SECRETS_FOLDER}/{name}" for name in _ENTRIES), *update.mountable])
+    folder.open_to_containers([*(f"{SECRETS_FOLDER}/{name}" for name in _ENTRIES), SECRETS_MARK, *update.mountable])
 
 
 class _Maker:
@@ -104,6 +112,8 @@ class _Maker:
         for service in project.services:
             self._add_service(service)
         self._add_settings(project)
+        if project.clients:
+            self._put(SECRETS_MARK, b"# Compose starts no service without this file.\n")
         self.update.mountable += (
             path for path, content in self._contents.items() if content is not None and path.startswith(_MOUNTABLE)
         )

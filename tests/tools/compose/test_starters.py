@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from momlint.model.facts.forwarding import PLANNED_PRODUCTS
+from tests.brokers.processes import program
 from tests.tools.compose.designs import contents, render
 
 pytestmark = [pytest.mark.every_case, pytest.mark.parametrize("product", PLANNED_PRODUCTS)]
@@ -54,6 +55,8 @@ def test_a_clone_has_no_secret_and_the_same_verdict_and_files(run, product, tmp_
 
     monkeypatch.chdir("../clone")
     assert verdict(run) == own
+    compose = subprocess.run([program("docker-compose"), "config"], cwd="deploy", capture_output=True, check=False)
+    assert b"made-by-momlint-render.env not found" in compose.stderr
     assert "Made a new certificate authority" in render(run).out
     assert subprocess.check_output(["git", "-c", "core.autocrlf=true", "status", "--porcelain"]) == b""
     assert secret_texts().isdisjoint(secrets)
