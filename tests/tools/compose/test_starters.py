@@ -7,11 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from momlint.model.facts.forwarding import PLANNED_PRODUCTS
 from tests.brokers.processes import program
 from tests.tools.compose.designs import contents, render
 
-pytestmark = [pytest.mark.every_case, pytest.mark.parametrize("product", PLANNED_PRODUCTS)]
+pytestmark = [pytest.mark.every_case, pytest.mark.parametrize("product", ["mosquitto", "rabbitmq"])]
 
 
 def git(*words):
