@@ -13,8 +13,8 @@ brokers:
   3: {processing_ms: 2}
 links:
   - {between: [1, 2], cost: 1, latency_ms: 5, availability: 0.999}
-  - {between: [1, 3]}
-  - {id: fibre-a, between: [2, 3]}
+  - {between: [1, 3], latency_ms: 8}
+  - {id: fibre-a, between: [2, 3], latency_ms: 6}
 topics:
   weather: {publishers: [1], subscribers: [2, 3], max_latency_ms: 40, max_hops: 3}
 routing:

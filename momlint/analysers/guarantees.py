@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from momlint.analysers.broker_losses import BrokerLosses
 from momlint.analysers.scopes import covered_losses
 from momlint.base.name_groups import NameGroups
-from momlint.base.phrasing import LISTED, joined, listed
+from momlint.base.phrasing import LISTED, counted, joined, listed
 from momlint.base.regex import expression_in
 from momlint.findings import Place, Proof
 from momlint.findings.guarantees import (
@@ -113,15 +113,19 @@ class _Collector:
 
     def guarantees(self, pairs: int) -> Guarantees:
         topology = self._topology
-        by_level: dict[tuple[Tolerate | None, bool, str | None], list[EntryGuarantee]] = {}
+        by_level: dict[tuple[Tolerate | None, bool, str | None, int | None], list[EntryGuarantee]] = {}
+        sizes = {entry.topic: entry.message_bytes for entry in self._proof.requirements if entry.message_bytes}
         for position, (key, topics) in enumerate(self._written):
             first = topics[0]
-            level = first.tolerate, first.durable, first.max_outage and _shortest_outage(topics)
+            size = min((sizes[topic.name] for topic in topics if topic.name in sizes), default=None)
+            level = first.tolerate, first.durable, first.max_outage and _shortest_outage(topics), size
             by_level.setdefault(level, []).append(self._entry(key, position, topics))
         levels = []
-        for (own_tolerate, is_durable, max_outage), entries in by_level.items():
+        for (own_tolerate, is_durable, max_outage, size), entries in by_level.items():
             tolerate = own_tolerate or self._default
             outlasts = self._outlasts(tolerate, max_outage) if is_durable else ""
+            if size is not None:
+                outlasts += f", if the waiting messages average at most {counted(size, 'byte')}"
             levels.append(LevelGuarantee(self._scope(tolerate), tuple(entries), is_durable, outlasts))
         return Guarantees(
             brokers=self._names,

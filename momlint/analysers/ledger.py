@@ -9,12 +9,15 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence, Set
 from itertools import islice
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from momlint.findings import CheckedRequirement
 from momlint.findings.verdict import MAX_EXEMPTIONS, ExemptRoute, RequiredClient
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.topology.resolved import Topic, Topology
+
+if TYPE_CHECKING:
+    from momlint.model.facts.queue_limits import Amount
 
 #: The sections in which a dropped entry can change the result for any requirement.
 _NEEDED_SECTIONS: Final = (
@@ -41,6 +44,7 @@ class Ledger:
         self.exemptions: list[ExemptRoute] = []
         #: The clients of each entry that has any, with what the checks assume of them.
         self.clients: dict[str, tuple[RequiredClient, ...]] = {}
+        self._message_bytes: dict[str, int] = {}
         self._undecided: dict[str | None, str] = {}
         self._unchecked: dict[str | None, str] = {}
         self._parts: Mapping[str, Sequence[str]] = {}
@@ -88,6 +92,12 @@ class Ledger:
         """Record the names of exempt routes. Read no more of them than `MAX_EXEMPTIONS` allows."""
         self.exemptions += islice(routes, MAX_EXEMPTIONS - len(self.exemptions))
 
+    def limit_size(self, key: str, most_bytes: Amount | None, messages: int) -> None:
+        """Record that a number of messages, among them those of an entry, must fit into a limit in bytes."""
+        if most_bytes and messages:
+            average = int(most_bytes // messages)
+            self._message_bytes[key] = min(average, self._message_bytes.get(key, average))
+
     def leave_undecided(self, why: str, keys: Iterable[str] | None = None) -> None:
         """Record that a check of some entries did not finish. The first reason stays."""
         _record_reason(self._undecided, why, keys)
@@ -121,6 +131,7 @@ class Ledger:
                     unchecked=vacuous or unchecked or _first_reason(self._unchecked, keys),
                     clients=self.clients.get(key, ()),
                     stated_filter=topic.stated_filter,
+                    message_bytes=self._message_bytes.get(key),
                     row=loaded.origins.row_names.get(key),
                 )
             )

@@ -58,16 +58,12 @@ def assumed_of_places(topology: Topology) -> Proof:
 
 
 def with_zone_advice(topology: Topology, drafts: Iterable[Draft]) -> Iterator[Draft]:
-    """Add advice to the findings about a zone that spans several sites, and about a broker without a zone."""
+    """Add advice to the findings about a zone that spans several sites."""
     sites = _sites_by_zone(topology)
-    without_zone = {topology.brokers[broker].id for broker in outside_zones(topology)}
     for draft in drafts:
         spanning = [zone for zone in _failed(draft) if len(sites.get(zone, ())) > 1]
         if spanning:
             yield _with_names_for_sites(draft, spanning[0], [*sites[spanning[0]]])
-        elif draft.code == "MOM501" and draft.data["kind"] == "broker" and draft.data["element"] in without_zone:
-            label = "it has no `zone`, so `zones` never fails it"
-            yield replace(draft, label=label, help=f"give `{draft.data['element']}` its `zone`, and {draft.help}")
         else:
             yield draft
 

@@ -433,6 +433,8 @@ class CheckedRequirement(NamedTuple):
     input_error: tuple[str, str, int] | None = None
     alike: int = 1
     row: RowName | None = None
+    #: The average size of a message up to which its ``max_outage`` holds, if a queue has a limit in bytes.
+    message_bytes: int | None = None
 
     @property
     def id(self) -> RequirementId:

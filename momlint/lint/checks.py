@@ -84,6 +84,8 @@ def analyse_topologies(
                 from momlint.model.topology.short_forms.row_accounts import count_unselected
 
                 result.proof.limits |= unselected_rows(count_unselected(loaded.origins.row_accounts))
+                if values := {value for table in loaded.origins.row_accounts for value in table.unselected_values()}:
+                    result.proof.limits |= {Limit("unselected-values", tuple(sorted(values)))}
             topics = loaded.topology.topics
             result.matched_rules += [policy.code for policy in options.policies if policy.speaks_of(topics)]
             result.proof.with_requirements += has_requirements(loaded, options)

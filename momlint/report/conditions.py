@@ -90,9 +90,6 @@ _OF_ROUTERS: Final = {
         "Every node runs in the mode `router` or `client`",
         "The default mode is `peer`, and a router does not forward between two peers",
     ),
-    "missing-latencies": Wording(
-        "Links without `latency_ms` add no delay", "Their real delay counts against the latency limits too"
-    ),
     "standby-latency": Wording(
         "A link is as fast at its standby address as at its first one", "The file gives the link only one latency"
     ),
@@ -256,9 +253,7 @@ _OF_DURABILITY: Final = {
         "Each link delivers its backlog before the next outage, and subscribers keep reading",
         "The sums cover one outage, which starts with empty queues",
     ),
-    "no-byte-limit": Wording(
-        "No queue reaches a limit in bytes", "momlint does not know the size of a message", lists="phrases"
-    ),
+    "no-byte-limit": Wording("No queue reaches a limit in bytes", "momlint does not know the size of a message"),
     "backlog-limits": Wording(
         "Each queue keeps as much as the `backlog` of its link states", "The sums rely on those limits"
     ),

@@ -97,13 +97,10 @@ LIMITS: Final = {
     "built-in-topics": (
         "The design was compared without the built-in filters of links, such as MirrorMaker's default exclusions"
     ),
-    "idle-durable": (
-        "No outage was checked for the `durable` of {topics}, which crosses no link. `max_outage` covers an absent "
-        "subscriber, and `tolerate` a lost replica"
-    ),
     "idle-replicas": "The `replicas` of {topics} were not checked, because its messages meet no declared cluster",
     "idle-tolerate": "No check has used {subjects} in `tolerate`, because no required route depends on such a failure",
     "unselected-rows": "Nothing was checked for {phrases} that no entry selects",
+    "unselected-values": "Those rows have {phrases}",
     "load-after-failure": "After a failure, the remaining servers may be too few for the load",
     "network-partitions": "A network partition inside a cluster can stop it, although all its servers run",
 }

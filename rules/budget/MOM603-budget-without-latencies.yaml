@@ -1,6 +1,6 @@
 code: MOM603
 id: budget-without-latencies
-title: A latency budget has no latencies to check
+title: A route with a latency limit may take a link without a latency
 severity: warning
 since: "0.4.0"
 reported_by:
@@ -9,18 +9,18 @@ reported_by:
   - analysers/bridged/deliveries/latency_summary.py
   - analysers/unmeasured_budgets.py
 traits:
-  runs_per_service_level: true
   budget_measures: [latency]
 verdict:
   fault: budget without latencies
   faults: budgets without latencies
   doubts: [budgets]
 why: >-
-  A link without `latency_ms` counts as 0 ms. If no link or broker on a topic's routes states a time, its
-  `max_latency_ms` cannot fail and proves nothing. If only some links lack one, the verdict names that assumption.
-  A route or gateway that NATS servers discover has an unknown latency, so a budget that depends on one proves nothing either.
+  momlint adds up the latencies of a route's links. If one of them has no `latency_ms`, the sum is unknown, and so
+  `max_latency_ms` is not proved. The rule covers every path that the route may take: in a failure that the limit
+  applies to, over another uplink, or in a tie between equally short paths. Other links need no latency.
+  A route or gateway that NATS servers discover has an unknown latency too.
 remedy: >-
-  Give the links a `latency_ms` or the brokers a `processing_ms`. Write `latency_ms: 0` for a link whose latency is
+  Give each link that the finding names a `latency_ms`. Write `latency_ms: 0` for a link whose latency is
   negligible. Add a discovered link to `links`.
 mend: >-
   No automatic fix: the latencies depend on your network.

@@ -30,7 +30,8 @@ why: >-
   `suoth` for `south`, in a row or in any other entry. A cell such as `sales/eu, stock/eu` would be checked as one topic.
   In a CSV file, this rule also reports a row
   that is commented out or holds totals, an error value such as `#REF!`, and a quoted cell that swallows other rows.
-  It reports a filter whose link has an empty end, as below a merged cell.
+  It reports a filter whose link has an empty end, as below a merged cell. It also reports a topic that no entry
+  selects because its cell is empty, if the entries select two or more values of that column.
   A zone, site, rack or cluster that is typed in two ways, such as `eu-a` and `EU-A`, counts twice, so a proof would keep
   replicas that one failure takes together. A placeholder such as `TBD` counts as a place of its own.
 remedy: >-

@@ -13,6 +13,7 @@ reported_by:
   - analysers/bridged/plan/nats/conflicts.py
   - analysers/bridged/storage/domain_findings.py
   - analysers/bridged/storage/durability.py
+  - analysers/bridged/storage/lossy_stores.py
   - analysers/bridged/storage/overflow_findings.py
   - analysers/bridged/storage/restarts.py
   - analysers/bridged/storage/store_findings.py

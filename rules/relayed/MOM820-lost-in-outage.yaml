@@ -5,8 +5,10 @@ severity: error
 since: "0.3.0"
 reported_by:
   - analysers/bridged/checks/find_lost_in_outage.py
+  - analysers/bridged/checks/contradictions.py
   - analysers/bridged/storage/acknowledged_findings.py
   - analysers/bridged/storage/durability.py
+  - analysers/bridged/storage/lossy_stores.py
   - analysers/bridged/storage/missing_streams.py
   - analysers/bridged/storage/moved_backlogs.py
   - analysers/bridged/storage/overflow_findings.py
@@ -25,7 +27,9 @@ why: >-
   expiring session, an early acknowledgement or a temporary queue loses such messages without an error. The check covers
   one link at a time, and accepts a second path that avoids the link. It assumes that publishers use QoS 1 or persistent
   messages without an expiry. With `max_outage`, that link's queue and every later one must also hold all the messages of
-  an outage of that length. Without it, momlint does not check the size of a queue, and any expiry is a loss.
+  an outage of that length. Without it, any expiry is a loss, and so is a queue limit below the product's default.
+  A limit in bytes must have room for one byte of each message. Some settings lose acknowledged messages in any case,
+  such as unclean leader election, `no_ack`, or a limit that keeps no message.
   The connection of a required client is a link too, so its `acks`, QoS and clean session count.
   `max_outage` covers the connection of a subscriber that the entry names as a client, or whose route crosses no other
   link. Its broker must then keep the messages for that long, and Kafka must also keep the group's offsets.

@@ -43,7 +43,10 @@ KINDS = {
 RULE_CODES = {"stays-within": "ACME1", "hops-within": "ACME2", "survives": "ACME3"}
 #: Warnings that the reference does not define. They point out an unused part of a file, or a loop outside the
 #: declared failures, and may withhold the proof.
-ADVICE = {"MOM201", "MOM202", "MOM203", "MOM204", "MOM205", "MOM503", "MOM603", "MOM801", "MOM805", "MOM807", "MOM812"}
+ADVICE = {
+    *("MOM201", "MOM202", "MOM203", "MOM204", "MOM205"),
+    *("MOM503", "MOM511", "MOM603", "MOM801", "MOM805", "MOM807", "MOM812"),
+}
 UNDECIDED = "MOM901"
 LOOP_RULES = "MOM801", "MOM807"
 #: One mistake gets one finding. So a kind of fault needs none beside a finding of these kinds.

@@ -24,7 +24,7 @@ CLUSTER_KINDS = KINDS | {
     ("MOM816", "note"): {"undecided"},
 }
 #: Warnings about a part of the file that has no effect. The reference does not define them.
-ADVICE = {("MOM205", "warning"), ("MOM503", "warning"), ("MOM805", "warning")}
+ADVICE = {("MOM205", "warning"), ("MOM503", "warning"), ("MOM511", "warning"), ("MOM805", "warning")}
 #: z3 itself decides this query, which is about links and whole brokers. It must confirm all others.
 SOLVED_ALONE = {
     "the tolerated failures, which the solver alone decided",

@@ -51,7 +51,7 @@ from tests.support.reductions import forced_reductions
 from tests.support.verdicts import own_severity
 
 #: These rules doubt a file for how it is written, and say nothing about its messages.
-_ABOUT_FORM = {"MOM205", "MOM401", "MOM404", "MOM503", "MOM603"}
+_ABOUT_FORM = {"MOM205", "MOM401", "MOM404", "MOM503", "MOM511", "MOM603"}
 #: The rule that reports each fault of a budget.
 _BUDGET_RULES = {"late": "MOM601", "long": "MOM602"}
 _ENGINES = "auto", "graph", "auto", "graph", "auto", "graph", "smt"

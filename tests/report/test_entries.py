@@ -191,17 +191,17 @@ failures: {{tolerate: {{brokers: 1{among}}}}}
 def test_a_broker_without_a_site_is_assumed_to_stay_up(routing: str) -> None:
     text = f"""\
 momlint: 1
-{routing}brokers: {{mill: {{site: hull}}, relay: , yard: {{site: york}}, dock: {{site: goole}}}}
-links: [[mill, relay], [relay, yard], [relay, dock]]
-topics: {{flour: {{publishers: [mill], subscribers: [yard, dock]}}}}
+{routing}brokers: {{mill: {{site: hull}}, barn: , yard: {{site: york}}, dock: {{site: goole}}}}
+links: [[mill, barn], [mill, yard], [mill, dock]]
+topics: {{flour: {{publishers: [mill], subscribers: [barn, yard, dock]}}}}
 failures: {{tolerate: {{sites: 1}}}}
 """
     verdict = verdict_of(text)
-    assert "Each broker without a `site` stays up when a site is lost: `relay`." in items_under("Assumed", verdict)
+    assert "Each broker without a `site` stays up when a site is lost: `barn`." in items_under("Assumed", verdict)
     assert items_under("Exempt", verdict) == [
         "While `mill`, `yard` or `dock` is down, its own clients cannot send or receive `flour`."
     ]
-    assert "without a `site`" not in verdict_of(text.replace("relay: ,", "relay: {site: hull},"))
+    assert "without a `site`" not in verdict_of(text.replace("barn: ,", "barn: {site: hull},"))
 
 
 def test_a_setting_says_where_it_goes_when_it_matters_and_whether_it_is_new() -> None:

@@ -50,6 +50,17 @@ TESTED = {
     "analysers.stores.test_sessions": {
         "too_few_replicas_of_a_session": "sessions-replicated",
     },
+    "deployments.designs.test_evidence": {
+        "a_line_that_contradicts_a_needed_setting": "changed-defaults",
+        "a_mosquitto_limit_that_is_too_low": "no-byte-limit",
+        "one_kafka_server_contradicts_a_needed_setting": "backlog-limits",
+        "a_mirror_contradicts_a_needed_setting": "mirror-workers topics-as-designed",
+        "a_shovel_contradicts_a_needed_setting": "link-settings queues-as-designed",
+        "a_lossy_stream": "jetstream-clients",
+        "a_node_that_declares_its_queues_before_the_others_join": "nodes-joined",
+        "a_standby_that_is_pinned_to_the_site_of_its_primary": "designed-sites",
+    },
+    "lint.test_missing_facts": {"a_relay_needs_the_label_that_fails": "outside-zones outside-sites"},
     "deployments.designs.test_members": {"the_deployed_standby_needs_the_topic_too": "standby-subscriptions"},
     "lint.test_default_proof": {
         "a_wrong_port_of_a_stock_broker_fails_the_run": "client-port",

@@ -46,6 +46,7 @@ MOM506: E scenario-cuts-off-broker
 MOM507: E drain-cannot-end
 MOM509: W selector-misses-members
 MOM510: W cut-beyond-uplink
+MOM511: W relay-without-location
 MOM601: E latency-budget-exceeded
 MOM602: E hop-budget-exceeded
 MOM603: W budget-without-latencies

@@ -71,6 +71,7 @@ MANY_BROKERS = 200
 _UNDELIVERED: Final = "MOM303"
 _LATENCY_EXCEEDED: Final = "MOM601"
 _HOPS_EXCEEDED: Final = "MOM602"
+_LATENCY_MISSING: Final = "MOM603"
 #: A budget that only some of several equally short paths meet.
 _BUDGET_NEEDS_TIE: Final = "MOM604"
 
@@ -278,8 +279,6 @@ class RoutedAnalysis:
         tied_paths = context.longest_paths if self.request.selects(_BUDGET_NEEDS_TIE) else None
         if tied_paths is not None:
             tally.slowest_ms = max(tally.slowest_ms, float(tied_paths.found.slowest * tied_paths.model.unit))
-        if context.latencies.lacks_a_latency():
-            tally.assumed.append("missing-latencies")
         return ()
 
     def _check_unprotected(self) -> Iterator[Draft]:
@@ -302,7 +301,7 @@ class RoutedAnalysis:
         needed: set[str] = set()
         for topic in self.context.topology.topics:
             if topic.has_latency_budget:
-                needed.update((_LATENCY_EXCEEDED, _BUDGET_NEEDS_TIE))
+                needed.update((_LATENCY_EXCEEDED, _LATENCY_MISSING, _BUDGET_NEEDS_TIE))
             if topic.max_hops is not None:
                 needed.update((_HOPS_EXCEEDED, _BUDGET_NEEDS_TIE))
         return bool(needed) and all(self.request.selects(code) for code in needed)

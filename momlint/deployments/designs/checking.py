@@ -13,9 +13,11 @@ from momlint.deployments.designs.clusters import ClusterComparison
 from momlint.deployments.designs.compose import invalid_host_names, refused_services, unmounted_scripts, unread_jobs
 from momlint.deployments.designs.consequences import consequences_of
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
+from momlint.deployments.designs.contradicted import judged
 from momlint.deployments.designs.links import LinkComparison
 from momlint.deployments.designs.listed import settings_of_design
 from momlint.deployments.designs.overrides import BrokerSettings, unconfirmed_links
+from momlint.deployments.designs.pinned_zones import misplaced_clusters
 from momlint.deployments.designs.products import kafka, mosquitto, nats, rabbitmq
 from momlint.findings import Affected, Finding, Proof
 from momlint.findings.verdict import WRITTEN_ONLY, AssumedDetail, Limit, Property
@@ -54,7 +56,10 @@ def compare(result: FileResult, part: TopologyFindings, sides: Sides, options: O
         if (product := _PRODUCTS.get(sides.topology.product or "")) is not None:
             differences += product.differences(sides)
             if not any(difference.draft.code == DIFFERS for difference in differences):
-                result.proof.settings |= set(product.unconfirmed(sides, settings_of_design(sides, options)))
+                unconfirmed = product.unconfirmed(sides, settings_of_design(sides, options))
+                open_settings, contradicted = judged(sides, unconfirmed, product.other_values(sides), part.findings)
+                result.proof.settings |= open_settings
+                differences += contradicted
         result.proof.limits |= clusters.limits
         add_proof(result.proof, Proof(assumed=dict.fromkeys(sorted(clusters.assumed), 0)))
         if scripts := frozenset(AssumedDetail("scripts-are-run", script) for script in sides.standalone_scripts):
@@ -63,7 +68,7 @@ def compare(result: FileResult, part: TopologyFindings, sides: Sides, options: O
             result.proof.limits |= {Limit("built-in-topics")}
     elif sides.loaded.origins.members:
         result.proof.limits |= {Limit("written-members")}
-    differences += BrokerSettings(sides).differences()
+    differences += (*BrokerSettings(sides).differences(), *misplaced_clusters(sides))
     mistakes = _by_mistake(differences, f"{sides.loaded.source.file} {sides.topology.name}")
     errors = {name: group for name, group in mistakes.items() if group[0].draft.code == DIFFERS}
     broken: dict[str, dict[str, None]] = defaultdict(dict)

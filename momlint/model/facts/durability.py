@@ -5,7 +5,7 @@ The product readers create these records, and `momlint.analysers.bridged.storage
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from momlint.findings import Span
@@ -99,14 +99,19 @@ def worst(*parts: Durability) -> Durability:
 
 
 def _lowest_limits(all_limits: Sequence[QueueLimits]) -> QueueLimits | None:
-    """Return the limits of a queue to which all these apply. An unknown amount may be the lowest."""
+    """Return the limits of a queue to which all these apply."""
     if not all_limits:
         return None
-    lengths = [limits.max_messages for limits in all_limits if limits.max_messages is not None]
     return all_limits[0]._replace(
-        max_messages=min(lengths, key=lambda length: length.amount or 0, default=None),
-        max_bytes=next((limits.max_bytes for limits in all_limits if limits.max_bytes is not None), None),
+        max_messages=lowest_limit(limits.max_messages for limits in all_limits),
+        max_bytes=lowest_limit(limits.max_bytes for limits in all_limits),
+        refuses_overflow=any(limits.refuses_overflow for limits in all_limits),
     )
+
+
+def lowest_limit(limits: Iterable[ConfiguredLimit | None]) -> ConfiguredLimit | None:
+    """Return the lowest of the limits that exist. An unknown amount may be the lowest."""
+    return min(filter(None, limits), key=lambda limit: limit.amount or 0, default=None)
 
 
 def of_filter(filters: Sequence[Durability], position: int) -> Durability:

@@ -66,12 +66,14 @@ class QueueLimits(NamedTuple):
     product: str
     max_messages: ConfiguredLimit | None = None
     max_age: ConfiguredLimit | None = None
-    #: A stated limit in bytes, which a proof assumes not to be reached.
+    #: A stated limit in bytes.
     max_bytes: ConfiguredLimit | None = None
     #: How long the session of an absent subscriber lasts. A link has its own expiry.
     session_expiry: ConfiguredLimit | None = None
     #: A limit of messages that applies to each topic by itself.
     max_per_topic: ConfiguredLimit | None = None
+    #: Whether a full store refuses further messages, instead of dropping those that it has acknowledged.
+    refuses_overflow: bool = False
 
 
 class LimitSetting(NamedTuple):

@@ -177,6 +177,8 @@ class Store(NamedTuple):
     limits: QueueLimits | None = None
     #: A number of messages that the files state, if momlint does not read all its `limits`.
     stated_capacity: ConfiguredLimit | None = None
+    #: Whether it keeps the messages that it has acknowledged, apart from its `limits` and the loss of its copies.
+    acknowledged: Durability = KEPT
     #: The copies to which its cluster grows it after its creation. It is 0 if the cluster does not.
     grows_to: int = 0
     #: Set for a deployed JetStream stream, and for the node of subscribers that read such streams.

@@ -51,6 +51,8 @@ class StreamFacts(NamedTuple):
     unreached: tuple[str, ...] = ()
     #: Whether it certainly exists, with only these subjects and sources.
     is_certain: bool = True
+    #: The filters of the `unreached` sources and mirrors.
+    unreached_subjects: tuple[str, ...] = ()
 
 
 class StreamSubscriber(NamedTuple):

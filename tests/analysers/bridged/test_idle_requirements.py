@@ -28,7 +28,6 @@ def idle(text):
 @pytest.mark.parametrize(
     ("keys", "expected"),
     [
-        ("durable: true", {"idle-durable": ("orders",)}),
         ("durable: true, max_outage: 1d", {}),
         ("durable: true, tolerate: {brokers: 1}", {}),
         ("tolerate: {links: 1, brokers: 1}", {"idle-tolerate": ("links",)}),

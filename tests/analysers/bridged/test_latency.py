@@ -138,8 +138,8 @@ def test_a_design_supplies_the_latencies_of_a_deployment(budget: str, expected: 
 
 def test_missing_latencies_are_named() -> None:
     partly = FORK.replace("latency_ms: 9, ", "")
-    assert overruns(partly) == []
-    assert "Links without `latency_ms` add no delay" in run("check", "topology.yaml")[1]
+    assert overruns(partly) == ["MOM603"]
+    assert "add `latency_ms` to" in run("check", "topology.yaml")[1]
     assert overruns(partly.replace("latency_ms: 1, ", "")) == ["MOM603"]
     assert "Proved" not in run("check", "topology.yaml")[1]
 

@@ -79,7 +79,7 @@ def test_a_failure_that_can_take_a_write_is_an_error_that_the_help_repairs(keys,
 
 @pytest.mark.parametrize(
     ("keys", "failures"),
-    [("replicas: 3", "tolerate: {zones: 1}"), ("replicas: 3, durable: true", "tolerate: {links: 1}")],
+    [("replicas: 3", "tolerate: {zones: 1}"), ("replicas: 3, durable: true, max_outage: 1h", "tolerate: {links: 1}")],
     ids=["not durable", "no broker fails"],
 )
 def test_a_minimum_of_one_is_otherwise_proved(keys, failures):

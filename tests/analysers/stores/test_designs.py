@@ -50,7 +50,7 @@ RESULTS = {
     "a hub of the standby stops": (
         design(
             "home: {zone: a}",
-            "src:",
+            "src: {zone: c}",
             "dst:",
             cluster("hub1", "aab"),
             links=HUBS["links"] + ", {from: home, to: dst, kind: identity}",
@@ -197,10 +197,10 @@ def test_a_finding_names_the_zone_and_the_copies() -> None:
 
 
 @pytest.mark.parametrize(("product", "keys"), [(None, ""), ("mosquitto", ""), ("mosquitto", "max_hops: 2")])
-def test_a_hub_without_a_zone_is_named_and_noted(product: str | None, keys: str) -> None:
+def test_a_hub_without_a_zone_stops_the_proof(product: str | None, keys: str) -> None:
     brokers = "src:", "hub:", "dst:", "idle: {zone: a}"
     report = check(design(*brokers, product=product, links='[hub, "*"]', ends="src dst", keys=keys))
-    assert "without a `zone` stays up when a zone is lost: `dst`, `hub` and `src`." in verdict_text(report)
+    assert report.verdict.status != "proved"
     assert [finding.span.start.line for finding in report.findings if "no `zone`" in finding.label] == [4]
 
 

@@ -64,7 +64,6 @@ def test_the_verdict_names_the_sessions_of_a_lost_node(replicated, durable, fail
         (3, "true", LOST_NODE.replace("1", "2"), True),
         (3, "true", LOST_NODE, False),
         (1, "false", LOST_NODE, False),
-        (1, "true", "", False),
     ],
 )
 def test_too_few_replicas_of_a_session(factor, durable, failures, is_lost):
@@ -73,3 +72,8 @@ def test_too_few_replicas_of_a_session(factor, durable, failures, is_lost):
     report = check()
     lines = [finding.span.start.line for finding in report.findings if finding.reason == "sessions-lack-replicas"]
     assert (report.verdict.status, lines) == (("incomplete", [23]) if is_lost else ("proved", []))
+
+
+def test_durable_sessions_without_a_failure_prove_nothing():
+    write({"mq.yaml": EMQX % "true", "topology.yaml": TOPOLOGY % ("true", "")})
+    assert "MOM205" in {finding.code for finding in check().findings}

@@ -108,7 +108,7 @@ def test_an_empty_cell_omits_arrives_as() -> None:
 
 
 def test_the_verdict_counts_the_rows_that_no_entry_selects() -> None:
-    write_registry(topics=TOPICS + "a,dc01,dc02,bronze,,\nb,dc01,dc02,,,\n")
+    write_registry(topics=TOPICS + "a,dc01,dc02,bronze,,\nb,dc01,dc02,none,,\n")
     assert report()["verdict"]["status"] == "proved"
     assert "2 rows of `topics.csv` that no entry selects" in " ".join(run("check", "topology.yaml")[1].split())
 

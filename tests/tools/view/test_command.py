@@ -60,7 +60,7 @@ def test_an_svg_shows_the_scenario_and_the_path(tmp_path: Path) -> None:
     links = {path.findtext(f"{SVG}title", "").partition(":")[0]: path.get("class") for path in root.iter(f"{SVG}path")}
     del links[""]  # the arrow head
     assert links == {"1--2": "link walk", "1--3": "link failed", "fibre-a": "link walk"}
-    title = "triangle: 3 brokers and 3 links, scenario 3; arrived at 3 after 2 hops and 7 ms"
+    title = "triangle: 3 brokers and 3 links, scenario 3; arrived at 3 after 2 hops and 13 ms"
     assert root.findtext(f"{SVG}title") == title
 
 

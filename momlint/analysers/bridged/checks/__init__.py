@@ -26,7 +26,7 @@ ORDER: Final = (
     *("MOM801", "MOM804", "MOM802"),  # Loops and duplicates.
     *("MOM805", "MOM812", "MOM806"),  # Filters.
     *("MOM803", "MOM501", "MOM603", "MOM839", "MOM820"),  # Requirements.
-    *("MOM502", "MOM409", "MOM205", "MOM504"),  # Failures.
+    *("MOM502", "MOM511", "MOM409", "MOM205", "MOM504"),  # Failures.
     *("MOM834", "MOM701"),
 )
 #: The search of another rule finds these.

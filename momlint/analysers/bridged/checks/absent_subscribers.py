@@ -35,8 +35,9 @@ def check_subscribers(context: BridgedContext, queues: Queues) -> tuple[list[Sub
     lookup = SubscriberLimits(queues, finder)
     if queues.has_files:
         limits = [*_of_files(context, lookup, backlogs)]
-        for name, broker in lookup.in_bytes:
-            _assume(context, "no-byte-limit", f"`{name}` at `{finder.net.names[broker]}`")
+        for limit in limits:
+            if limit.is_in_bytes and limit.is_enough:
+                context.ledger.limit_size(limit.backlog.requirement.topic.name, limit.amount, limit.backlog.messages)
         return [], _findings(context, limits)
     if context.topology.product not in QUEUE_RULES:
         _assume_room(context, backlogs)

@@ -1,4 +1,4 @@
-"""MOM816: withholds a proof whose assumption about clients, releases or failures the input contradicts.
+"""MOM816 and MOM820: withholds a proof whose assumption about clients, releases or failures the input contradicts.
 
 For example, a proof assumes that all producers wait for acknowledgements, but one service sets ``acks=0``. Most other
 assumptions apply only where the input is silent. `momlint.report.premises` classifies every assumption.
@@ -12,7 +12,7 @@ from functools import partial
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
-from momlint.findings import Draft, RelatedDraft
+from momlint.findings import Draft, Place, RelatedDraft
 from momlint.findings.verdict import ClientRole
 from momlint.model.facts.designed_stores import CAPS_MINIMUM_FROM
 from momlint.model.facts.stores import Cluster
@@ -21,7 +21,7 @@ from momlint.model.topology.resolved_clients import ClientEnd
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
-    """Yield the contradictions, each of which makes the result incomplete."""
+    """Yield the contradictions. A client's is an error, and any other makes the result incomplete."""
     if context.topology.forwarding.has_leaf_nodes or any(link.wiring.leads_to_hub for link in context.topology.links):
         from momlint.analysers.bridged.checks import leaf_clusters
 
@@ -39,7 +39,7 @@ def find(context: BridgedContext) -> Iterator[Draft]:
         from momlint.analysers.bridged.checks.failure_premises import contradicted_clusters
 
         drafts += context.ask(phrase("store-check"), partial(contradicted_clusters, context), None) or ()
-    context.gaps += map(context.loaded.problem, drafts)
+    context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
     yield from drafts
 
 
@@ -94,13 +94,10 @@ def _lossy_clients(context: BridgedContext) -> list[Draft]:
                 continue
             durability = lossy[0].durability
             location = durability.location or end.hop.location
-            context.ledger.leave_unchecked(f"the service `{end.name}` may lose its messages", [topic.name])
+            context.ledger.violate("MOM820", [topic.name])
             message = phrase("unnamed-client-loses", topic=topic.name, client=end.name, why=durability.reason)
             help_ = f"{durability.advice}; or, if `durable` is for other services, list those in `{end.role}`"
-            related = (RelatedDraft(topic.durable_place, "`durable` is required here"),)
-            drafts.setdefault(
-                location, Draft("MOM816", end.place.at_setting(location), message, help_, related=related)
-            )
+            drafts.setdefault(location, _loss(topic, end.place.at_setting(location), message, help_))
     return [*drafts.values()]
 
 
@@ -127,14 +124,16 @@ def _skipping_consumers(context: BridgedContext) -> list[Draft]:
             if end not in topic.clients and names.use(topic, end).naming is not Naming.REQUIRED:
                 continue
             location = option.durability.location or end.hop.location
-            context.ledger.leave_unchecked(f"the service `{end.name}` may skip its records", [topic.name])
+            context.ledger.violate("MOM820", [topic.name])
             message = phrase("moved-client-skips", topic=topic.name, client=end.name, why=option.durability.reason)
             help_ = f"{option.durability.advice}; a group without offsets then reads all the records that a topic keeps"
-            related = (RelatedDraft(topic.durable_place, "`durable` is required here"),)
-            drafts.setdefault(
-                location, Draft("MOM816", end.place.at_setting(location), message, help_, related=related)
-            )
+            drafts.setdefault(location, _loss(topic, end.place.at_setting(location), message, help_))
     return [*drafts.values()]
+
+
+def _loss(topic: Topic, place: Place, message: str, help_: str) -> Draft:
+    related = (RelatedDraft(topic.durable_place, "`durable` is required here"),)
+    return Draft("MOM820", place, message, help_, related=related, data={"topic": topic.name})
 
 
 def _unnamed_clients(topology: Topology, topic: Topic) -> Iterator[ClientEnd]:

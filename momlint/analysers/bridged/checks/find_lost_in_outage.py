@@ -74,6 +74,7 @@ def check_outages(context: BridgedContext) -> list[Draft]:
         from momlint.analysers.bridged.checks.max_outage import conclude_overflows
 
         drafts += conclude_overflows(context, overflows)
+    drafts = _with_lossy_settings(context, drafts)
     context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
     for draft in missing_streams(net, durable):
         context.ledger.violate("MOM820", [str(draft.data["topic"])])
@@ -83,6 +84,31 @@ def check_outages(context: BridgedContext) -> list[Draft]:
     if pulled and not (drafts or stranded):
         context.not_covered.add(Limit("pulled-from-standby", tuple(sorted(pulled))))
     return [*drafts, *stranded]
+
+
+def _with_lossy_settings(context: BridgedContext, drafts: list[Draft]) -> list[Draft]:
+    """Add the findings of `lossy_stores`, and fill the ledger. A setting gets one finding, and an error wins."""
+    if not (context.topology.clusters or any(link.backlogs for link in context.topology.links)):
+        return drafts
+    from momlint.analysers.bridged.storage.lossy_stores import Loss, LossyStores, draft_of
+    from momlint.analysers.bridged.storage.route_ends import RouteFinder
+
+    finder, has_files = RouteFinder(context.outcomes.net), context.loaded.configuration is not None
+    stores = LossyStores(finder, context.loaded.link_durability() if has_files else None)
+    if not stores.may_exist():
+        return drafts
+    losses: dict[object, tuple[Loss, list[Requirement]]] = {}
+    for ends in finder.ends(context.outcomes.listed.durable):
+        for loss in dict.fromkeys(stores.on_route(ends)):
+            losses.setdefault(context.where(loss.place), (loss, []))[1].append(ends.requirement)
+            if loss.is_certain:
+                context.ledger.violate("MOM820", [ends.requirement.topic.name])
+            else:
+                context.ledger.leave_unchecked(loss.why, [ends.requirement.topic.name])
+    certain = {position for position, (loss, _) in losses.items() if loss.is_certain}
+    kept = [draft for draft in drafts if draft.code == "MOM820" or context.where(draft.place) not in certain]
+    reported = {context.where(draft.place) for draft in kept}
+    return kept + [draft_of(*found) for position, found in losses.items() if position not in reported]
 
 
 def _groups(
@@ -112,16 +138,13 @@ def _by_expiry(
 ) -> list[tuple[Sequence[Requirement], Mapping[str, LinkDurability]]]:
     """Group some requirements by what the configured links do for them.
 
-    A backlog that expires is lost in an outage of any length. With ``max_outage``, or if a design states it, the expiry
-    is a limit instead.
+    A backlog that expires is lost in an outage of any length. With ``max_outage``, the expiry is a limit instead.
     """
     configured = context.loaded.link_durability()
     if not any(stated.expiry for link in configured.values() for stated in link.filters):
         return [(durable, configured)]
-    from momlint.analysers.bridged.storage.backlogs import until_expiry, with_designed_expiry
+    from momlint.analysers.bridged.storage.backlogs import until_expiry
 
-    if context.loaded.design is not None:
-        configured = with_designed_expiry(configured, context.loaded.design, context.outcomes.net)
     timed = [requirement for requirement in durable if requirement.topic.max_outage]
     if not timed:
         return [(durable, configured)]

@@ -1,33 +1,43 @@
 """Lists under ``Not covered`` the keys that have no effect, such as ``tolerate: {links: 1}`` without any link.
 
 MOM102 and MOM205 report a key that can never have an effect. The keys here are valid, and would have one if the file
-had a link, a cluster or a failure on their routes.
+had a link, a cluster or a failure on their routes. Such a ``durable`` gets MOM205, since it is a requirement.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 from momlint.analysers.bridged.context import BridgedContext
-from momlint.findings import Draft
+from momlint.base.phrasing import phrase
+from momlint.findings import Affected, Draft
 from momlint.findings.verdict import Limit
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topic
 from momlint.model.topology.service_levels import service_levels
+from momlint.model.topology.short_forms.empty_entries import empty_requirement
 
 
 def find(context: BridgedContext) -> Iterator[Draft]:
-    """Fill the context, and yield no finding."""
-    if context.verdict is not None and not context.request.is_trial:
-        idle = {
-            "idle-tolerate": _tolerate(context),
-            "idle-durable": _durable(context),
-            "idle-replicas": _replicas(context),
-        }
-        for name, subjects in idle.items():
+    """Yield a finding for each written entry whose ``durable`` no check has used, and fill the context."""
+    if context.verdict is None:
+        return
+    if not context.request.is_trial:
+        for name, subjects in {"idle-tolerate": _tolerate(context), "idle-replicas": _replicas(context)}.items():
             if distinct := tuple(dict.fromkeys(subjects)):
                 context.not_covered.add(Limit(name, distinct))
-    return iter(())
+    by_place: dict[object, list[Topic]] = {}
+    for topic in _durable(context):
+        if topic.name not in context.ledger.violated:  # Otherwise another finding says what to do.
+            by_place.setdefault(context.where(topic.durable_place), []).append(topic)
+    for topics in by_place.values():
+        help_ = "add `max_outage: 1h` to check the outage of a subscriber"
+        if context.topology.clusters and not context.topology.may_lose_brokers:
+            help_ += ", or `tolerate: {brokers: 1}` to check the loss of a replica"
+        help_ += "; or remove `durable`"
+        draft = empty_requirement(topics[0].durable_place.key, "durable", phrase("durable-without-outage"), help_)
+        yield replace(draft, affected=Affected(tuple(topic.name for topic in topics)))
 
 
 def _tolerate(context: BridgedContext) -> Iterator[str]:
@@ -39,15 +49,20 @@ def _tolerate(context: BridgedContext) -> Iterator[str]:
             yield "restarts"
 
 
-def _durable(context: BridgedContext) -> Iterator[str]:
+def _durable(context: BridgedContext) -> Iterator[Topic]:
     """Yield the durable entries that meet no link, no failure of a replica and no standby."""
     topology = context.topology
     used = {key for claim in context.acknowledgements for key in claim.topics}
+    # `failure_premises` checks the replicas of these sessions.
+    with_replicas = {
+        node for cluster in topology.clusters if cluster.sessions == "replicated" for node in cluster.nodes
+    }
     for topic in topology.topics:
         if topic.durable and not topic.max_outage and topic.name not in used and _stays_at_its_broker(topic):
             is_restarted = context.durable_routes and topic.name in context.restarting_keys
-            if not is_restarted and topic.publishers[0] not in topology.takeover_places:
-                yield topic.name
+            is_replicated = topology.may_lose_brokers and topology.brokers[topic.publishers[0]].id in with_replicas
+            if not (is_restarted or is_replicated or topic.publishers[0] in topology.takeover_places):
+                yield topic
 
 
 def _stays_at_its_broker(topic: Topic) -> bool:

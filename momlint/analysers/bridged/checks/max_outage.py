@@ -16,7 +16,7 @@ from momlint.analysers.bridged.storage.queues import Queues, Room
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, Place
-from momlint.findings.verdict import AssumedDetail, Limit, Property
+from momlint.findings.verdict import Limit, Property
 from momlint.model.facts.amounts import seconds_of
 from momlint.model.facts.queue_limits import QUEUE_RULES
 from momlint.model.topology.load import LoadedTopology
@@ -75,10 +75,9 @@ def _add_assumptions(context: BridgedContext, overflows: Overflows) -> None:
     rooms = [room for room, _ in overflows.relied_on.values()]
     if rooms:
         context.assumed.update(("declared-traffic", "links-catch-up", "no-byte-limit"))
+    for key, room in overflows.sized:
+        context.ledger.limit_size(key, room.max_bytes and room.max_bytes.amount, room.need)
     for room in rooms:
-        if room.max_bytes is not None:
-            setting = f"`{room.max_bytes.name}` at `{overflows.queues.net.names[room.holder]}`"
-            context.assumed_details.add(AssumedDetail("no-byte-limit", setting))
         # Without a product, no setting names the limit.
         if room.product not in QUEUE_RULES and room.backlog is not None:
             context.assumed.add(CONDITION)

@@ -12,28 +12,23 @@ from dataclasses import dataclass, field
 from itertools import chain
 
 from momlint.analysers.bridged.choices.timing import RouteTimes
+from momlint.analysers.bridged.deliveries.taken_arcs import classes_on_all_paths, delivering_arcs, followed_classes
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.delays import (
     has_times,
     has_unknown_latency,
     lacks_latency,
-    processing_time,
-    states_latency,
     time_limit,
 )
 from momlint.analysers.bridged.model.form import Arc, BridgedNetwork
-from momlint.analysers.bridged.model.picks import with_every_end
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import (
-    MAX_FAILURES,
     Scenario,
     colours_of,
-    movable_brokers,
     tolerance_of,
     tolerated,
 )
-from momlint.analysers.bridged.search.following import Followed, Follower, with_demand
-from momlint.analysers.bridged.search.states import Junction, Move
+from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.unmeasured_budgets import unmeasured_budgets
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Affected, Draft
@@ -59,7 +54,6 @@ def summarise_latencies(net: BridgedNetwork, requirements: Sequence[Requirement]
     normal, colours = Scenario(net, ()), [colour for colour in colours_of(net) if colour.failed]
     count = 1 + len(colours) + tolerance_of(net).failures
     is_small = count * len(net.arcs) * len(topics) <= _MAX_MEASURED and not net.topology.has_address_choices
-    has_gaps = any(lacks_latency(net, arc) for arc in net.arcs)
     highest_budget = max((topic.max_latency_ms or topic.normal_latency_ms or 0.0 for topic in topics), default=0.0)
     summary = LatencySummary(0.0 if is_small else highest_budget)
     may_move = count > 1 and any(topic.max_latency_ms is not None for topic in topics)
@@ -67,52 +61,37 @@ def summarise_latencies(net: BridgedNetwork, requirements: Sequence[Requirement]
         # A link with a wire takes the latency that the file states for its standby.
         if link.alternatives and (may_move or link.address_choices) and not link.wiring.noun:
             summary.assumed.add("standby-latency")
-    if not (is_small or has_gaps):
-        return summary
-    # The keys of the requirements with a link that lacks a latency, and of those with a link or broker that has one.
-    untimed, timed = set(), set()
-    scenarios = chain([normal], colours, tolerated(net)) if is_small else [normal]
-    for scenario in scenarios:
-        for working, key, followed in _budgeted_classes(scenario, requirements):
-            if is_small:
-                summary.slowest_ms = max(summary.slowest_ms, _slowest_ms(working, followed, highest_budget))
-            if not has_gaps:
-                continue
-            for arc in _delivering_arcs(working, followed):
-                if lacks_latency(working, arc):
-                    untimed.add(key)
-                if states_latency(working, arc) or any(processing_time(working, end) for end in (arc.tail, arc.head)):
-                    timed.add(key)
-    if untimed or not is_small:
-        summary.assumed.add("missing-latencies")
-    unmeasured = [topic for topic in topics if topic.name in untimed and topic.name not in timed]
-    crossing = _over_discovered_links(net, requirements)
-    unknown = [topic for topic in topics if topic.name in crossing]
-    summary.drafts += unmeasured_budgets([topic for topic in unmeasured if topic not in unknown])
-    if unknown:
-        summary.drafts.append(_unknown_latency(net, unknown, crossing[unknown[0].name]))
+    for scenario in chain([normal], colours, tolerated(net)) if is_small else ():
+        for working, _, followed in followed_classes(scenario, requirements, _has_limit):
+            summary.slowest_ms = max(summary.slowest_ms, _slowest_ms(working, followed, highest_budget))
+    summary.drafts += _without_latencies(net, requirements, topics)
     return summary
 
 
-def _over_discovered_links(net: BridgedNetwork, requirements: Sequence[Requirement]) -> dict[str, Arc]:
-    """Return an arc with an unknown latency for each entry that may cross one. Raises `TooLarge`."""
-    if not (has_times(net) and any(has_unknown_latency(net, arc) for arc in net.arcs)):
-        return {}
-    picked = with_every_end(net).arcs[len(net.arcs) :]
-    # Only a failure that moves a link or a client gives a route another path.
-    movable = movable_brokers(net).union(net.topology.with_hosted(net.topology.takeover))
-    moving = tolerated(net, lambda unit: movable.isdisjoint(unit.brokers))
-    crossing: dict[str, Arc] = {}
-    for number, scenario in enumerate(chain([Scenario(net, ())], colours_of(net), moving)):
-        if number > MAX_FAILURES + len(net.topology.colours):
-            raise TooLarge
-        units = scenario.units
-        others = [arc for arc in picked if not arc.is_cut(units) and units.isdisjoint((arc.tail, arc.head))]
-        for working, key, followed in _budgeted_classes(scenario, requirements, others):
-            for arc in _delivering_arcs(working, followed):
-                if has_unknown_latency(working, arc):
-                    crossing.setdefault(key, arc)
-    return crossing
+def _has_limit(net: BridgedNetwork, requirement: Requirement) -> bool:
+    return time_limit(net, requirement.topic) is not None
+
+
+def _without_latencies(
+    net: BridgedNetwork, requirements: Sequence[Requirement], topics: Sequence[Topic]
+) -> Iterator[Draft]:
+    """Yield MOM603 for the `topics` that may cross a link without a latency. Raises `TooLarge`."""
+    if not (topics and any(lacks_latency(net, arc) for arc in net.arcs)):
+        return
+    tells_discovered = has_times(net)
+    discovered: dict[str, Arc] = {}
+    unstated: dict[str, set[int]] = defaultdict(set)
+    for working, requirement, followed in classes_on_all_paths(net, requirements, _has_limit):
+        for arc in delivering_arcs(working, followed):
+            if tells_discovered and has_unknown_latency(working, arc):
+                discovered.setdefault(requirement.label, arc)
+            elif lacks_latency(working, arc):
+                unstated[requirement.label].add(arc.link)
+    unmeasured = [topic for topic in topics if topic.name in unstated and topic.name not in discovered]
+    links = sorted({link for topic in unmeasured for link in unstated[topic.name]})
+    yield from unmeasured_budgets(unmeasured, [net.topology.links[link] for link in links])
+    if unknown := [topic for topic in topics if topic.name in discovered]:
+        yield _unknown_latency(net, unknown, discovered[unknown[0].name])
 
 
 def _unknown_latency(net: BridgedNetwork, topics: Sequence[Topic], arc: Arc) -> Draft:
@@ -131,47 +110,9 @@ def _unknown_latency(net: BridgedNetwork, topics: Sequence[Topic], arc: Arc) -> 
     )
 
 
-def _budgeted_classes(
-    scenario: Scenario, requirements: Sequence[Requirement], further: Sequence[Arc] = ()
-) -> Iterator[tuple[BridgedNetwork, str, Followed]]:
-    """Yield the classes that have a budget in a scenario, each with the topology and the key of its entry.
-
-    The topology also has the `further` arcs.
-    """
-    moved = [entry.moved(scenario.moved) for entry in requirements] if scenario.moved else requirements
-    working = scenario.working.with_arcs([*scenario.working.arcs, *further]) if further else scenario.working
-    net = with_demand(working, moved)
-    budgeted = [entry.with_picks() for entry in moved if time_limit(net, entry.topic) is not None]
-    follower = Follower(net, budgeted)
-    for requirement in budgeted:
-        for followed in follower.follow(requirement):
-            yield net, requirement.label, followed
-
-
 def _slowest_ms(net: BridgedNetwork, followed: Followed, highest_budget: float) -> float:
     times = RouteTimes(net, followed.topic_class, followed.arrivals, followed.accepted)
     try:
         return float(max((time for time, _, _ in times.latencies()), default=0))
     except TooLarge:
         return highest_budget  # The check of the requirement reports that it is undecided.
-
-
-def _delivering_arcs(net: BridgedNetwork, followed: Followed) -> Iterator[Arc]:
-    """Yield the arcs over which the copies of a class go on to a subscriber."""
-    search = followed.arrivals.search
-    graph = search.graph
-    # The states of each junction that are not yet known to lead to a subscriber.
-    unseen: dict[Junction, list[int]] = defaultdict(list)
-    for state, junction in enumerate(graph.junctions):
-        unseen[junction].append(state)
-    entering: dict[int, list[tuple[Junction, Move]]] = defaultdict(list)
-    for junction in unseen:
-        for move in junction.moves:
-            entering[move.target].append((junction, move))
-    accepted = {spot for spots in followed.accepted.values() for spot in spots}
-    waiting = [state for state, copy in enumerate(search.copies) if copy.spot in accepted]
-    while waiting:
-        for junction, move in entering.pop(waiting.pop(), ()):
-            waiting += (state for state in unseen[junction] if graph.barred[state] != move.group)
-            unseen[junction] = [state for state in unseen[junction] if graph.barred[state] == move.group]
-            yield net.arcs[move.passed.arc]

@@ -5,62 +5,25 @@ See `single_failures` for the method.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Set
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.fault_tolerance.branches import loss_of
 from momlint.analysers.bridged.fault_tolerance.exemptions import ScenarioExemptions
-from momlint.analysers.bridged.fault_tolerance.interruptions import interruption
 from momlint.analysers.bridged.fault_tolerance.single_failures import NormalDeliveries, Shortcuts, loss_finding
-from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, Scenario, elements, may_fail, scenario_of
+from momlint.analysers.bridged.model.scenarios import MAX_FAILURES, Scenario, elements, may_fail
 from momlint.analysers.bridged.propagation.coverage import Deliveries
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.search.arrivals import members_of
-from momlint.analysers.zones import outside_zones
-from momlint.findings import Affected, Draft, Place
+from momlint.findings import Draft
 from momlint.model.topology.resolved import Tolerate
-
-#: The most brokers without a zone whose failure is replayed for a note. The verdict names the others too.
-_MAX_OUTSIDE_ZONES = 50
 
 
 def single_points(outcomes: Outcomes, normal: DeliveryVerdict) -> Iterator[Draft]:
     """Yield MOM501, given the verdict of `normal` operation. Raises `TooLarge` if there are too many failures."""
-    noted: set[Place] = set()
-    for draft in _notes_on_advised(outcomes, normal):
-        noted.add(draft.place)
-        yield draft
-    yield from _outside_zones(outcomes, normal, noted)
-
-
-def _outside_zones(outcomes: Outcomes, normal: DeliveryVerdict, noted: Set[Place]) -> Iterator[Draft]:
-    """Yield a note for each broker without a zone that any required route must pass, unless it is `noted` already."""
-    net = outcomes.net
-    cases = (net.topology.tolerate or Tolerate()).cases
-    if not any(case.sites.noun == "zone" for case in cases):
-        return
-    advised = {entry.topic.name for entry in _advised(outcomes)}
-    survival = Survival(outcomes, outcomes.pruner, normal, ())
-    others = {entry.topic.name: entry for entry in survival.requirements if entry.topic.name not in advised}
-    relaying = [broker for broker in outside_zones(net.topology) if others and broker not in outcomes.pruner.leaves]
-    for broker in relaying[:_MAX_OUTSIDE_ZONES]:
-        scenario = scenario_of(net, brokers=[broker])
-        if scenario.failed[0].place in noted or may_fail(scenario.failed[0], cases):
-            continue
-        lost = survival.after_tolerated(scenario, [*others.values()]).undelivered
-        if lost:
-            (key, subscriber), publishers = next(iter(lost.items()))
-            topics = tuple(dict.fromkeys(others[name].label for name, _ in lost))
-            affected = Affected(topics, sum(map(int.bit_count, lost.values())))
-            source = next(members_of(publishers))
-            yield interruption("MOM501", scenario, source, subscriber.broker, others[key].label, affected)
-
-
-def _notes_on_advised(outcomes: Outcomes, normal: DeliveryVerdict) -> Iterator[Draft]:
     net = outcomes.net
     cases = (net.topology.tolerate or Tolerate()).cases
     deliveries = NormalDeliveries(net, _advised(outcomes), normal)

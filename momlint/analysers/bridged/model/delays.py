@@ -65,6 +65,8 @@ def states_latency(net: BridgedNetwork, arc: Arc) -> bool:
 
 def lacks_latency(net: BridgedNetwork, arc: Arc) -> bool:
     """Return whether an arc between two brokers counts a link as 0 ms only because the file gives it no latency."""
+    if arc.is_client:
+        return False
     if net.topology.links[arc.link].wiring.latency_gap is not None:
         return True
     return not (states_latency(net, arc) or _is_inside_broker(net, arc))

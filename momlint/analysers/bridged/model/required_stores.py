@@ -153,6 +153,28 @@ class RequiredStores:
                 yield from self.matching(broker, whole(pattern), topic.arrives_as or topic.filter)
             elif subscriber.client is None and (bound := self.bound_queue(requirement, broker)) is not None:
                 yield ClusterStore(self._cluster_at[broker], bound)
+        if net.streams and (topic.replicas or topic.durable):
+            yield from self._of_external_publishers(requirement)
+
+    def _of_external_publishers(self, requirement: Requirement) -> Iterator[ClusterStore]:
+        """Yield the deployed streams that store the messages of external publishers. No consumer leads to those.
+
+        Such a stream listens to the subject in a cluster next to the publisher or at a subscriber. It may also copy a
+        stream that the files do not show.
+        """
+        net = self._net
+        external = [broker for broker in requirement.publishers if net.topology.brokers[broker].external]
+        if not external:
+            return
+        at_subscribers = {self._cluster_at.get(subscriber.broker) for subscriber in requirement.subscribers}
+        entered = {self._cluster_at.get(net.arcs[arc].head) for broker in external for arc in net.outs[broker]}
+        for node, store in net.streams.items():
+            number, facts = self._cluster_at[node], store.stream
+            assert facts is not None
+            listens = any(overlap(subject, requirement.topic.filter, "nats") for subject in facts.subjects)
+            copies = any(overlap(subject, requirement.topic.filter, "nats") for subject in facts.unreached_subjects)
+            if (listens or copies) and (number in entered or number in at_subscribers):
+                yield ClusterStore(number, store)
 
     def bound_queue(self, requirement: Requirement, broker: int) -> Store | None:
         """Return the declared queue that the subscribers of a design's requirement read at a broker."""

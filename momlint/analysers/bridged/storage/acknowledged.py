@@ -15,6 +15,7 @@ from functools import cache, partial
 from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.model.required_stores import ClusterStore
+from momlint.analysers.bridged.search.topic_class import Step
 from momlint.analysers.bridged.storage.route_ends import RouteEnds, RouteFinder
 from momlint.analysers.stores.outages import MemberFailure, Outage, most_failed, placement_of, stopping_failure
 from momlint.base.phrasing import joined
@@ -82,21 +83,27 @@ def acknowledged_writes(finder: RouteFinder, routes: Iterable[RouteEnds]) -> Ite
 
 
 def _carrying(finder: RouteFinder, ends: RouteEnds) -> dict[int, list[str]]:
-    """Return the brokers that pass a route's messages on towards a subscriber, with the ids of those links.
+    """Return the brokers that pass a route's messages on towards a subscriber, with the ids of those links."""
+    net = finder.net
+    brokers: dict[int, list[str]] = defaultdict(list)
+    for broker, step in onward_steps(finder, ends):
+        brokers[broker].append(net.topology.links[net.arcs[step.arc].link].id)
+    return brokers
 
-    `between` ignores the links' filters.
+
+def onward_steps(finder: RouteFinder, ends: RouteEnds) -> Iterator[tuple[int, Step]]:
+    """Yield each step that takes a route's messages towards a subscriber, with its broker. Raises `TooLarge`.
+
+    `RouteFinder.between` ignores the links' filters.
     """
     from momlint.analysers.bridged.search.following import Follower, with_demand
     from momlint.analysers.bridged.storage.overflows import Approaches
 
     route = ends.everywhere()
-    net = finder.net
-    brokers: dict[int, list[str]] = defaultdict(list)
     for followed in Follower(with_demand(finder.net, [route]), [route]).follow(route):
         goals = [spot for spots in followed.accepted.values() for spot in spots]
         for (broker, _), steps in Approaches(followed.arrivals).steps_towards(goals).items():
-            brokers[broker] += (net.topology.links[net.arcs[step.arc].link].id for step in steps)
-    return brokers
+            yield from ((broker, step) for step in steps)
 
 
 def acknowledgements(finder: RouteFinder, routes: Iterable[RouteEnds]) -> list[Acknowledgement]:

@@ -11,7 +11,6 @@ from momlint.analysers.bridged.model.form import Arc, BridgedNetwork
 from momlint.base.phrasing import phrase
 from momlint.model.facts.durability import KEPT, BacklogFailover, Durability, LinkDurability, worst
 from momlint.model.facts.forwarding import FORWARDING, LINK_KINDS, Forwarding
-from momlint.model.topology.design import Design
 from momlint.model.topology.resolved import Link
 
 
@@ -32,25 +31,6 @@ def until_expiry(configured: Mapping[str, LinkDurability]) -> dict[str, LinkDura
     for name, link in configured.items():
         links[name] = link._replace(filters=tuple(stated.until_expiry for stated in link.filters))
     return links
-
-
-def with_designed_expiry(
-    configured: Mapping[str, LinkDurability], design: Design, net: BridgedNetwork
-) -> dict[str, LinkDurability]:
-    """Apply `until_expiry` to the links whose designed ``backlog`` has ``max_age``. The comparison checks the value.
-
-    A JetStream stream has one limit for all the links across which it is read.
-    """
-    stating = {ends for ends, links in design.designed.items() if any(map(_states_age, links))}
-    limited = [link for ends in stating for link in design.deployed.get(ends, ())]
-    if stating or any(map(_states_age, design.assumed)):
-        limited += (link for link in net.topology.links if link.tail in net.streams)
-    accepted = {link.id: configured[link.id] for link in limited if link.id in configured}
-    return {**configured, **until_expiry(accepted)}
-
-
-def _states_age(link: Link) -> bool:
-    return any(backlog.max_age for backlog in link.backlogs)
 
 
 def standbys_of(net: BridgedNetwork, arc: Arc, end: int) -> Sequence[int]:

@@ -10,7 +10,7 @@ from functools import cached_property
 from momlint.analysers.bridged.model.form import BridgedNetwork, ids_on_path
 from momlint.analysers.bridged.model.picks import with_every_end
 from momlint.analysers.bridged.storage.overflows import Overflow
-from momlint.analysers.bridged.storage.queues import Queues, Room
+from momlint.analysers.bridged.storage.queues import Queues, Room, advice_for_bytes
 from momlint.base.phrasing import counted, joined, phrase
 from momlint.findings import Draft, Place, RelatedDraft, Witness
 from momlint.model.facts.amounts import duration_text, rate_text
@@ -128,6 +128,10 @@ class OverflowFindings:
             return phrase("backlog-expires", topic=topic, outage=room.outage, queue=queue, age=kept_for)
         assert isinstance(most, int)
         need = f"{'at least ' if room.is_unrated else ''}{room.need:,}"
+        if room.lacks_bytes:
+            queue = f"`{self._net.names[room.holder]}`" if room.is_for_subscribers else queue
+            limit = counted(most, "byte")
+            return phrase("backlog-exceeds-bytes", topic=topic, outage=room.outage, queue=queue, need=need, limit=limit)
         if room.is_for_subscribers:
             return phrase(
                 "backlog-overflows-at-subscriber",
@@ -149,6 +153,8 @@ class OverflowFindings:
         if room.max_age.configured is not None and room.max_age.configured.advice and "max_age" in keys:
             return room.max_age.configured.advice
         rules, broker = QUEUE_RULES.get(room.product or ""), self._net.names[room.holder]
+        if room.max_bytes is not None and room.lacks_bytes and "max_messages" in keys:
+            return advice_for_bytes(room.max_bytes, broker, room.need)
         settings, values, others = [], [], []
         for key in keys:
             limit, setting = room.limit(key), rules.setting(key) if rules else None

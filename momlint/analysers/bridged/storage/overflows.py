@@ -65,6 +65,8 @@ class Overflows:
         self.undecided: set[str] = set()
         #: The queues with room on the way to a subscriber, each with the names that the routes' topics have there.
         self.relied_on: dict[int, tuple[Room, set[str]]] = {}
+        #: The key of each requirement whose messages wait under a limit in bytes, with the room of that limit.
+        self.sized: list[tuple[str, Room]] = []
         #: The last queues of the routes whose subscribers have limits that the check does not know.
         self.arriving: dict[int, Room] = {}
         #: For each requirement and subscriber, the bit set of the publishers whose route is not durable at all.
@@ -183,16 +185,18 @@ class _ClassCheck:
         brokers = {self.net.owners[broker] for broker, _ in subscribers_at}
         steps = self._approaches.steps_towards(subscribers_at)
         short: list[_Full] = []
+        key = self._requirement.topic.name
         for spot, leaving in steps.items():
             for step in leaving:
                 for room in self._rooms_on(spot, step, brokers):
+                    if room.state == "kept" and room.max_bytes is not None:
+                        results.sized.append((key, room))
                     if room.state != "kept":
                         short.append((room, spot, step))
                     elif id(room) in results.relied_on:
                         results.relied_on[id(room)][1].add(self._name_at(spot))
                     else:
                         results.relied_on[id(room)] = room, {self._name_at(spot)}
-        key = self._requirement.topic.name
         for room, spot, step in sorted(short, key=lambda found: _rank(found[0]), reverse=True):
             for source, number in self._routes_through(spot, step, steps, subscribers_at):
                 if results.is_settled(key, room):

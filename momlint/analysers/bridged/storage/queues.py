@@ -1,7 +1,8 @@
 """Finds the limits of each link's queue, and decides whether it has room for an outage.
 
 A queue has room for an outage of T seconds if ``T <= max_age`` and ``ceil(T * load) <= max_messages``. A limit comes
-from the sender's files, from ``backlog``, or from the product's default, in that order.
+from the sender's files, from ``backlog``, or from the product's default, in that order. A message has at least one
+byte, so a limit in bytes also limits their number.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from momlint.analysers.bridged.storage.loads import Loads, LoadShare, Queue, str
 from momlint.analysers.bridged.storage.placements import addresses_of
 from momlint.findings import Place
 from momlint.model.facts.amounts import seconds_of
+from momlint.model.facts.durability import lowest_limit
 from momlint.model.facts.forwarding import LINK_KINDS
 from momlint.model.facts.queue_limits import (
     LIMIT_KEYS,
@@ -81,6 +83,16 @@ class Room(NamedTuple):
     def is_for_subscribers(self) -> bool:
         """Return whether the limits are those of the subscribers at the receiver."""
         return self.holder != self.arc.tail
+
+    @property
+    def has_size_limit(self) -> bool:
+        """Return whether the number of messages matters."""
+        return self.max_messages.amount != math.inf or self.max_bytes is not None
+
+    @property
+    def lacks_bytes(self) -> bool:
+        """Return whether `max_messages` stands for `max_bytes`, which is too low or may be."""
+        return self.max_bytes is not None and self.max_messages.configured is self.max_bytes
 
     def limit(self, key: LimitKey) -> QueueLimit:
         """Return one of the two limits."""
@@ -212,15 +224,15 @@ class Queues:
             max_messages=limits["max_messages"],
             max_age=limits["max_age"],
             backlog=backlog,
-            max_bytes=next((store.max_bytes for store in stores if store.max_bytes), None),
+            max_bytes=lowest_limit(store.max_bytes for store in stores),
         )
         if deployed is not None:
-            whole = self._compared(room if room.max_messages.amount == math.inf else self.counted(room))
+            whole = self._compared(self.counted(room) if room.has_size_limit else room)
             per_subject = deployed.limits and deployed.limits.max_per_topic
             return self._for_subject(whole, subject, per_subject) if subject and per_subject else whole
         streams = self._stream_loads.behind(subject, arc.link, arc.tail) if subject else []
         rooms = [room._replace(stream=stream) for stream in streams] or [room]
-        if room.max_messages.amount == math.inf:
+        if not room.has_size_limit:
             return self._compared(max(rooms, key=self.load_of) if streams else room)
         compared = (self._compared(self.counted(each)) for each in rooms)
         return max(compared, key=lambda each: (each.state == "lost", each.state == "unknown", each.need))
@@ -293,6 +305,8 @@ class Queues:
 
     @staticmethod
     def _compared(room: Room) -> Room:
+        if room.max_bytes is not None and (room.is_unrated or (room.max_bytes.amount or 0) < room.need):
+            room = room._replace(max_messages=_lowest([room.max_messages, _configured(room.max_bytes)]))
         if any(map(room.is_short, LIMIT_KEYS)):
             return room._replace(state="lost")
         may_fill = room.is_unrated and room.max_messages.amount != math.inf
@@ -337,6 +351,11 @@ class Queues:
         """Return the limits of some topics at a broker that `depends_on_topics`. Raises `TooLarge`."""
         limits = [held.store.limits for held in self.stores.matching(broker, topics)]
         return [] if None in limits else [*filter(None, limits)]
+
+
+def advice_for_bytes(limit: ConfiguredLimit, broker: str, messages: int) -> str:
+    """Return the advice to raise a limit in bytes. momlint does not know the size of a message."""
+    return f"raise `{limit.name}` at `{broker}` to {messages:,} times the size of a message, or remove it"
 
 
 def _is_per_broker(product: str | None) -> bool:

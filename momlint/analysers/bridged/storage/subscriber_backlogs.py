@@ -41,7 +41,7 @@ class SubscriberBacklog(NamedTuple):
     #: The Kafka topic or filter, the binding key of the queue, or the subject of the stream.
     topic: str
     outage: str
-    #: The messages of the outage that have a rate. Kafka limits no number, so they are not counted for it.
+    #: The messages of the outage that have a rate. For Kafka, they are counted only beside a limit in bytes.
     messages: int = 0
     #: An entry or a publication whose messages wait there too, and have no rate.
     unrated: Requirement | None = None
@@ -111,7 +111,7 @@ class _SubscriberLoads:
 
     def of(self, subscriber: Subscriber, topic: str) -> tuple[Fraction, Requirement | None]:
         """Return the sum of the known rates, and the first traffic that has none."""
-        if self._syntax.has_topic_logs:
+        if self._syntax.has_topic_logs and not self._has_byte_limits:
             return Fraction(), None
         client = subscriber.client and subscriber.client.name
         session = (subscriber.broker, client) if self._syntax.has_sessions else None
@@ -129,6 +129,12 @@ class _SubscriberLoads:
                 elif unrated is None:
                     unrated = entry
         return total, unrated
+
+    @cached_property
+    def _has_byte_limits(self) -> bool:
+        clusters = self._net.topology.clusters
+        stores = (store for cluster in clusters for store in (*cluster.stores, cluster.default_topic))
+        return any(store and store.limits and store.limits.max_bytes for store in stores)
 
     @cached_property
     def _traffic(self) -> dict[str, list[Traffic]]:

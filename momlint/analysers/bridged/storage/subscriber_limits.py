@@ -10,10 +10,10 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from momlint.analysers.bridged.storage.queues import Queues
+from momlint.analysers.bridged.storage.queues import Queues, advice_for_bytes
 from momlint.analysers.bridged.storage.route_ends import RouteFinder
 from momlint.analysers.bridged.storage.subscriber_backlogs import SubscriberBacklog
-from momlint.base.phrasing import phrase
+from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft, Place, RelatedDraft
 from momlint.model.facts.amounts import duration_text
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, Amount, ConfiguredLimit, LimitKey, QueueLimits
@@ -31,6 +31,8 @@ class SubscriberLimit(NamedTuple):
     advice: str
     #: Whether it limits the age of a consumer group's offsets, and not that of the messages.
     is_of_offsets: bool = False
+    #: Whether `amount` counts bytes. A message has at least one.
+    is_in_bytes: bool = False
 
     @property
     def is_short(self) -> bool:
@@ -51,8 +53,6 @@ class SubscriberLimits:
         self._cluster_at = finder.cluster_at
         self._queues = queues
         self._net = queues.net
-        #: The limits in bytes that the lookups have met, each with its broker.
-        self.in_bytes: set[tuple[str, int]] = set()
 
     def of_design(self, backlog: SubscriberBacklog) -> Iterator[SubscriberLimit]:
         """Yield the limits that the links of a design state for all queues of a broker."""
@@ -77,7 +77,10 @@ class SubscriberLimits:
             assert store.limits is not None
             limits = store.limits
             if limits.max_bytes is not None:
-                self.in_bytes.add((limits.max_bytes.name, backlog.broker))
+                place = backlog.requirement.topic.place.key.at_setting(limits.max_bytes.location)
+                advice = advice_for_bytes(limits.max_bytes, self._net.names[backlog.broker], backlog.messages)
+                amount = limits.max_bytes.amount
+                found.append(SubscriberLimit(backlog, "max_messages", amount, place, advice, is_in_bytes=True))
             ages = limits.max_age, limits.session_expiry
             found += (self._limit(backlog, "max_age", age, limits) for age in ages if age is not None)
             if limits.max_messages is not None:
@@ -149,7 +152,8 @@ def subscriber_draft(limits: Sequence[SubscriberLimit], label: str, broker: str)
     if limit.key == "max_messages":
         data["needed_messages"] = backlog.messages
         need = f"{'at least ' if backlog.unrated else ''}{backlog.messages:,}"
-        message = phrase("subscriber-backlog-overflows", **fields, need=need, limit=f"{limit.amount:,}")
+        held = counted(int(limit.amount), "byte") if limit.is_in_bytes else f"{limit.amount:,}"
+        message = phrase("subscriber-backlog-overflows", **fields, need=need, limit=held)
     elif limit.is_of_offsets:
         message = phrase("offsets-expire", **fields, age=duration_text(limit.amount, is_exact=True))
     else:

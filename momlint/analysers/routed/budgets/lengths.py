@@ -44,8 +44,6 @@ class RouteLengths:
     """The highest length of a route in each aspect, with its first scenario. A lost message has no length."""
 
     peaks: dict[Aspect, tuple[int, Rank]] = field(default_factory=dict)
-    #: The values of `Link.has_latency` on the own paths.
-    has_latency: set[bool] = field(default_factory=set)
     #: Whether the tolerated failures were measured.
     is_complete: bool = True
     #: The limits that a proof by cases shows. A length is then exact only above the route's lowest limit.
@@ -220,9 +218,6 @@ class RouteMeter:
     ) -> None:
         own = choices.own_path()
         arrives = choices.dest == (own[-1].head if own else choices.source)
-        if arrives:
-            links = self._model.topology.links
-            lengths.has_latency.update([links[arc.link].has_latency for arc in own])
         for measure in self._measures:
             start = self._model.start(measure, choices.source)
             steps = [arc.length(measure) for arc in own]

@@ -79,26 +79,10 @@ class BudgetScope:
         """Return the highest latency of any message that arrives."""
         return float(max(0, *self._latencies.values()) * self.model.unit)
 
-    def unmeasured_topics(self) -> list[Topic]:
-        """Return the topics whose messages arrive without passing any stated latency."""
-        topics = []
-        for topic, latency in self._latencies.items():
-            is_decided = topic not in self.search.unfinished
-            if latency == 0 and is_decided and not self._crosses_link(topic, has_latency=True):
-                topics.append(self.model.topology.topics[topic])
-        return topics
-
-    def lacks_a_latency(self) -> bool:
-        """Return whether a route crosses a link that states no latency."""
-        return any(self._crosses_link(topic, has_latency=False) for topic in self._latencies)
-
     @cached_property
     def _latencies(self) -> dict[int, int]:
         aspects = _own_paths("latency", with_failures=True)
         return {budget.topic: self.search.highest(budget.topic, *aspects) for budget in self._latency_budgets}
-
-    def _crosses_link(self, topic: int, *, has_latency: bool) -> bool:
-        return any(has_latency in lengths.has_latency for _, lengths in self.search.lengths_of(topic))
 
     @cached_property
     def found(self) -> FoundPaths:

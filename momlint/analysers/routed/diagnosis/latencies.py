@@ -1,9 +1,8 @@
-"""Measure the routes that have a latency budget, and find those whose links state no latency."""
+"""Measure the routes that have a latency budget."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from fractions import Fraction
 from functools import cached_property
 from typing import Any, NamedTuple
@@ -17,7 +16,6 @@ from momlint.analysers.routed.overlay.latency import Timings
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.base.decimals import decimal_of
 from momlint.findings import Affected
-from momlint.model.topology.resolved import Topic
 
 
 class LateTopic(NamedTuple):
@@ -93,30 +91,6 @@ class BudgetedLatencies:
         """Return the highest latency of any message that arrives."""
         return float(int(self.worst.values[-1]) * self.timings.delays.unit) if len(self.worst.values) else 0.0
 
-    def unmeasured_topics(self) -> list[Topic]:
-        """Return the topics whose messages arrive without passing any stated latency."""
-        topology = self._context.topology
-        unmeasured = self._topics_of(self.worst.rank >= 0) - self._topics_of(_takes_time(self.worst))
-        if unmeasured:  # A link may state a latency of 0.
-            unmeasured -= self._topics_over([link.has_latency for link in topology.links])
-        return [topology.topics[index] for index in sorted(unmeasured)]
-
-    def lacks_a_latency(self) -> bool:
-        """Return whether a route crosses a link that states no latency."""
-        return bool(self._topics_over([not link.has_latency for link in self._context.topology.links]))
-
-    def _topics_over(self, is_marked: Sequence[bool]) -> set[int]:
-        """Return the topics that cross a marked link in some colour. Those take time if only such links do."""
-        if not any(is_marked):
-            return set()
-        overlay = self._context.overlay
-        marked = replace(overlay, arc_latency=np.array(is_marked, np.float64)[overlay.arc_link])
-        timings = timed(self._context, self.pairs, marked, with_brokers=False, slowest_only=True)
-        return self._topics_of(_takes_time(_worst(timings)))
-
-    def _topics_of(self, is_selected: NDArray[np.bool_]) -> set[int]:
-        return set(self.wanted.topic[is_selected[self.pair_of]].tolist())
-
 
 class WorstLatencies(NamedTuple):
     """The worst-case latency of each pair.
@@ -164,7 +138,3 @@ def _slowest(timings: Timings, pair: NDArray[Any], colour: NDArray[Any], latency
     ranks[pair[first]] = rank[first]
     colours[pair[first]] = colour[first]
     return WorstLatencies(values, ranks, colours)
-
-
-def _takes_time(worst: WorstLatencies) -> NDArray[np.bool_]:
-    return worst.rank >= int(np.searchsorted(worst.values, 0, "right"))

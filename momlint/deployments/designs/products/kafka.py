@@ -12,6 +12,7 @@ from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.bridged.storage.route_ends import RouteFinder
 from momlint.base.phrasing import counted, phrase
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides, store_difference
+from momlint.deployments.designs.contradicted import FindStated, StatedValue
 from momlint.deployments.designs.listed import DeployedLinks, without_shown, without_shown_at
 from momlint.deployments.designs.missing_stores import MissingStores
 from momlint.findings import Draft
@@ -135,6 +136,11 @@ def unconfirmed(sides: Sides, settings: Iterable[Setting]) -> Iterator[Setting]:
             yield setting
 
 
+def other_values(sides: Sides) -> FindStated:
+    """Return the function that finds the other values of a setting of the servers or of the flows."""
+    return _Files(sides).other_values
+
+
 class _Files:
     """Looks up settings by the names that the design gives to its clusters and links."""
 
@@ -155,6 +161,19 @@ class _Files:
         if setting.name == facts.KAFKA_BROKER_RETENTION.name:
             return bool(servers) and all(_lasts(retention_of({}, each.get).max_age, setting) for each in servers)
         return bool(servers) and all(_suffices(server.get(setting.name).text, setting) for server in servers)
+
+    def other_values(self, setting: Setting, name: str) -> Iterator[StatedValue]:
+        """Yield the values that contradict a setting, at the servers of a cluster or in the flows of a link."""
+        if setting.where.kind == "broker":
+            for server in self._servers.get(self._names.get(name, ""), ()):
+                value = server.values.get(setting.name)
+                if value is not None and value.text and not _suffices(value.text, setting):
+                    yield StatedValue(value.text, value.location)
+        elif setting.where.kind == "mirror":
+            for link in filter(None, (self._sides.routes.get(link.id) for link in self._links.of(name))):
+                flow = flow_of(link.owner, link.route.id)
+                if flow is not None and not _flow_has(flow, setting) and (key := _key_in(flow, setting)):
+                    yield StatedValue(flow.settings[key].text, location_of(link.owner, flow.settings[key].at))
 
     def topic_has(self, setting: Setting, cluster_name: str, topic: str) -> bool:
         """Return whether a topic has a setting from the moment at which it exists."""
@@ -186,11 +205,18 @@ def _store_of(cluster: Cluster, topic: str) -> Store | None:
     return next(named, None) or next(matching, default)
 
 
-def _flow_has(flow: MirrorFlow, setting: Setting) -> bool:
-    def is_about(key: str) -> bool:
-        """The name of a setting may have the prefix of a flow or of a cluster."""
-        return setting.name == key or setting.name.endswith(f".{key}")
+def _is_about(setting: Setting, key: str) -> bool:
+    """Return whether a setting has a key. Its name may have the prefix of a flow or of a cluster."""
+    return setting.name == key or setting.name.endswith(f".{key}")
 
+
+def _key_in(flow: MirrorFlow, setting: Setting) -> str | None:
+    """Return the key under which a flow states a setting."""
+    return max(filter(partial(_is_about, setting), flow.settings), key=len, default=None)
+
+
+def _flow_has(flow: MirrorFlow, setting: Setting) -> bool:
+    is_about = partial(_is_about, setting)
     if is_about(facts.MIRROR_TOPICS.name) or is_about(facts.MIRROR_EXCLUDED_TOPICS.name):
         return True  # The comparison of the filters reports each difference.
     if any(is_about(topic.replicas.name) for topic in facts.MIRROR_STORAGE):
@@ -199,7 +225,7 @@ def _flow_has(flow: MirrorFlow, setting: Setting) -> bool:
         return bool(own_topics) and all(created.factor is not None for created in own_topics)
     if is_about(facts.MIRROR_INTERNAL_REST.name) and flow.connector is not None:
         return True  # Kafka Connect has no such setting.
-    key = max(filter(is_about, flow.settings), key=len, default=None)
+    key = _key_in(flow, setting)
     if key is None:
         return False
     text = flow.settings[key].text

@@ -9,6 +9,7 @@ from momlint.analysers.bridged.storage.backlog_settings import CONDITION as BACK
 from momlint.base.phrasing import phrase
 from momlint.deployments.designs.compose import unserved_ports
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
+from momlint.deployments.designs.contradicted import FindStated, StatedValue
 from momlint.deployments.designs.listed import DeployedLinks, without_shown
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
@@ -82,3 +83,15 @@ def unconfirmed(sides: Sides, settings: Iterable[Setting]) -> Iterator[Setting]:
         # The check of `max_outage` reads the deployed limits, and lists those of the brokers without files.
         if setting.condition != BACKLOG_LIMITS:
             yield from without_shown(setting, is_shown.get(setting.name, lambda _: False))
+
+
+def other_values(sides: Sides) -> FindStated:
+    """Return the function that finds ``persistence false``. The comparison of links reports a bridge's settings."""
+    stores = {cluster.name: cluster.subscriber_store for cluster in sides.topology.clusters}
+
+    def find(setting: Setting, name: str) -> Iterator[StatedValue]:
+        store = stores.get(name) if setting.name == facts.MOSQUITTO_PERSISTENCE.name else None
+        if store is not None and store.medium == "memory" and store.medium_setting and store.medium_setting.value:
+            yield StatedValue(store.medium_setting.value, store.medium_setting.location)
+
+    return find

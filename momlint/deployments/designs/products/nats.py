@@ -9,6 +9,7 @@ from momlint.analysers.bridged.plan.nats.plan import NatsPlan
 from momlint.base.errors import TooLarge
 from momlint.deployments.designs.compose import unserved_ports
 from momlint.deployments.designs.context import Difference, Sides
+from momlint.deployments.designs.contradicted import FindStated
 from momlint.deployments.designs.deployed_streams import DeployedStream
 from momlint.deployments.designs.listed import without_shown
 from momlint.deployments.designs.streams import StreamComparison
@@ -130,3 +131,8 @@ class _ListedSettings:
             return setting.value
         prefixes = (text.removesuffix(".>") for text in allowed if text.startswith("_INBOX") and text.endswith(".>"))
         return next(prefixes, setting.value)
+
+
+def other_values(_: Sides) -> FindStated:
+    """Return a function that finds nothing. The proof has used each stated value, so only absent ones remain."""
+    return lambda _setting, _name: ()

@@ -11,6 +11,7 @@ from momlint.analysers.bridged.plan.rabbitmq.queues import Queues
 from momlint.analysers.bridged.storage.backlog_settings import CONDITION as BACKLOG_LIMITS
 from momlint.base.phrasing import phrase
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
+from momlint.deployments.designs.contradicted import FindStated, StatedValue
 from momlint.deployments.designs.listed import DeployedLinks, without_shown, without_shown_at
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
@@ -21,6 +22,7 @@ from momlint.model.facts.stores import Store
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import location_of
 from momlint.model.network.locations import Token
+from momlint.model.network.network import Link
 from momlint.readers.products.rabbitmq.model import NodeSettings, Rabbit
 from momlint.readers.products.rabbitmq.nodes.enabled_plugins import EXCHANGE_FEDERATION
 
@@ -108,6 +110,11 @@ def unconfirmed(sides: Sides, settings: Iterable[Setting]) -> Iterator[Setting]:
             yield from without_shown_at(setting, partial(files.queues_have, setting))
         else:
             yield setting
+
+
+def other_values(sides: Sides) -> FindStated:
+    """Return the function that finds the other values of a setting of the nodes or of the links."""
+    return _Files(sides).other_values
 
 
 class _Files:
@@ -201,6 +208,21 @@ class _Files:
         # The comparison of the filters reports each topic that an upstream's exchange passes in excess.
         return setting.name == facts.UPSTREAM_EXCHANGE.name
 
+    def other_values(self, setting: Setting, name: str) -> Iterator[StatedValue]:
+        """Yield the values that contradict a setting, at the nodes of a broker or in the links of a designed one."""
+        if setting.where.kind == "broker":
+            for node in filter(None, self._nodes_of(self._brokers.get(name))):
+                if node.facts is not None and not _node_has(node, setting):
+                    size, switch = node.facts.group_size, node.facts.reconciliation
+                    value = {facts.CLUSTER_QUEUE_SIZE.name: size, facts.RECONCILIATION.name: switch}.get(setting.name)
+                    if value is not None:
+                        yield StatedValue(value.value, (value.file, value.span))
+        elif setting.where.kind == "link":
+            for link in filter(None, (self._sides.routes.get(link.id) for link in self._links.of(name))):
+                token = _setting_of_link(link, setting.name)
+                if token is not None and token.text != setting.value:
+                    yield StatedValue(token.text, location_of(link.owner, token.at))
+
     def _declares_classic_queue(self, link_id: str, setting: Setting) -> bool:
         link = self._sides.routes[link_id]
         shovels = link.owner.settings.shovels if isinstance(link.owner.settings, Rabbit) else ()
@@ -216,6 +238,20 @@ _OF_BACKLOGS: dict[str, Callable[[Durability], bool]] = {
     facts.SHOVEL_QUEUE.name: lambda durability: not durability.is_absent,
     facts.CLEANUP_MODE.name: lambda durability: durability.after_stop is None,
 }
+
+
+def _setting_of_link(link: Link, name: str) -> Token | None:
+    """Return the value of a setting in the shovel or the upstream of a link."""
+    if not isinstance(server := link.owner.settings, Rabbit):
+        return None
+    values: dict[str, Token | None] = {}
+    for shovel in (shovel for shovel in server.shovels if shovel.route.id == link.route.id):
+        values[facts.SOURCE_PREDECLARED.name] = shovel.source.predeclared
+        values[facts.DESTINATION_PREDECLARED.name] = shovel.target.predeclared
+    for federation in (each for each in server.federations if each.route.id == link.route.id):
+        values[facts.UPSTREAM_QUEUE_TYPE.name] = federation.upstream.queue_type
+        values[facts.CLEANUP_MODE.name] = federation.upstream.cleanup_mode
+    return values.get(name)
 
 
 def _is_replicated(store: Store) -> bool:

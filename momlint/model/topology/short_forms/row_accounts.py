@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from momlint.base.errors import InternalError
 from momlint.model.topology.rows import Row, RowEntry
+from momlint.model.topology.short_forms.ranges import values_of
 from momlint.source.tables import MappingTable, Table
 
 #: In `EntryRows.firsts`, it marks a row that ``where`` rejects.
@@ -49,6 +50,26 @@ class RowAccount:
         self.table = table
         self.users = users
         self.has_topics = any(user.entry.place.section == "topics" for user in users)
+
+    @property
+    def topic_entries(self) -> list[RowEntry]:
+        """Return the entries of ``topics`` among the `users`."""
+        return [user.entry for user in self.users if user.entry.place.section == "topics"]
+
+    def unselected_rows(self) -> list[int]:
+        """Return the numbers of the rows that no entry selects."""
+        return [number for number, fate in enumerate(self.fates()) if fate is Fate.UNSELECTED]
+
+    def unselected_values(self) -> set[str]:
+        """Return each value of those rows that no ``where`` of ``topics`` names, such as "`level: scratch`"."""
+        conditions = [condition for entry in self.topic_entries for condition in entry.where]
+        rows = [self.table.rows[number] for number in self.unselected_rows()] if conditions else []
+        values = set()
+        for name, column in {(condition.name, condition.column) for condition in conditions}:
+            for value in {value for row in rows for value in values_of(row[column]) if value}:
+                if not any(condition.column == column and condition.accepts(value) for condition in conditions):
+                    values.add(f"`{name}: {value}`")
+        return values
 
     def fates(self) -> list[Fate]:
         """Return the fate of each row. Raise `InternalError` if a row has none, because no proof may omit it."""

@@ -4,7 +4,9 @@
     gold: {for_each: topics.csv, where: {level: gold}, …}
 
 A row with the level ``Gold`` would silently lose its requirement, so it gets MOM113. A row with ``bronze`` may be left
-out on purpose, so the verdict only counts it (see `row_accounts`).
+out on purpose, so the verdict only counts it (see `row_accounts`). A row without a level gets MOM113 too, because
+nobody has chosen to leave it out. With only one selected value, as in ``where: {audited: "yes"}``, an empty cell is
+the usual way to say no.
 """
 
 from __future__ import annotations
@@ -111,6 +113,37 @@ def filters_without_link(account: RowAccount) -> Iterator[tuple[RowEntry, Draft]
         message = for_all_places(phrase("filter-without-link", name=end.variable), len(numbers))
         help_ = "fill in the cell, or remove the row; a sheet saves a merged cell only in its first row"
         yield entry, Draft("MOM113", location, message, help_, related=[RelatedDraft(place, USED_BY_ENTRY)])
+
+
+def topics_with_empty_cells(account: RowAccount) -> Iterator[tuple[RowEntry, Draft]]:
+    """Yield a warning for each column with several selected values whose empty cells leave some topics unchecked."""
+    table, entries = account.table, account.topic_entries
+    conditions = [(entry, condition) for entry in entries for condition in entry.where]
+    values: dict[int, set[str]] = {}
+    for _, condition in conditions:
+        values.setdefault(condition.column, set()).update(condition.values)
+    columns = {column for column, own in values.items() if len(own) > 1 and "" not in own}
+    unselected = account.unselected_rows() if columns else []
+    for entry, condition in conditions:
+        if condition.column not in columns:
+            continue
+        numbers = []
+        for number in unselected:
+            row = table.rows[number]
+            stated = [other for other in entry.where if row[other.column] or other.column not in columns]
+            if not row[condition.column] and selects(stated, row):
+                numbers.append(number)
+        if numbers:
+            unselected = sorted({*unselected} - {*numbers})
+            place = Place(entry.place.document, (*entry.place.path, "where", condition.name), "value")
+            location = place._replace(setting=table.locate(numbers[0], condition.column))
+            message = for_all_places(phrase("where-misses-empty-cell", name=condition.name), len(numbers))
+            help_ = (
+                f"write the row's `{condition.name}`, such as `{min(condition.values)}`; "
+                "to leave the row out, write a value that no entry selects"
+            )
+            related = [RelatedDraft(place, "this condition misses the row")]
+            yield entry, Draft("MOM113", location, message, help_, related=related)
 
 
 class MissedRows(NamedTuple):

@@ -45,6 +45,7 @@ from momlint.model.topology.short_forms.row_conditions import (
     hidden_by_error_values,
     missed_rows,
     selects,
+    topics_with_empty_cells,
     ungrouped_use,
     without_rows,
 )
@@ -124,7 +125,7 @@ def read_rows(tables: Sequence[tuple[WrittenEntry, Table | None]]) -> list[RowAc
     accounts = _accounts([table for _, table in tables], [reader.used for reader in readers])
     documents = {entry.place: written.checked for written, entry in bound}
     for account in accounts:
-        for entry, warning in filters_without_link(account):
+        for entry, warning in (*filters_without_link(account), *topics_with_empty_cells(account)):
             documents[entry.place].drafts.append(warning)
     return accounts
 

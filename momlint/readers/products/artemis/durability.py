@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import NamedTuple
+
 from momlint.base.phrasing import phrase
 from momlint.model.facts.durability import KEPT, Durability, worst
 from momlint.model.network.broker import BrokerView
@@ -11,8 +14,34 @@ from momlint.readers.products.artemis.model import ArtemisServer, is_match
 from momlint.readers.products.xml_syntax import XmlElement
 from momlint.source.template_variables import unknown_names
 
-#: The address settings that remove waiting messages, each with the value that turns it off.
-REMOVING = {"expiry-delay": "-1", "max-expiry-delay": "-1", "default-purge-on-no-consumers": "false"}
+
+class _Removal(NamedTuple):
+    """A setting that removes waiting messages: a value that turns it off, and the phrase for its key.
+
+    If only some values remove messages, `harmful` has them. A queue's own flag may override one that `is_default`.
+    """
+
+    off: str
+    reason: Callable[[str], str]
+    harmful: tuple[str, ...] = ()
+    is_default: bool = False
+
+    def removes(self, value: str) -> bool:
+        """Return whether a value removes messages."""
+        return value.upper() in self.harmful if self.harmful else value.lower() != self.off
+
+
+#: The address settings that remove waiting messages.
+REMOVING = {
+    "expiry-delay": _Removal("-1", lambda key: phrase("messages-expire", key=key)),
+    "max-expiry-delay": _Removal("-1", lambda key: phrase("messages-expire", key=key)),
+    "default-purge-on-no-consumers": _Removal("false", lambda _: phrase("queue-purged"), is_default=True),
+    "default-ring-size": _Removal("-1", lambda key: phrase("messages-replaced", key=key), is_default=True),
+    "default-last-value-queue": _Removal("false", lambda key: phrase("messages-replaced", key=key), is_default=True),
+    "address-full-policy": _Removal("PAGE", lambda _: phrase("full-address-drops"), harmful=("DROP",)),
+}
+#: The settings of a queue under which a new message replaces an old one, each with the values that turn it off.
+_REPLACING = {"ring-size": ("-1",), "last-value": ("false", "0"), "last-value-key": ("",)}
 
 
 def _setting(element: XmlElement, key: str) -> Token | None:
@@ -24,7 +53,12 @@ def declared_durability(broker: BrokerView, queue: XmlElement) -> Durability:
     purges = _setting(queue, "purge-on-no-consumers")
     is_purged = purges is not None and purges.text.lower() not in ("false", "0")
     reason = phrase("queue-purged")
-    return worst(durable_flag(broker, queue), lost_by(broker, purges, is_purged, reason, "set it to `false`"))
+    parts = [durable_flag(broker, queue), lost_by(broker, purges, is_purged, reason, "set it to `false`")]
+    for key, off in _REPLACING.items():
+        if (value := _setting(queue, key)) is not None:
+            replaces = value.text.lower() not in off
+            parts.append(lost_by(broker, value, replaces, phrase("messages-replaced", key=key), f"remove `{key}`"))
+    return worst(*parts)
 
 
 def durable_flag(broker: BrokerView, element: XmlElement) -> Durability:
@@ -61,16 +95,15 @@ def queue_durability(broker: BrokerView, server: ArtemisServer, name: str) -> Du
 def address_durability(broker: BrokerView, server: ArtemisServer, address: str | None) -> Durability:
     """Return whether the address settings let messages wait. Without `address`, any of the settings may apply."""
     parts = []
-    for key, off in REMOVING.items():
+    for key, removal in REMOVING.items():
         stated = server.address_settings.get(key, {})
         values = [value for match, value in stated.items() if address is None or is_match(match, address)]
         for value in values:
-            reason = phrase("messages-expire", key=key) if off == "-1" else phrase("queue-purged")
-            durability = lost_by(
-                broker, value, value.text.lower() != off, reason, f"set it to `{off}` for this address"
-            )
+            advice = f"set it to `{removal.off}` for this address"
+            durability = lost_by(broker, value, removal.removes(value.text), removal.reason(key), advice)
             # A more specific match may override the setting, and so may a queue's own flag.
-            is_certain = address is not None and off == "-1" and all(other.text != off for other in values)
+            is_certain = address is not None and not removal.is_default
+            is_certain = is_certain and all(removal.removes(other.text) for other in values)
             if durability != KEPT and not is_certain:
                 durability = unknown(broker, value.at, phrase("setting-may-apply", key=key), durability.advice)
             parts.append(durability)

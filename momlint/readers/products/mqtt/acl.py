@@ -13,6 +13,7 @@ from momlint.model.network.locations import At
 from momlint.model.network.model import Filter, Route
 from momlint.model.network.rights import Grant, RefusingRule, RequiredRight
 from momlint.readers.products.mqtt.filters import covers, intersection, is_filter, narrowed, overlap, published
+from momlint.readers.products.mqtt.line_ends import CONVERT, first_joined_line
 from momlint.source.decoding import decode
 from momlint.source.files import File
 from momlint.source.origin import Sourced
@@ -98,6 +99,9 @@ def first_refused_rule(file: File, version: Version) -> AclFault | None:
     text = decode(file.data)[0]
     if "{%" in text.text or "<%" in text.text:
         return None
+    if joined := first_joined_line(text):
+        first = Sourced(text.lines[joined.line], file.name, text, joined.span)
+        return AclFault(first, phrase("line-ends-with-carriage-return"), CONVERT)
     for number, line in enumerate(text.lines):
         if not unknown_names(line) and (fault := _line_fault(line.rstrip(), version)):
             (start, end), why, advice = fault

@@ -24,6 +24,7 @@ from momlint.readers.products.executable_launch import Program, Startup, options
 from momlint.readers.products.mqtt import MOSQUITTO
 from momlint.readers.products.mqtt.bridges import BridgeDoubt, BridgeSettings, add_connection
 from momlint.readers.products.mqtt.connections import EVERYBODY, UNRESTRICTED
+from momlint.readers.products.mqtt.line_ends import CONVERT, first_joined_line
 from momlint.readers.products.mqtt.mosquitto_assumptions import setting_assumptions
 from momlint.readers.products.mqtt.mosquitto_connections import (
     add_connections,
@@ -169,6 +170,8 @@ class _Reader:
         """Read the file whose index in `broker.texts` is `number`."""
         if _TEMPLATE_TAG.search(self.broker.texts[number][1].text):
             self.refusals.templates.add(number)
+        if joined := first_joined_line(self.broker.texts[number][1], number):
+            self.broker.report("MOM813", joined, phrase("line-ends-with-carriage-return"), CONVERT)
         for line in lines_of(self.broker, number, self.context.variables):
             refusals = self.refusals.check(line)
             if not line.key:

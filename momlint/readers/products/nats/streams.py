@@ -54,6 +54,7 @@ class Stream:
     republish: Transform | None = None
     retention: Scalar | None = None
     acknowledges: bool = True
+    no_ack: Scalar | None = None
     max_age: Scalar | None = None
     max_messages: Scalar | None = None
     max_per_subject: Scalar | None = None
@@ -118,6 +119,7 @@ def _stream(request: ApiRequest, problems: list[Problem]) -> Stream:
     )
     if request.client is not None and request.is_certain:
         stream.creation = request.at, request.client
+    stream.no_ack = body.scalar("no_ack")
     stream.acknowledges = body.string("no_ack") in ("", "false")
     stream.replicas, stream.storage = body.scalar("num_replicas"), body.scalar("storage")
     stream.max_bytes, stream.max_age = body.scalar("max_bytes"), body.scalar("max_age")

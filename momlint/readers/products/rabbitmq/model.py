@@ -100,6 +100,8 @@ class RabbitTerminus(NamedTuple):
     replication: QueueReplication | None = None
     #: The setting that selects the protocol ``local`` for a shovel's end, if one does.
     local_at: At | None = None
+    #: The ``predeclared`` setting of a shovel that `declares_queue`, if it has one.
+    predeclared: Token | None = None
 
     @property
     def addresses(self) -> tuple[Address, ...]:

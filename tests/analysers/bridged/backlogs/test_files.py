@@ -122,9 +122,9 @@ def test_an_expiry_still_loses_an_outage_of_any_length(tmp_path: Path) -> None:
     assert only(check(tmp_path), "MOM820").data["topic"] == "t/x"
 
 
-def test_a_limit_in_bytes_is_a_named_assumption(tmp_path: Path) -> None:
+def test_a_limit_in_bytes_limits_the_average_size(tmp_path: Path) -> None:
     write(mosquitto(ROOMY + "max_queued_bytes 1000000\n"), tmp_path)
-    assert "max_queued_bytes" in verdict(check(tmp_path))
+    assert "if the waiting messages average at most" in " ".join(verdict(check(tmp_path)).split())
 
 
 @pytest.mark.usefixtures("repository")

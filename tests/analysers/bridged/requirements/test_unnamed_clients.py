@@ -12,13 +12,14 @@ services:
     image: eclipse-mosquitto:2.0.18
     volumes: ["./mosquitto.conf:/mosquitto/config/mosquitto.conf"]
 """
+OUTAGE = "max_outage: 1min, rate: 1/s"
 SERVICE = "  app:\n    image: example/app\n    environment: {%s}\n"
 PRODUCER = 'KAFKA_BOOTSTRAP_SERVERS: "kafka:9092", KAFKA_PRODUCER_TOPIC: %s, KAFKA_PRODUCER_ACKS: "%s"'
 SUBSCRIBER = 'MQTT_URL: "mqtt://main:1883", MQTT_SUBSCRIBE_TOPIC: %s, MQTT_CLEAN_SESSION: "%s"'
 
 
 def checked(compose, broker):
-    entry = f"rentals: {{publishers: [{broker}], subscribers: [{broker}], durable: true}}"
+    entry = f"rentals: {{publishers: [{broker}], subscribers: [{broker}], durable: true, {OUTAGE}}}"
     files = {"compose.yaml": compose, "topology.yaml": f"momlint: 1\ndeployment: .\ntopics: {{{entry}}}\n"}
     if broker == "main":
         files["mosquitto.conf"] = "listener 1883\nallow_anonymous true\n"
@@ -30,23 +31,23 @@ def checked(compose, broker):
 
 @pytest.mark.parametrize(
     ("topic", "acks", "expected"),
-    [("rentals", "0", ("incomplete", [18])), ("rentals", "all", ("proved", [])), ("clicks", "0", ("proved", []))],
+    [("rentals", "0", ("failed", [18])), ("rentals", "all", ("proved", [])), ("clicks", "0", ("proved", []))],
 )
 def test_a_producer_that_waits_for_no_acknowledgement(topic, acks, expected):
     assert checked(KAFKA.replace("      SETTING\n", "") + SERVICE % (PRODUCER % (topic, acks)), "kafka") == expected
 
 
-@pytest.mark.parametrize(("clean", "expected"), [("true", ("incomplete", [7])), ("false", ("proved", []))])
+@pytest.mark.parametrize(("clean", "expected"), [("true", ("failed", [7])), ("false", ("proved", []))])
 def test_a_subscriber_with_a_clean_session(clean, expected):
     assert checked(MOSQUITTO + SERVICE % (SUBSCRIBER % ("rentals", clean)), "main") == expected
 
 
-@pytest.mark.parametrize(("mode", "status"), [("1", "incomplete"), ("2", "proved")])
+@pytest.mark.parametrize(("mode", "status"), [("1", "failed"), ("2", "proved")])
 def test_a_publisher_of_transient_messages(mode, status):
     login = "{RABBITMQ_DEFAULT_USER: a, RABBITMQ_DEFAULT_PASS: b}"
     broker = f'services:\n  main: {{image: "rabbitmq:4.1", environment: {login}}}\n'
     settings = f'AMQP_URL: "amqp://a:b@main", AMQP_PUBLISH_EXCHANGE: amq.topic, AMQP_DELIVERY_MODE: "{mode}"'
-    entry = '"amq.topic.#": {publishers: [main], subscribers: [main], durable: true}'
+    entry = f'"amq.topic.#": {{publishers: [main], subscribers: [main], durable: true, {OUTAGE}}}'
     topology = f"momlint: 1\ndeployment: .\ntopics: {{{entry}}}\n"
     repositories.write({"compose.yaml": broker + SERVICE % settings, "topology.yaml": topology})
     assert repositories.check().verdict.status == status
@@ -88,9 +89,9 @@ def test_a_consumer_that_starts_at_the_latest_record(subscriber, topic, reset, f
     settings = f'KAFKA_BOOTSTRAP_SERVERS: "{servers}", KAFKA_CONSUMER_TOPIC: {topic}, KAFKA_AUTO_OFFSET_RESET: {reset}'
     compose = "services:\n" + SERVICE % settings + CLUSTER + spare.replace("q1Sh", "r2Ti") + MIRROR
     factors = "".join(f"{prefix}replication.factor = 1\n" for prefix in ("", "offset-syncs.topic.", *INTERNAL_TOPICS))
-    entry = f"rentals: {{publishers: [kafka], subscribers: [{subscriber}], durable: true}}"
+    entry = f"rentals: {{publishers: [kafka], subscribers: [{subscriber}], durable: true, {OUTAGE}}}"
     topology = f"momlint: 1\ndeployment: .\ntopics: {{{entry}}}\n{failures}\n"
     repositories.write({"compose.yaml": compose, "mm2.properties": FLOW + factors, "topology.yaml": topology})
     report = repositories.check()
     lines = [finding.span.start.line for finding in report.findings if finding.reason == "moved-client-skips"]
-    assert (report.verdict.status, lines) == (("incomplete", [4]) if skips else ("proved", [])), report.findings
+    assert (report.verdict.status, lines) == (("failed", [4]) if skips else ("proved", [])), report.findings

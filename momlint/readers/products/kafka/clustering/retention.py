@@ -22,6 +22,7 @@ from momlint.source.values import Scalar
 
 #: The brokers' settings in their order of precedence, each with its unit as a fraction of seconds.
 _UNITS: Final = {RETENTION_MS: (1, 1000), RETENTION_MINUTES: (60, 1), RETENTION_HOURS: (3600, 1)}
+RETENTION_KEYS: Final = (*_UNITS, RETENTION_BYTES, CLEANUP_POLICY)
 
 
 def retention_of(configs: Mapping[str, Scalar], of_brokers: Callable[[str], ServerSetting]) -> QueueLimits:
@@ -40,13 +41,17 @@ def retention_of(configs: Mapping[str, Scalar], of_brokers: Callable[[str], Serv
     if "compact" in policy.items:  # Compaction may delete a record as soon as a later one has its key.
         max_age = ConfiguredLimit(None, policy.name, policy.location)
     has_size = size.text is not None and size.text[:1] not in ("", "-")
-    max_bytes = ConfiguredLimit(None, size.name, size.location) if has_size else None
+    max_bytes = ConfiguredLimit(_bytes(size), size.name, size.location) if has_size else None
     return QueueLimits("kafka", max_age=max_age, max_bytes=max_bytes)
 
 
 def offsets_retention(value: ServerSetting) -> QueueLimits:
     """Return the limits of the offsets of a consumer group without members."""
     return QueueLimits("kafka", max_age=_age(value, _UNITS[RETENTION_MINUTES]))
+
+
+def _bytes(value: ServerSetting) -> int | None:
+    return int(value.text) if value.text and re.fullmatch(r"\+?[0-9]{1,19}", value.text) else None
 
 
 def _age(value: ServerSetting, unit: tuple[int, int]) -> ConfiguredLimit:

@@ -6,12 +6,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from typing import Final
 
+from momlint.base.phrasing import phrase
 from momlint.model.facts.designed_stores import CAPS_MINIMUM_FROM
+from momlint.model.facts.durability import KEPT, Durability, lowest_limit
+from momlint.model.facts.queue_limits import QueueLimits
 from momlint.model.facts.stores import ClusterMember, Location, Racks, Store, StoreSetting
-from momlint.readers.products.kafka.clustering.retention import offsets_retention, retention_of
+from momlint.readers.products.kafka.clustering.retention import RETENTION_KEYS, offsets_retention, retention_of
 from momlint.readers.products.kafka.model.declared import DeclaredTopic, changed_defaults, declared_topics
 from momlint.readers.products.kafka.model.servers import (
     AUTO_CREATE,
+    CLEANUP_POLICY,
     DEFAULT_FACTOR,
     FLUSH_INTERVAL,
     MIN_IN_SYNC,
@@ -21,6 +25,7 @@ from momlint.readers.products.kafka.model.servers import (
     RETENTION_MS,
     TRANSACTIONS_FACTOR,
     TRANSACTIONS_IN_SYNC,
+    UNCLEAN_ELECTION,
     KafkaServer,
     ServerSetting,
     stated,
@@ -52,6 +57,7 @@ class ClusterReplication:
         self._topics = declared_topics(requests)
         self._changed = changed_defaults(requests)
         self.setting = cache(self._setting)
+        self._elections = [server.values[UNCLEAN_ELECTION] for server in servers if UNCLEAN_ELECTION in server.values]
         self._uses_zookeeper = any(server.uses_zookeeper for server in servers)
         self._racks, self._rack_members = self._read_racks()
 
@@ -88,7 +94,7 @@ class ClusterReplication:
 
     def _setting(self, key: str) -> ServerSetting:
         """Return the value that all brokers have. It is unknown if they differ."""
-        if key in self._changed and key in (MIN_IN_SYNC, FLUSH_INTERVAL, RETENTION_MS):
+        if key in self._changed and key in (MIN_IN_SYNC, FLUSH_INTERVAL, RETENTION_MS, UNCLEAN_ELECTION):
             return stated(self._changed[key].sourced(), key)
         values = [server.get(key) for server in self._brokers]
         return values[0] if len({value.text for value in values}) == 1 else values[0]._replace(text=None)
@@ -223,8 +229,34 @@ class ClusterReplication:
             is_topic=True,
             zones=zones,
             racks=racks,
-            limits=retention_of(configs or {}, self.setting),
+            limits=self._retention(configs or {}),
+            acknowledged=self._acknowledged(configs or {}, copies),
         )
+
+    def _retention(self, configs: Mapping[str, Scalar]) -> QueueLimits:
+        """Return the limits of a topic. If the brokers disagree, the lowest count, because any may hold its records."""
+        shared = retention_of(configs, self.setting)
+        if RETENTION_MS in self._changed or all(self.setting(key).text is not None for key in RETENTION_KEYS):
+            return shared
+        own = [retention_of(configs, server.get) for server in self._brokers]
+        max_age, max_bytes = lowest_limit(each.max_age for each in own), lowest_limit(each.max_bytes for each in own)
+        return shared._replace(max_age=max_age, max_bytes=max_bytes)
+
+    def _acknowledged(self, configs: Mapping[str, Scalar], copies: int | None) -> Durability:
+        """Return whether a topic keeps its acknowledged records, apart from its retention."""
+        # The active controller decides, and any server may become that.
+        elections = [self._config(configs, UNCLEAN_ELECTION, UNCLEAN_ELECTION)]
+        if UNCLEAN_ELECTION not in configs and UNCLEAN_ELECTION not in self._changed:
+            elections += self._elections
+        election = next((each for each in elections if (each.text or "").lower() == "true"), None)
+        if copies != 1 and election is not None:
+            advice = f"set `{election.name}` to `false`; a partition without an in-sync replica then waits for one"
+            return Durability("lost", phrase("unclean-leader-election"), advice, election.location)
+        policy = self._config(configs, "cleanup.policy", CLEANUP_POLICY)
+        if "compact" in policy.items:
+            advice = "remove `durable` if only the latest record of each key matters; otherwise use the policy `delete`"
+            return Durability("unknown", phrase("compaction-deletes-records"), advice, policy.location)
+        return KEPT
 
     def _config(self, configs: Mapping[str, Scalar], topic_key: str, server_key: str) -> ServerSetting:
         return stated(configs[topic_key].sourced(), topic_key) if topic_key in configs else self.setting(server_key)

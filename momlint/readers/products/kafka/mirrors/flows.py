@@ -60,6 +60,7 @@ _KEPT_KEYS: Final = (
     "replication.factor",
     "offset-syncs.topic.replication.factor",
     "refresh.topics.interval.seconds",
+    "dedicated.mode.enable.internal.rest",
 )
 
 

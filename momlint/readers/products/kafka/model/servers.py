@@ -46,6 +46,7 @@ RETENTION_HOURS: Final = "log.retention.hours"
 RETENTION_BYTES: Final = "log.retention.bytes"
 OFFSETS_RETENTION: Final = "offsets.retention.minutes"
 CLEANUP_POLICY: Final = "log.cleanup.policy"
+UNCLEAN_ELECTION: Final = "unclean.leader.election.enable"
 #: The user of a connection without a login.
 ANONYMOUS: Final = "ANONYMOUS"
 #: Kafka's defaults for the settings that momlint models.
@@ -67,6 +68,7 @@ DEFAULTS: Final = {
     RETENTION_BYTES: "",
     OFFSETS_RETENTION: "10080",
     CLEANUP_POLICY: "delete",
+    UNCLEAN_ELECTION: "false",
     ROLES: "",
     RACK: "",
     "node.id": "",

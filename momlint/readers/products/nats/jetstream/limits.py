@@ -36,6 +36,14 @@ def limits_of(stream: Stream) -> QueueLimits | None:
     )
 
 
+def acknowledgement_of(stream: Stream) -> Durability:
+    """Return whether publishers learn that a stream has stored their messages. A source needs no acknowledgement."""
+    if stream.no_ack is None or stream.no_ack.value.lower() != "true" or not stream.subjects:
+        return KEPT
+    advice = "remove `no_ack`, and let the publishers wait for each acknowledgement"
+    return Durability("lost", phrase("stream-acknowledges-nothing"), advice, stream.no_ack.location)
+
+
 def expiry_of(broker: BrokerBuilder, stream: Stream) -> Durability:
     """Return whether a stream keeps its messages for a source or consumer that is disconnected."""
     age = _age(stream)

@@ -137,13 +137,15 @@ class StreamReaders:
         facts = {}
         for placed in self._placed:
             stream = placed.stream
+            unreached = [source for source in stream.sources if id(source) not in reaching]
             facts[stream] = StreamFacts(
                 subjects=tuple(subject.value for subject in stream.subjects),
                 subjects_location=next(iter(stream.subjects), stream.name).location,
                 sources=tuple(sources[stream]),
                 exposures=tuple(self._exposures(placed)) if self._linker.manifest.forbids else (),
                 domain=server_of(placed.broker).domain,
-                unreached=tuple(source.name.value for source in stream.sources if id(source) not in reaching),
+                unreached=tuple(source.name.value for source in unreached),
+                unreached_subjects=tuple(source.filter.value if source.filter else ">" for source in unreached),
                 is_certain=not stream.doubts,
             )
         return facts

@@ -8,7 +8,7 @@ from momlint.model.facts.stores import Racks, Store, StoreSetting, majority
 from momlint.model.network.clusters import location_of
 from momlint.model.network.peers import Peers
 from momlint.readers.products.nats.jetstream.holders import Holders, Servers, is_complete, may_have_jetstream
-from momlint.readers.products.nats.jetstream.limits import limits_of
+from momlint.readers.products.nats.jetstream.limits import acknowledgement_of, limits_of
 from momlint.readers.products.nats.jetstream.quantities import count_of
 from momlint.readers.products.nats.server import server_of
 from momlint.readers.products.nats.streams import MAX_REPLICAS, Stream
@@ -49,6 +49,7 @@ def store_of(stream: Stream, holders: Holders | None, peers: Peers) -> Store:
         medium_setting=StoreSetting((stream.storage or stream.name).location, _STORAGE_ADVICE, _STORAGE_MIGRATION),
         max_copies=MAX_REPLICAS,
         limits=limits_of(stream),
+        acknowledged=acknowledgement_of(stream),
     )
     if holders is None:
         return store

@@ -19,7 +19,8 @@ from momlint.readers.products.rabbitmq.clustering.membership import RabbitMember
 from momlint.readers.products.rabbitmq.clustering.replication import Replicator
 from momlint.readers.products.rabbitmq.model import DependentLink, QueueUse, rabbit
 from momlint.readers.products.rabbitmq.objects.declarations import RabbitQueue, Vhost
-from momlint.readers.products.rabbitmq.reading.durability import queue_durability
+from momlint.readers.products.rabbitmq.reading.definitions import with_policies
+from momlint.readers.products.rabbitmq.reading.durability import queue_durability, redelivery_durability
 
 #: Before this release, one chosen node takes over the links of a failed one, and tries only once. If that node fails
 #: too, or the metadata store is electing a leader, the links stay down.
@@ -93,6 +94,7 @@ class _ClusterFacts:
                 if name in vhost.queues:
                     backlog = queue_durability(vhost, name)
                     store = store._replace(limits=backlog.limits and backlog.limits._replace(max_age=backlog.expiry))
+                    store = store._replace(acknowledged=redelivery_durability(owner, with_policies(vhost, queue)))
                 if name in used:
                     links = (id_ for use in used[name] for id_ in self._link_ids(use.link))
                     store = store._replace(links=tuple(dict.fromkeys(links)))

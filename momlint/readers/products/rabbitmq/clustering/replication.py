@@ -280,6 +280,13 @@ class Replicator:
                 "because this node declares the queue before the others join"
             )
             return _Size(1, self._lone_import[1], advice)
+        for facts in filter(None, map(facts_of, importers)):
+            if (stated := facts.size_hint) and (count := _count(stated.value)) and count < requested:
+                advice = (
+                    "set `cluster_formation.target_cluster_size_hint` to {count}, "
+                    "because this node may otherwise declare the queue before the others join"
+                )
+                return _Size(count, (stated.file, stated.span), advice)
         is_operated = all(facts.replicas and _hint(facts.size_hint) >= requested for facts in self._membership.facts)
         if not is_operated and min(hints, default=1) < requested:
             self.assumes.add("nodes-joined")

@@ -143,7 +143,8 @@ class Forwarding:
         for feed in feeds:
             messages, backlog = self.traffic.of(feed), self._backlog_of(pull, feed)
             length = backlog.limits and backlog.limits.max_messages
-            amounts = [limit and limit.amount for limit in (length, backlog.expiry)]
+            size = backlog.limits and backlog.limits.max_bytes
+            amounts = [limit and limit.amount for limit in (length, size, backlog.expiry)]
             filters = [entry._replace(binding=None) for entry in messages.passes]
             traits += filters, messages.conditional, backlog.state, backlog.limits is None, amounts
         return traits
@@ -252,7 +253,8 @@ class Forwarding:
                 self.arrive(pull.broker, route.at, pull.target, arrivals)
             choice = self.choices.of_pull(pull, feed.name)
             # Only the messages of its own queue count against a limit.
-            is_limited = len(feeds) > 1 and durability.limits is not None and durability.limits.max_messages is not None
+            limits = durability.limits
+            is_limited = len(feeds) > 1 and limits is not None and bool(limits.max_messages or limits.max_bytes)
             own_queue = f"{route.id}, {feed.name}" if is_limited and choice is None else None
             alike = (copy for copy in copies if (copy.choice, copy.own_queue) == (choice, own_queue))
             copy = next((copy for copy in alike if entries.isdisjoint(copy.entries)), None)

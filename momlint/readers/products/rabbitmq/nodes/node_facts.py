@@ -40,8 +40,9 @@ class NodeFacts(NamedTuple):
     queue_type: Sourced | None
     group_size: Sourced | None
     placement_tag: Sourced | None
-    #: Whether it grows quorum queues to a target size, and its own such target.
+    #: Whether it grows quorum queues to a target size, the setting that says so, and its own such target.
     reconciles: bool
+    reconciliation: Sourced | None
     target_group_size: Sourced | None
     #: Whether its configuration gives virtual hosts an operator policy that mirrors classic queues.
     has_default_mirroring: bool
@@ -89,6 +90,7 @@ def read_facts(config: NodeConfig, loading: Loading, *, joins_nodes: bool) -> No
         group_size=_setting(config, "quorum_queue.initial_cluster_size", "quorum_cluster_size"),
         placement_tag=_setting(config, "quorum_queue.member_placement_tag", "quorum_queue_member_placement_tag"),
         reconciles=config.value(f"{_RECONCILIATION}.enabled") == "true",
+        reconciliation=config.settings.get(f"{_RECONCILIATION}.enabled"),
         target_group_size=config.settings.get(f"{_RECONCILIATION}.target_group_size"),
         has_default_mirroring=any(key.endswith(".classic_queues.ha_mode") for key in config.settings),
         partition_handling=handling,

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 _RULES: Final = QUEUE_RULES["rabbitmq"]
 _NO_LIMITS: Final = QueueLimits("rabbitmq")
+#: That of RabbitMQ 4.0 and later. Earlier releases have none.
+_DEFAULT_DELIVERY_LIMIT: Final = 20
 
 
 def ack_durability(broker: BrokerView, mode: Token | None, *, publishes_locally: bool) -> Durability:
@@ -71,8 +73,10 @@ def limits_durability(settings: JsonObject | None, prefix: str = "") -> Durabili
         None if (value := _stated(settings, key)) is None else _limit(settings, key, value, _RULES.max_messages)
         for key in (f"{prefix}max-length", f"{prefix}max-length-bytes")
     )
-    if length or size:
-        parts.append(KEPT._replace(limits=_NO_LIMITS._replace(max_messages=length, max_bytes=size)))
+    refuses = (overflow := _stated(settings, f"{prefix}overflow")) is not None and overflow.text.startswith("reject-")
+    if length or size or refuses:
+        limits = _NO_LIMITS._replace(max_messages=length, max_bytes=size, refuses_overflow=refuses)
+        parts.append(KEPT._replace(limits=limits))
     return worst(*parts)
 
 
@@ -119,6 +123,17 @@ def queue_durability(vhost: Vhost | None, name: str, kind: str = "classic_queues
     durability = worst(queue.durability, *(limits_durability(policy.definition) for policy in policies))
     is_known = all(policy.pattern is not None for policy in vhost.candidate_policies(name, queue.kind))
     return durability._replace(limits=(durability.limits or _NO_LIMITS) if is_known else None)
+
+
+def redelivery_durability(broker: BrokerView, queue: RabbitQueue) -> Durability:
+    """Return whether a quorum queue drops a message after fewer failed deliveries than it does by default."""
+    limit = queue.limits.deliveries
+    if limit is None or queue.dead is not None or queue.kind != "quorum_queues":
+        return KEPT
+    if not re.fullmatch("[0-9]{1,2}", limit.text) or int(limit.text) >= _DEFAULT_DELIVERY_LIMIT:
+        return KEPT
+    advice = "give the queue a dead-letter exchange, or set `delivery-limit` to -1"
+    return lost(broker, limit.at, phrase("low-delivery-limit", limit=limit.text), advice)
 
 
 def federation_durability(vhost: Vhost | None, upstream: Upstream, queue: str, *, is_name_known: bool) -> Durability:

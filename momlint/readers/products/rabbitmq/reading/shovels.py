@@ -86,6 +86,7 @@ def _completed(shovel: Shovel, side: str, end: RabbitTerminus, has_dead_letters:
         end = end._replace(declares=Vhost(end.vhost, end.name.at, queues={queue.name: queue}))
     if f"{side}-queue" not in value or value.string(f"{side}-predeclared") == "true":
         return end
+    end = end._replace(predeclared=value.unchecked(f"{side}-predeclared"))
     return end._replace(declares_queue=True, replication=replication_of(value.unchecked_child(f"{side}-queue-args")))
 
 

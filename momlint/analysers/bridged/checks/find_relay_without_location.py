@@ -1,0 +1,74 @@
+"""MOM511: reports the relays without a zone or site, on the routes that must survive the loss of one."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import partial
+from typing import TYPE_CHECKING
+
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.model.form import Arc, BridgedNetwork
+    from momlint.analysers.bridged.model.requirements import Requirement
+    from momlint.model.topology.service_levels import ServiceLevel
+
+
+def find(context: BridgedContext) -> Iterator[Draft]:
+    """Yield one finding for each written broker and missing key."""
+    if context.verdict is not None and any(group.noun in ("zone", "site") for group in context.topology.groups):
+        yield from context.run(phrase("requirement-check"), _findings, None)
+
+
+def _findings(context: BridgedContext) -> list[Draft]:
+    from momlint.analysers.unlocated_relays import unlocated_relays
+
+    return [*unlocated_relays(context.topology, partial(_relays, context))]
+
+
+def _relays(
+    context: BridgedContext, levels: Sequence[ServiceLevel], brokers: Collection[int]
+) -> Iterator[tuple[int, str]]:
+    """Yield those of some `brokers` that pass on a requirement's messages, each with its label. Raises `TooLarge`."""
+    from momlint.analysers.bridged.deliveries.taken_arcs import arcs_before, classes_on_all_paths
+
+    net = context.outcomes.net
+    processes = _processes(net)
+
+    def is_link(arc: Arc) -> bool:
+        return not arc.is_client and processes[arc.tail] != processes[arc.head]
+
+    suspects = _with_two_links(net, processes, is_link).intersection(brokers)
+    if not suspects:
+        return
+    keys = {key for level in levels for key in level.keys}
+
+    def is_wanted(_: BridgedNetwork, requirement: Requirement) -> bool:
+        return requirement.entry in keys
+
+    for working, requirement, followed in classes_on_all_paths(net, context.outcomes.listed.required, is_wanted):
+        for arc in filter(is_link, arcs_before(working, followed, is_link)):
+            if processes[arc.head] in suspects:
+                yield processes[arc.head], requirement.label
+
+
+def _processes(net: BridgedNetwork) -> list[int]:
+    """Return the broker that runs each node, such as a virtual host."""
+    hosts = (net.topology.brokers[owner].host for owner in net.owners)
+    return [net.numbers.get(host or "", owner) for host, owner in zip(hosts, net.owners, strict=True)]
+
+
+def _with_two_links(net: BridgedNetwork, processes: Sequence[int], is_link: Callable[[Arc], bool]) -> set[int]:
+    """Return the brokers that may get a message over one connection, and send it over another."""
+    from momlint.analysers.bridged.storage.placements import addresses_of
+
+    entering, leaving = defaultdict(set), defaultdict(set)
+    for arc in filter(is_link, net.arcs):
+        for head in addresses_of(net, arc, arc.head):
+            entering[processes[head]].add(arc.connection)
+        for tail in addresses_of(net, arc, arc.tail):
+            leaving[processes[tail]].add(arc.connection)
+    return {broker for broker, own in entering.items() if leaving[broker] and len(own | leaving[broker]) > 1}
