@@ -11,6 +11,7 @@ from momlint.lint.causes.relaxations import (
     cells,
     deduplication,
     filters,
+    further_links,
     links,
     numbers,
     placement,
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
     from momlint.findings import Finding
     from momlint.lint.causes.symptoms import Symptoms
 
-_KINDS: Final = (brokers, deduplication, links, selectors, filters, numbers, cells)
+_KINDS: Final = (brokers, deduplication, links, selectors, filters, numbers, cells, further_links)
 
 
 def relaxations_for(symptoms: Symptoms, findings: Sequence[Finding]) -> list[Relaxation]:

@@ -51,6 +51,14 @@ def test_the_links_of_a_weak_subscriber_are_the_smallest_failure():
     assert finding.witness.cut == tuple("--".join(link) for link in topology["links"] if weak in link)
 
 
+def test_a_cut_of_several_links_gets_a_tried_repair():
+    topology = mesh_topology(Mesh(80, 6, 3, {"links": 3}), seed=1, has_mistake=True)
+    weak = topology["topics"]["t0"]["subscribers"][0]
+    (finding,) = checked(topology).findings
+    assert finding.root_cause.help.startswith(f"add `[{weak}, ")
+    assert "every requirement then holds" in finding.root_cause.help
+
+
 def test_a_broker_that_fails_with_its_targets_counts_all_such_failures():
     (finding,) = momlint.check_text(COMPLETE.replace('["r*"]}', "[r03, r04, r05, r06, r07]}")).findings
     # Besides the three brokers, none, one or two of the other 27 fail.
