@@ -8,15 +8,18 @@ reported_by:
   - readers/checks/hops/bottlenecks.py
   - readers/checks/hops/sizes.py
   - readers/products/activemq/reconnects.py
+  - readers/products/artemis/dead_letters.py
   - readers/products/artemis/federation_chains.py
   - readers/products/artemis/routing_types.py
   - readers/products/aws/destinations.py
   - readers/products/aws/judging.py
   - readers/products/aws/losses/fifo.py
+  - readers/products/aws/losses/retention.py
   - readers/products/kafka/mirrors/checkpoints.py
   - readers/products/kafka/mirrors/connectors.py
   - readers/products/kafka/mirrors/target_sizes.py
   - readers/products/mqtt/emqx_rules.py
+  - readers/products/rabbitmq/exchanges/contradictions.py
   - readers/products/rabbitmq/exchanges/losses.py
 traits:
   has_bridged_fix: true
@@ -68,6 +71,10 @@ why: >-
   RabbitMQ silently drops these messages if the exchange does not exist or no binding matches their routing key. It also
   drops a message that returns to the same queue through expiry or length limits alone. An alternate exchange receives
   the original routing key, which a direct exchange rarely matches. This was confirmed on RabbitMQ 3.10.8.
+  The rule reports a shovel whose fixed routing key matches no binding, and a delay queue whose `expires` is no longer
+  than its `message-ttl`. It reports a fanout exchange whose bindings try to sort dead letters by their keys.
+  On Artemis, it reports a dead-letter or expiry address without a queue. On SQS, it reports a retention that ends before
+  a queue's delay, or before `maxReceiveCount` times the visibility timeout.
   This rule also reports a MirrorMaker connector that writes to its source cluster instead of its target, and an Artemis
   bridge or divert whose messages have a routing type that the target address lacks.
   It reports a MirrorMaker checkpoint connector whose replication policy differs from that of its source connector.

@@ -16,6 +16,7 @@ why: >-
   from the host name, which changes with each container unless the configuration fixes it. The broker works until its
   first upgrade or move, and then loses its queues and messages. Kafka also refuses its own data once its ZooKeeper has
   started empty.
+  If the configuration asks the broker to save its data, its only lasting volume counts, unless a setting uses it.
   This rule never reports a bind mount, or a Compose volume that several services share, as unused.
 remedy: >-
   Mount the volume at the data folder of the broker's own container, and give the node a fixed name. Both changes

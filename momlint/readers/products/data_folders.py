@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from momlint.model.facts.stores import DataFolder, Location, StoreSetting
+from momlint.model.network.broker import BrokerView
 from momlint.readers.formats.containers import Container
 from momlint.readers.formats.filesystem import below, container_path
 from momlint.readers.formats.storage import Volume
@@ -50,11 +51,16 @@ _NO_LAYOUT: Final = FolderLayout()
 
 
 def data_folder(
-    container: Container | None, path: str, setting: StoreSetting, layout: FolderLayout = _NO_LAYOUT
+    container: Container | None,
+    path: str,
+    setting: StoreSetting,
+    layout: FolderLayout = _NO_LAYOUT,
+    asking: BrokerView | None = None,
 ) -> DataFolder:
     """Describe the folder at `path`, which `setting` selects. `container` is None for a loose file.
 
     Pass the innermost folder that holds the messages. A relative path starts at the working directory.
+    `asking` is the broker, if a line of its own configuration asks it to save its data.
     """
     # Without the container's volumes and a literal path, it is unknown whether the folder lasts.
     if container is None or container.volumes is None or unknown_names(path) or path.startswith(("$", "~")):
@@ -69,6 +75,7 @@ def data_folder(
     if is_lasting is not False:
         return DataFolder(path, setting, is_lasting)
     unused = next(_unused_volumes(container, real_path, volumes, layout), None)
+    unused = unused or (_only_volume(container, real_path, volumes, layout, asking) if asking else None)
     location: Location | None = (unused.at.source.file, unused.at.span) if unused else None
     return DataFolder(path, setting, is_lasting=False, unused_volume=location)
 
@@ -133,6 +140,19 @@ def _has_other_use(volume: Volume, layout: FolderLayout) -> bool:
         return True
     words = f"{volume.name} {posixpath.basename(target)}".lower()
     return _OTHER_USE.search(words) is not None or target.startswith("/etc/")
+
+
+def _only_volume(
+    container: Container, path: str, volumes: Sequence[Volume], layout: FolderLayout, broker: BrokerView
+) -> Volume | None:
+    """Return the only lasting volume of a container, whatever its name, if no setting uses it."""
+    lasting = [volume for volume in volumes if volume.is_lasting and volume.name]
+    if len(lasting) != 1 or _has_other_use(lasting[0], layout) or below(path, lasting[0].target) is not None:
+        return None
+    words = (*container.command, *container.environment.values())
+    texts = [*(text.text for _, text in broker.texts), *(word.value for word in words)]
+    mention = re.compile(rf"(?<![\w/.-]){re.escape(lasting[0].target)}(?![\w.-])")
+    return None if any(map(mention.search, texts)) else lasting[0]
 
 
 def _unused_volumes(

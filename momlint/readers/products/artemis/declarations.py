@@ -7,6 +7,7 @@ from typing import Final
 from momlint.model.network.model import Listener
 from momlint.model.network.protocols import Protocol
 from momlint.model.network.topics import has_wildcard
+from momlint.readers.products.artemis import dead_letters
 from momlint.readers.products.artemis.config import ArtemisConfig
 from momlint.readers.products.artemis.durability import REMOVING, declared_durability, durable_setting
 from momlint.readers.products.artemis.ha_policy import read_ha_policy
@@ -16,7 +17,13 @@ from momlint.readers.products.artemis.transports import with_transport
 from momlint.readers.products.artemis.uris import options, parameters, parse_uri, transport_uri
 from momlint.readers.products.xml_syntax import XmlElement
 
-_ADDRESS_SETTINGS: Final = ("redistribution-delay", "auto-create-addresses", "default-address-routing-type", *REMOVING)
+_ADDRESS_SETTINGS: Final = (
+    "redistribution-delay",
+    "auto-create-addresses",
+    "default-address-routing-type",
+    *REMOVING,
+    *dead_letters.SETTINGS,
+)
 _PROTOCOLS: Final[dict[str, Protocol]] = {
     "AMQP": "amqp10",
     "MQTT": "mqtt",

@@ -18,6 +18,7 @@ from momlint.model.network.peers import Linked, Peers
 from momlint.readers.products.artemis.attachments import attach_termini, find_termini
 from momlint.readers.products.artemis.bridges import report_undeclared
 from momlint.readers.products.artemis.clusters import Carried, link_clusters, report_unknown
+from momlint.readers.products.artemis.dead_letters import report_missing_queues
 from momlint.readers.products.artemis.diverts import apply_diverts
 from momlint.readers.products.artemis.ends import ArtemisBrokers, blocked
 from momlint.readers.products.artemis.federation_chains import report_chains
@@ -57,6 +58,7 @@ def link(members: Sequence[Broker], peers: Peers) -> Linked:
 
     # These steps need the complete routes.
     report_undeclared(brokers)
+    report_missing_queues(brokers)
     report_created(brokers, transferred)
     _record_pairing(brokers, declared)
     _finish_routes(brokers)

@@ -212,6 +212,8 @@ class ArtemisServer(DiscoveryMember):
     declared_queues: dict[str, DeclaredQueue] = field(default_factory=dict)
     #: The address settings that affect routing or remove waiting messages, by name and address pattern.
     address_settings: dict[str, dict[str, Token]] = field(default_factory=dict)
+    #: Whether the files show every queue and address setting that the broker starts with.
+    lists_all_queues: bool = False
     prefixes: list[Prefix] = field(default_factory=list)
     #: Whether the host that the broker gives to its peers is filled in at start-up.
     is_template: bool = False
@@ -244,10 +246,15 @@ class ArtemisServer(DiscoveryMember):
 
     def setting(self, name: str, address: str) -> str | None:
         """Return the most specific value of an address setting, in lower case."""
+        value = self.stated(name, address)
+        return None if value is None else value.text.lower()
+
+    def stated(self, name: str, address: str) -> Token | None:
+        """Return the most specific value of an address setting, as it is written."""
         values = self.address_settings.get(name, {})
         matching = [match for match in values if is_match(match, address)]
         best = max(matching, key=lambda match: ("#" not in match, "*" not in match, len(match)), default=None)
-        return None if best is None else values[best].text.lower()
+        return None if best is None else values[best]
 
     def creates_addresses(self, address: str) -> bool:
         """Return whether a client certainly creates an address that it uses."""

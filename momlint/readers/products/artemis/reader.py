@@ -85,6 +85,7 @@ def read_layers(
     add_problems(config, refusals)
     # The operator's properties stand for its whole `broker.xml`.
     is_complete = not config.partial and (xml is not None or (container is not None and is_operated(container)))
+    config.server.lists_all_queues = xml is not None and not config.partial
     config.server.journal = read_journal(broker, core, container, is_complete=is_complete)
     config.server.has_shared_settings = any(core.all(*_SHARING))
     config.server.is_independent = has_own_store(container) and not (

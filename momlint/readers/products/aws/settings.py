@@ -79,6 +79,9 @@ class EntitySettings:
     name: TextSetting | None = None
     #: In seconds: how long a queue hides a received message, or how long a function may run.
     timeout: Number | None = None
+    #: In seconds: how long a queue keeps a message, and how long it hides a new one.
+    retention: Number | None = None
+    delay: Number | None = None
     #: Whether a bucket sends its events to EventBridge.
     sends_events: Verdict = None
     #: The schedule of a rule, and the name of its bus.
@@ -116,3 +119,5 @@ class LinkSettings:
     #: How many messages a poller collects, and for how many seconds. A poller in provisioned mode states neither.
     batch_size: Number | None = None
     batch_window: Number | None = None
+    #: The ``maxReceiveCount`` that a redrive policy states.
+    attempts: Number | None = None

@@ -84,7 +84,7 @@ def _folder(
     # Releases before 2.0 put no slash between the two.
     separator = "/" if location and context.version.at_least(2) else ""
     path = posixpath.dirname(location + separator + file) or "."
-    return data_folder(container, path, setting, _STOCK_LAYOUT if startup.is_official else _LAYOUT)
+    return data_folder(container, path, setting, _STOCK_LAYOUT if startup.is_official else _LAYOUT, startup.broker)
 
 
 def _save_interval(startup: Startup, lines: Mapping[str, MosquittoLine], switch: StoreSetting) -> StoreSetting | None:

@@ -13,6 +13,7 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.peers import Linked, Peers, Transfer
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.linker import Linker
+from momlint.readers.products.rabbitmq.exchanges.contradictions import check_queues, check_shovel_key
 from momlint.readers.products.rabbitmq.exchanges.losses import find_losses
 from momlint.readers.products.rabbitmq.exchanges.undeclared import check_binding_ends
 from momlint.readers.products.rabbitmq.linking.clients import admit_clients, attach_clients, reserve_internal_exchanges
@@ -122,6 +123,12 @@ def _check_vhosts(forwarding: Forwarding, *, has_links: bool) -> None:
     clients: dict[VhostId, list[TerminusUse]] = {}
     for use in forwarding.wiring.clients.values():
         clients.setdefault(use.spot, []).append(use)
+    arriving: dict[VhostId, list[ResolvedShovel]] = {}
+    shovelled: dict[VhostId, set[str]] = {}
+    for move in forwarding.wiring.shovels:
+        arriving.setdefault(move.target, []).append(move)
+        if move.shovel.source.what == "queue":
+            shovelled.setdefault(move.source, set()).add(move.shovel.source.name.text)
     # The names that exist anywhere in the deployment, and that a policy may therefore be meant for.
     used = {end.name.text for _, end, _ in forwarding.wiring.uses()}
     for broker in forwarding.wiring.brokers:
@@ -143,7 +150,11 @@ def _check_vhosts(forwarding: Forwarding, *, has_links: bool) -> None:
                     *forwarding.traffic.tapped.get(vhost_id, ()),
                     *(end.name.text for end in sources if end.what == "exchange"),
                 ]
-                find_losses(broker, vhost, tapped, {end.name.text for end in sources if end.what == "queue"})
+                consumed = {end.name.text for end in sources if end.what == "queue"}
+                find_losses(broker, vhost, tapped, consumed)
+                check_queues(broker, vhost, consumed | shovelled.get(vhost_id, set()))
+                for move in arriving.get(vhost_id, ()):
+                    check_shovel_key(move.broker, move.shovel, vhost, tapped)
 
 
 def _explain_plugins(wiring: Wiring) -> None:

@@ -2,11 +2,27 @@
 
 from __future__ import annotations
 
-from momlint.readers.products.aws.losses import bucket_events, fifo, pollers, refusals, replacements, service_events
+from momlint.readers.products.aws.losses import (
+    bucket_events,
+    fifo,
+    pollers,
+    refusals,
+    replacements,
+    retention,
+    service_events,
+)
 from momlint.readers.products.aws.losses.assessment import Assessment
 from momlint.readers.products.aws.model import AwsLink, AwsStack
 
-_KINDS = (refusals.judge, replacements.judge, bucket_events.judge, service_events.judge, pollers.judge, fifo.judge)
+_KINDS = (
+    refusals.judge,
+    replacements.judge,
+    bucket_events.judge,
+    service_events.judge,
+    pollers.judge,
+    fifo.judge,
+    retention.judge,
+)
 
 
 def judge_losses(stack: AwsStack) -> dict[AwsLink, list[Assessment]]:

@@ -30,6 +30,13 @@ _TIMEOUTS = {
     "AWS::SQS::Queue": ("VisibilityTimeout", DEFAULT_VISIBILITY),
     "AWS::(?:Lambda|Serverless)::Function": ("Timeout", 3),
 }
+#: The retention of a queue that states none, in seconds.
+_DEFAULT_RETENTION = 345_600
+#: The attributes with the retention and the delay of each type.
+_WAITS = {
+    "aws_sqs_queue": ("message_retention_seconds", "delay_seconds"),
+    "AWS::SQS::Queue": ("MessageRetentionPeriod", "DelaySeconds"),
+}
 #: The attribute by which each type names the queues of its policy.
 _QUEUE_POLICIES = {
     "aws_sqs_queue_policy": "queue_url",
@@ -51,6 +58,11 @@ def read_entity_settings(reader: Reader) -> None:
     for type_, (attribute, default) in _TIMEOUTS.items():
         for owner in reader.of_type(type_):
             reader.entity(owner).settings.timeout = number_of(Field.of(owner, attribute), default)
+    for type_, (retention, delay) in _WAITS.items():
+        for owner in reader.of_type(type_):
+            settings = reader.entity(owner).settings
+            settings.retention = number_of(Field.of(owner, retention), _DEFAULT_RETENTION)
+            settings.delay = number_of(Field.of(owner, delay), 0)
     _read_policy_references(reader)
     for owner in reader.of_type("aws_cloudwatch_event_rule|AWS::Events::Rule"):
         _read_rule(reader, owner)

@@ -41,7 +41,7 @@ from momlint.readers.products.aws.packaging.reader import NODES, Reader
 from momlint.readers.products.aws.packaging.references import references_to
 from momlint.readers.products.aws.packaging.values import document, first_block, outside_values, place_in, plain, texts
 from momlint.readers.products.aws.packaging.webhooks import mark_webhook, without_paths
-from momlint.readers.products.aws.settings import Form, SlotClaim, TextSetting
+from momlint.readers.products.aws.settings import Form, Number, SlotClaim, TextSetting
 from momlint.source.values import Invalid
 
 _PROTOCOLS: dict[str, Kind] = {"sqs": "queue", "lambda": "function"}
@@ -239,7 +239,7 @@ class LinkReader(Reader):
         if not target.text:
             return
         link = self._link(owner, queue, target, ("queue",), None)
-        link.is_dead_letter = True
+        link.is_dead_letter, link.settings.attempts = True, self._attempts(policy)
         self._note_reference(link, link.target, target)
         self._note_reference(link, queue, url, "url")
         # A policy that is wholly unknown may be null.
@@ -310,6 +310,11 @@ class LinkReader(Reader):
     def _claim(self, link: AwsLink, claim: SlotClaim) -> None:
         link.settings.claims.append(claim)
         self.stack.claims.append(claim)
+
+    def _attempts(self, policy: Field) -> Number | None:
+        parsed = self._document(policy, "redrive policy", {})
+        count = str(parsed.get("maxReceiveCount")) if isinstance(parsed, dict) else ""
+        return Number(int(count), policy.at) if re.fullmatch("[0-9]{1,9}", count) else None
 
     def _redrive_target(self, policy: Field) -> Field:
         parsed = self._document(policy, "redrive policy", {}) if policy.is_set else {}

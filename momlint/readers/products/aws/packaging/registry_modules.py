@@ -41,7 +41,13 @@ def _queues(call: ModuleCall) -> None:
 def _queue(call: ModuleCall, part: str, name: Field, prefix: str) -> None:
     """Add the queue or its dead-letter queue, whose own inputs start with `prefix`."""
     arguments = {"fifo_queue": call.input("fifo_queue")}
-    for setting in ("kms_master_key_id", "content_based_deduplication", "visibility_timeout_seconds"):
+    for setting in (
+        "kms_master_key_id",
+        "content_based_deduplication",
+        "visibility_timeout_seconds",
+        "message_retention_seconds",
+        "delay_seconds",
+    ):
         prefixed = call.input(prefix + setting)
         arguments[setting] = prefixed if prefixed.is_set else call.input(setting)
     call.add("aws_sqs_queue", part, {"name": _full_name(call, name, "fifo_queue"), **arguments})

@@ -60,7 +60,8 @@ def _store_folder(startup: Startup, container: Container, flags: Sequence[tuple[
     elif server.settings.partial or (server.launch.is_scripted and _store_dir(server) is None):
         return data_folder(None, path, setting)
     layout = FolderLayout(_other_paths(server, startup.path), working_dir="/" if startup.is_official else "")
-    return data_folder(container, path, setting, layout)
+    is_stated = flag is not None or _store_dir(server) is not None
+    return data_folder(container, path, setting, layout, startup.broker if is_stated else None)
 
 
 def _configured(broker: BrokerView, temporary: str) -> tuple[str, StoreSetting]:

@@ -119,6 +119,7 @@ class RabbitQueue(NamedTuple):
     replication: QueueReplication | None = None
     #: Whether a static shovel declares the queue for its own connection only.
     is_exclusive: bool = False
+    dead_strategy: Token | None = None
 
     @property
     def expires(self) -> bool:

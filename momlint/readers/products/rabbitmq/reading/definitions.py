@@ -126,8 +126,8 @@ class _Definitions:
         # A wider binding takes messages away from an alternate exchange, so widening would not cover every case.
         self.can_widen = True
         self.queue_type = queue_type
-        #: Whether a queue is only assumed to be classic, because its type or the broker's default is unknown.
-        self.assumes_classic = False
+        #: The queues that are only assumed to be classic, because their type or the broker's default is unknown.
+        self.assumed_classic: list[str] = []
 
     def read(self) -> RabbitDefinitions:
         definitions, store = self.found, self.store
@@ -209,7 +209,8 @@ class _Definitions:
             # An import need not use the key `type`, so only the argument or a default decides.
             is_decided = "x-queue-type" in arguments or "type" not in entry
             check_queue_arguments(arguments, queue_type if is_decided else "", self.found.version)
-        self.assumes_classic |= queue.kind == "classic_queues" and not is_classic
+        if queue.kind == "classic_queues" and not is_classic:
+            self.assumed_classic.append(queue.name)
         # A node that imports definitions ignores the key `type`. The tools that make API calls translate it.
         is_imported = self.queue_type and isinstance(entry.table, JsonTable)
         replication = replication_of(arguments, None if is_imported else entry.unchecked("type"), entry)
@@ -302,7 +303,8 @@ class _Definitions:
         # A queue type ignores a policy that has an unsupported key. That is not certain if the type is only assumed.
         unsupported = _UNSUPPORTED.items() if self.found.version.at_least(3, 10) else ()
         selected = _KINDS[apply_to.text]
-        certain = selected - {"classic_queues"} if self.assumes_classic else selected
+        assumes_classic = any(compiled is None or compiled.search(queue[:255]) for queue in self.assumed_classic)
+        certain = selected - {"classic_queues"} if assumes_classic else selected
         ignored = {kind: key for kind, keys in unsupported for key in keys if kind in certain and key in definition}
         return RabbitPolicy(
             name=name.text,
@@ -374,6 +376,7 @@ def queue_of(name: Token, arguments: JsonObject | None, default_type: str) -> Ra
         queue = RabbitQueue(
             name.text, name.at, dead, dead_key, _limits(arguments, "x-"), durability=limits_durability(arguments, "x-")
         )
+        queue = queue._replace(dead_strategy=arguments.unchecked("x-dead-letter-strategy"))
         kind = arguments.text("x-queue-type")
     kinds = {"quorum": "quorum_queues", "stream": "streams"}
     return queue._replace(kind=kinds.get(kind.text if kind else default_type, queue.kind))
@@ -435,6 +438,7 @@ def with_policies(vhost: Vhost, queue: RabbitQueue) -> RabbitQueue:
         queue = queue._replace(
             dead=queue.dead or policy.definition.any_text("dead-letter-exchange"),
             dead_key=queue.dead_key or policy.definition.any_text("dead-letter-routing-key"),
+            dead_strategy=queue.dead_strategy or policy.definition.unchecked("dead-letter-strategy"),
             limits=queue.limits.over(_limits(policy.definition, "")),
         )
     if by_operator := vhost.operator_policy(queue):

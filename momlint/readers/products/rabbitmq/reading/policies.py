@@ -9,7 +9,7 @@ from momlint.findings import Severity
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.rabbitmq.exchanges.undeclared import report_undeclared
 from momlint.readers.products.rabbitmq.model import rabbit
-from momlint.readers.products.rabbitmq.objects.declarations import RabbitPolicy, Vhost
+from momlint.readers.products.rabbitmq.objects.declarations import RabbitPolicy, RabbitQueue, Vhost
 from momlint.readers.products.rabbitmq.objects.settings import report_idle
 from momlint.readers.products.rabbitmq.reading.federation import federable_objects
 from momlint.readers.products.rabbitmq.syntax.patterns import example_names, respelt
@@ -55,21 +55,34 @@ def check_policies(broker: BrokerBuilder, vhost: Vhost, used: Collection[str], *
 def _report_ignored(
     broker: BrokerBuilder, vhost: Vhost, policy: RabbitPolicy, matched: Sequence[tuple[str, str]]
 ) -> bool:
-    """Report and return whether all the queues that a policy routes from ignore it, because of one key (MOM805)."""
-    is_routing = policy.federates or "dead-letter-exchange" in policy.definition
-    if policy.pattern is None or not is_routing or any(policy.affects(kind) for _, kind in matched):
+    """Report a queue that ignores a policy because of one key (MOM805). Return whether no other object takes it."""
+    if policy.pattern is None or not policy.ignored_by:
         return False
+    is_taken = any(policy.affects(kind) for _, kind in matched)
     for queue in vhost.queues.values():
         key = policy.ignored_by.get(queue.kind)
-        # A queue that has a policy for its own type, or its own dead-letter exchange, needs no other.
-        if key and policy.pattern.search(queue.name[:255]) and not (queue.dead or vhost.policy(queue.name, queue.kind)):
+        if key and policy.pattern.search(queue.name[:255]) and _needs(vhost, queue, policy, is_taken=is_taken):
             kind = queue.kind.removesuffix("_queues")
             message = phrase("policy-ignored", kind=kind, queue=queue.name, policy=policy.name, key=key)
             help_ = f"give {kind} queues a policy with only the keys that they support"
             related = broker.related(queue.at, f"a {kind} queue")
-            report_idle(broker, policy.at, message, help_, "applies to no declared queue", related)
-            return True
+            label = f"does not apply to `{queue.name}`" if is_taken else "applies to no declared queue"
+            report_idle(broker, policy.at, message, help_, label, related)
+            return not is_taken
     return False
+
+
+def _needs(vhost: Vhost, queue: RabbitQueue, policy: RabbitPolicy, *, is_taken: bool) -> bool:
+    """Return whether a queue lacks a route or a limit that a policy would give it. `is_taken`: others get them."""
+    if vhost.policy(queue.name, queue.kind):
+        return False  # It has a policy for its own type.
+    dead = policy.definition.string("dead-letter-exchange")
+    bound = (binding.source.text for binding in vhost.bindings if binding.destination.text == queue.name)
+    if is_taken and (dead in bound or policy.definition.string("dead-letter-routing-key") == queue.name):
+        return False  # The policy is meant for the queues whose dead letters this one collects.
+    routes = policy.federates or "dead-letter-exchange" in policy.definition
+    limits = {"message-ttl": queue.limits.ttl, "max-length": queue.limits.length, "max-length-bytes": queue.limits.size}
+    return (routes and not queue.dead) or any(key in policy.definition and not own for key, own in limits.items())
 
 
 def _report_misspelt(broker: BrokerBuilder, vhost: Vhost, policy: RabbitPolicy, used: Collection[str]) -> bool:

@@ -1,0 +1,138 @@
+"""Two lines of one author that contradict each other are a warning. Each control changes one of them."""
+
+import json
+
+import pytest
+
+from tests.readers.products.rabbitmq.definitions import binding, definitions, exchange, policy, queue, shovel
+from tests.support.repositories import check, write
+
+pytestmark = pytest.mark.usefixtures("repository", "without_causes")
+
+
+def rabbitmq(queues, **sections):
+    """Return definitions in which the exchange `dlx` fills the queue `parked`. `queues` has the others' arguments."""
+    declared = [queue(name, **arguments) | {"durable": True} for name, arguments in (queues | {"parked": {}}).items()]
+    given = {"exchanges": [exchange("dlx", "fanout")], "bindings": [binding("dlx", "parked", "")], "queues": declared}
+    return {"definitions.json": definitions(**(given | {"rabbitmq_version": "4.2.5"} | sections))}
+
+
+def for_queues(definition, pattern="^jobs"):
+    return [policy(definition, pattern, **{"apply-to": "queues"})]
+
+
+DEAD = {"x-dead-letter-exchange": "dlx"}
+QUORUM = {"x-queue-type": "quorum"}
+
+
+def strategy(overflow):
+    return rabbitmq({"jobs": QUORUM | DEAD | {"x-dead-letter-strategy": "at-least-once"} | overflow})
+
+
+def strategy_by_policy(overflow):
+    safe = {"dead-letter-exchange": "dlx", "dead-letter-strategy": "at-least-once"}
+    return rabbitmq({"jobs": QUORUM | overflow}, policies=for_queues(safe))
+
+
+def mixed_queues(kind):
+    definition = {"dead-letter-exchange": "dlx", "delivery-limit": 5}
+    return rabbitmq({"jobs-a": QUORUM, "jobs-b": {"x-queue-type": kind}}, policies=for_queues(definition))
+
+
+def delay(lifetime):
+    return rabbitmq({"jobs": DEAD | {"x-message-ttl": 60000}}, policies=for_queues({"expires": lifetime}))
+
+
+def sorted_letters(kind):
+    queues = {name: DEAD | {"x-dead-letter-routing-key": name} for name in ("mail", "bills")}
+    bindings = [binding("dlx", "parked", "mail"), binding("dlx", "unpaid", "bills")]
+    return rabbitmq(queues | {"unpaid": {}}, exchanges=[exchange("dlx", kind)], bindings=bindings)
+
+
+def shovelled(key):
+    ends = {"src_uri": "amqp://", "src_queue": "jobs", "dest_uri": "amqp://", "dest_exchange": "dlx"}
+    return rabbitmq(
+        {"jobs": {}},
+        exchanges=[exchange("dlx", "topic")],
+        bindings=[binding("dlx", "parked", "job.*")],
+        parameters=[shovel("up", **ends, dest_exchange_key=key)],
+    )
+
+
+def artemis(**settings):
+    lines = "".join(f"<{key}>{value}</{key}>" for key, value in ((k.replace("_", "-"), v) for k, v in settings.items()))
+    return {
+        "broker.xml": f"""<configuration xmlns="urn:activemq"><core xmlns="urn:activemq:core"><name>mq</name>
+<acceptors><acceptor name="all">tcp://0.0.0.0:61616</acceptor></acceptors>
+<address-settings><address-setting match="jobs">{lines}</address-setting></address-settings>
+<addresses><address name="parked"><anycast><queue name="parked"/></anycast></address></addresses>
+</core></configuration>"""
+    }
+
+
+def sqs(source, parked=None):
+    redrive = {"deadLetterTargetArn": {"Fn::GetAtt": ["Parked", "Arn"]}, "maxReceiveCount": 10}
+    queues = {"Jobs": source | {"RedrivePolicy": redrive}, "Parked": parked or {}}
+    resources = {name: {"Type": "AWS::SQS::Queue", "Properties": own} for name, own in queues.items()}
+    return {"template.json": json.dumps({"AWSTemplateFormatVersion": "2010-09-09", "Resources": resources}, indent=1)}
+
+
+def saving(lines):
+    volumes = ["./mosquitto.conf:/mosquitto/config/mosquitto.conf", "keep:/keep"]
+    compose = {"services": {"mqtt": {"image": "eclipse-mosquitto:2.0.22", "volumes": volumes}}, "volumes": {"keep": {}}}
+    return {"compose.yaml": json.dumps(compose), "mosquitto.conf": f"listener 1883\nallow_anonymous true\n{lines}\n"}
+
+
+REJECT = {"x-overflow": "reject-publish"}
+SLOW = {"VisibilityTimeout": 600}
+#: A part of the message, the faulty files, and their controls.
+PAIRS = {
+    "strategy": ("needs the overflow setting", strategy({}), strategy(REJECT)),
+    "strategy by policy": ("needs the overflow setting", strategy_by_policy({}), strategy_by_policy(REJECT)),
+    "policy": ("`jobs-b`", mixed_queues("classic"), mixed_queues("quorum")),
+    "delay queue": ("is deleted after 30000 ms", delay(30000), delay(120000)),
+    "fanout": ("ignores the key", sorted_letters("fanout"), sorted_letters("direct")),
+    "shovel": ("matches the key `jobs.new`", shovelled("jobs.new"), shovelled("job.new")),
+    "dead-letter address": (
+        "`lost` has no queue",
+        artemis(dead_letter_address="lost"),
+        artemis(dead_letter_address="parked"),
+        artemis(dead_letter_address="lost", auto_create_dead_letter_resources="true"),
+        artemis(dead_letter_address="lost", max_delivery_attempts=-1),
+    ),
+    "stock address": (
+        "`ExpiryQueue` has no queue",
+        artemis(expiry_address="ExpiryQueue", expiry_delay=1000),
+        artemis(expiry_address="ExpiryQueue"),
+    ),
+    "retries": (
+        "before its 6000 seconds of retries",
+        sqs(SLOW | {"MessageRetentionPeriod": 3600}),
+        sqs(SLOW | {"MessageRetentionPeriod": 7200}),
+    ),
+    "dead letters": (
+        "arrive after 6000 seconds",
+        sqs(SLOW, {"MessageRetentionPeriod": 3600}),
+        sqs(SLOW, {"MessageRetentionPeriod": 7200}),
+    ),
+    "default retention": ("retention of 345600", sqs({"VisibilityTimeout": 43200}), sqs({})),
+    "only volume": (
+        "/saved",
+        saving("persistence true\npersistence_location /saved/"),
+        saving("persistence true\npersistence_location /keep/"),
+        saving("persistence true\npersistence_location /saved/\nlog_dest file /keep/log"),
+        saving(""),
+    ),
+}
+
+
+@pytest.mark.parametrize("name", PAIRS)
+def test_contradiction(name):
+    words, faulty, *controls = PAIRS[name]
+    write(faulty)
+    (finding,) = check().findings
+    assert finding.severity == "warning"
+    assert words in finding.message
+    for control in controls:
+        write(control)
+        assert not check().findings
