@@ -26,13 +26,13 @@ from momlint.run.options import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from pyspark.sql import DataFrame, SparkSession
 
     from momlint.comparison.comparing import BaseComparison
     from momlint.findings import Finding, Report
-    from momlint.lint import Options, Unit
+    from momlint.lint import FileResult, Options, Unit
     from momlint.lint.units import Finish
     from momlint.run.cache.results import RunCache
     from momlint.run.cache.units import UnitCache
@@ -142,14 +142,23 @@ class Run:
             *closed_link_results(inputs.closed_links, inputs.kinds, options),
             *uncompared_results(inputs.kinds, inputs.all_units, units, options),
         ]
+        has_topologies = any(isinstance(unit, str) or unit.described_by for unit in units)
+
+        def completed(results: Iterable[FileResult]) -> list[FileResult]:
+            if has_topologies:
+                from momlint.run.joined_designs import missing_entries, with_missing_entries
+
+                results = with_missing_entries(results, missing_entries(units, options), options)
+            return [*results, *unchecked]
+
         if base is None or inputs.timed_out is not None:
-            yield options, lambda results, options: merge([*results, *unchecked], options)
+            yield options, lambda results, options: merge(completed(results), options)
             return
         progress("comparing with the base")
         with base.comparing(inputs.kinds, inputs.all_units, options):
             inputs.failures = [failure for failure in inputs.failures if not base.explains(failure)]
             options = replace(options, edited_topologies=base.edited_topologies(options))
-            yield options, lambda results, options: base.merge([*results, *unchecked], options)
+            yield options, lambda results, options: base.merge(completed(results), options)
 
     @contextmanager
     def _reusing_steps(self) -> Iterator[None]:

@@ -22,6 +22,7 @@ reported_by:
   - readers/products/aws/losses/fifo.py
   - readers/products/rabbitmq/linking/cluster_names.py
   - readers/products/rabbitmq/linking/queue_delivery.py
+  - run/joined_designs.py
 traits:
   violates_survives: true
   symptoms: [loss]

@@ -40,6 +40,8 @@ class Forwarding(NamedTuple):
     has_wildcard_subscriptions: bool = True
     #: Whether every subscriber of a topic gets a copy without a setting for that topic.
     multicasts: bool = True
+    #: Whether a topic must be created before a message can arrive in it.
+    needs_topics: bool = False
     #: Whether a node runs as a peer by default. A router does not forward between two peers.
     has_peers: bool = False
     #: Whether two brokers without transit can connect to each other.
@@ -65,7 +67,7 @@ MOSQUITTO_COPIES_SINCE: Final = (2, 1)
 #: Add a product only if real brokers confirm its row. Qpid's use of uplinks and its limit follow its source.
 FORWARDING: Final[Mapping[str, Forwarding]] = {
     # The loop prevention of Kafka depends on the flows, so linking sets it.
-    "kafka": Forwarding("relay", "kafka", {}, prefixes_copies=True, starter="kafka-zones.yaml"),
+    "kafka": Forwarding("relay", "kafka", {}, needs_topics=True, prefixes_copies=True, starter="kafka-zones.yaml"),
     "mosquitto": Forwarding(
         "relay",
         "mqtt",

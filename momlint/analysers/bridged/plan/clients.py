@@ -62,7 +62,7 @@ def client_settings(loaded: LoadedTopology, routes: Sequence[RouteEnds], assumed
 
 
 def _protocols(loaded: LoadedTopology) -> list[str]:
-    """Return the kind of the clients at each broker, as `_NEEDED` names it."""
+    """Return the kind of the clients at each broker, as `_NEEDED` names it. An external one may run any product."""
     topology = loaded.topology
     assert topology is not None
     products = {topology.product, *loaded.kinds.values()}
@@ -74,4 +74,4 @@ def _protocols(loaded: LoadedTopology) -> list[str]:
             of_clusters |= dict.fromkeys(cluster.nodes, "rabbitmq" if has_confirms else "jms")
         elif cluster.advertises_to:
             of_clusters |= dict.fromkeys(cluster.nodes, cluster.advertises_to)
-    return [of_clusters.get(broker.id, of_syntax) for broker in topology.brokers]
+    return ["" if broker.external else of_clusters.get(broker.id, of_syntax) for broker in topology.brokers]
