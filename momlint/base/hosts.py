@@ -21,8 +21,10 @@ ANY_DOMAIN = "*"
 NODE_PORTS = range(30_000, 32_768)
 #: Stands for the node port that Kubernetes picks from that range.
 ASSIGNED_PORT = -1
+#: Ends the name under which a Service is exported to other Kubernetes clusters.
+MULTI_CLUSTER = ".svc.clusterset.local"
 #: The name of a Service or of one of its pods, and the namespace.
-_QUALIFIED = re.compile(r"(.+)\.([^.]+)\.svc(?:\.cluster\.local)?|([^.]+)\.([^.]+)")
+_QUALIFIED = re.compile(r"(.+)\.([^.]+)\.svc(?:\.cluster(?:set)?\.local)?|([^.]+)\.([^.]+)")
 
 
 def is_loopback(host: str) -> bool:
@@ -53,6 +55,14 @@ def service_of(host: str, namespace: str) -> tuple[str, str]:
     """Split a host of a Kubernetes cluster into its name and its namespace. A short name is in `namespace`."""
     match = _QUALIFIED.fullmatch(host)
     return (match[1] or match[3], match[2] or match[4]) if match else (host, namespace)
+
+
+def without_cluster_id(host: str) -> str:
+    """Remove the id of a Kubernetes cluster from ``[POD.]ID.SERVICE.NAMESPACE.svc.clusterset.local``."""
+    labels = host.removesuffix(MULTI_CLUSTER).split(".")
+    if not host.endswith(MULTI_CLUSTER) or len(labels) < 3:
+        return host
+    return ".".join([*labels[:-3], *labels[-2:]]) + MULTI_CLUSTER
 
 
 def is_internal(host: str) -> bool:

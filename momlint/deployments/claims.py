@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Final
 
+from momlint.base.hosts import CLUSTER_NETWORK, MULTI_CLUSTER, service_of
 from momlint.findings import Proof
 from momlint.findings.verdict import Condition, Limit, Property, ReachingClient, Standing
 from momlint.lint.passes import topology_parts
@@ -44,6 +45,8 @@ def add_claims(result: FileResult, opened: Opened) -> None:
         if loaded.topology is not None:
             nodes = sum(not broker.external for broker in loaded.topology.brokers)
             add_proof(result.proof, counted_servers(network, nodes, _only_requested(opened)))
+        if part.checked and (links := _links_between_projects(network, opened)):
+            add_proof(result.proof, Proof(assumed={"one-kubernetes-cluster": links}))
         for checked in part.checked:
             if loaded.content is not None:
                 from momlint.deployments.link_claims import proof_of_links
@@ -53,6 +56,25 @@ def add_claims(result: FileResult, opened: Opened) -> None:
                 add_proof(result.proof, Proof(assumed=assumed_for_delivery(loaded, network)))
     if hops:
         add_proof(result.proof, proof_of_clients(hops))
+
+
+def _links_between_projects(network: Network, opened: Opened) -> int:
+    """Count the brokers that dial a pod of another project by a name that works only inside one Kubernetes cluster."""
+    workloads = opened.workloads if isinstance(opened, OpenedDeployment) else {}
+    callers = set()
+    for (caller, host, _), resolution in network.peers.resolutions.items():
+        source = workloads.get(caller) if caller in network.brokers else None
+        if source is None or source.pod is None or resolution.kind not in ("found", "foreign"):
+            continue
+        name = service_of(host, "")[0]
+        for id_ in network.brokers.keys() & resolution.targets:
+            target = workloads.get(id_)
+            if target is None or target.pod is None or network.brokers[id_].project == network.brokers[caller].project:
+                continue
+            local_names = target.networks.get(f"{CLUSTER_NETWORK}/{target.pod.namespace.name}", ())
+            if not host.endswith(MULTI_CLUSTER) and (host in local_names or name in local_names):
+                callers.add(caller)
+    return len(callers)
 
 
 def _omitted_replicas(network: Network) -> set[Limit]:

@@ -174,6 +174,10 @@ _OF_LINKS: Final = {
         "No external IP address in the files belongs to one of the checked brokers",
         "If one does, name it under `hosts` in a topology file",
     ),
+    "one-kubernetes-cluster": Wording(
+        "Overlays and releases that dial each other by cluster-local names run in one Kubernetes cluster",
+        "Such a name does not resolve in any other cluster",
+    ),
     "external-backlogs": Wording(
         "An external broker keeps the messages for each `durable` link that reads from it",
         "No file shows its sessions and queues",

@@ -37,5 +37,5 @@ UNSTATED: Final = {
         each-address client-binding""",
     "It concerns a system outside the input": """
         external-backlogs external-database external-brokers-stay-up kafka-controllers lock-manager outside-settings
-        joined-deployments registry-modules remote-add-ons""",
+        joined-deployments registry-modules remote-add-ons one-kubernetes-cluster""",
 }

@@ -9,7 +9,14 @@ from collections.abc import Collection
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from momlint.analysers.stores.domain_query import DOMAIN_OF_LABEL, DomainOutage, DomainQuery, DomainRules, MemberPools
+from momlint.analysers.stores.domain_query import (
+    DOMAIN_OF_LABEL,
+    DomainOutage,
+    DomainQuery,
+    DomainRules,
+    MemberPools,
+    pinned_domains,
+)
 from momlint.analysers.stores.layouts import StoppingLayout, fewest_domains, stopping_layout
 from momlint.base.phrasing import counted, phrase
 from momlint.model.facts.stores import (
@@ -89,6 +96,8 @@ def any_member(cluster: Cluster, members: Collection[str]) -> Store:
 
 def judge_store(cluster: Cluster, store: Store, outage: DomainOutage) -> DomainResult:
     """Return whether a store stays writable. One that is never writable has a failure without members."""
+    if outage.key == "zones" and is_outside_zones(cluster):
+        return DomainResult(assumed=("outside-zones",))
     if missing := _missing_fact(cluster, store):
         return missing
     assert store.copies is not None
@@ -107,6 +116,11 @@ def judge_store(cluster: Cluster, store: Store, outage: DomainOutage) -> DomainR
     if result.failure is None or len(result.failure.members) <= outage.failures:
         return result
     return unknown_rule(cluster, store, outage) or _unknown_racks(cluster, store, outage) or result
+
+
+def is_outside_zones(cluster: Cluster) -> bool:
+    """Return whether a broker counts as running elsewhere, because neither its design nor its pod names a zone."""
+    return cluster.is_outside_zones and not pinned_domains(cluster, "zone")
 
 
 def on_separate_machines(cluster: Cluster, outage: DomainOutage) -> DomainResult:

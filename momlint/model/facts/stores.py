@@ -327,6 +327,8 @@ class Cluster(NamedTuple):
     product: str = ""
     #: Whether the topology file that declares it accepts its loss, also in a scenario.
     is_unprotected: bool = False
+    #: Whether it is one broker to which a design with zones gives none.
+    is_outside_zones: bool = False
     #: What its product calls a member.
     server_noun: str = "broker"
     #: Whether an MQTT cluster keeps a session, with its waiting messages, on one member or on several.

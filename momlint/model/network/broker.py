@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
 from momlint.base.faults import Stops, fault_of
+from momlint.base.phrasing import fields_of, phrases_in, reason_of
 from momlint.findings import Problem, ProvedStatement, Related
 from momlint.model.facts.choices import SeparateReplicas
 from momlint.model.facts.stores import PlacedPods
@@ -175,10 +176,17 @@ class Broker(BrokerView):
     #: Set if Kubernetes runs it.
     placed: PlacedPods | None = None
     separate_replicas: SeparateReplicas | None = None
+    #: The kind and name of the Kubernetes object that starts it.
+    started_by: tuple[str, str] | None = None
 
     def with_problems(self, *problems: Problem) -> Broker:
         """Return the broker with further problems."""
         return replace(self, problems=(*self.problems, *problems)) if problems else self
+
+    def is_stopped_by(self, problem: Problem) -> bool:
+        """Return whether the broker refuses its own files, or Kubernetes refuses the object that starts it."""
+        refusals = (fields_of(part) for part in phrases_in(problem.message) if reason_of(part) == "resource-refused")
+        return stops_broker(problem) or any((fields["kind"], fields["name"]) == self.started_by for fields in refusals)
 
 
 def stops_broker(problem: Problem) -> bool:

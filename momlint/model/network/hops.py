@@ -65,12 +65,16 @@ class HopOutcomes:
         self._brokers_of: dict[str, list[str]] = defaultdict(list)
         #: The nodes that a configuration only refers to, such as the clusters of a mirror.
         self._elsewhere: set[str] = set()
+        #: The brokers that run each node, without those that only refer to it.
+        self._servers_of: dict[str, list[str]] = defaultdict(list)
         for broker in network.brokers.values():
             for node in broker.nodes:
                 name = network.peers.name(broker.id, node.key)
                 self._brokers_of[name].append(broker.id)
                 if broker.shares_nodes:
                     self._elsewhere.add(name)
+                else:
+                    self._servers_of[name].append(broker.id)
         for nodes in network.implied.values():
             for implied in nodes:
                 if implied.host is not None and implied.host in self._brokers_of:
@@ -96,6 +100,8 @@ class HopOutcomes:
         else:
             for node in (link.tail, link.head, *(link.alternatives if with_standbys else ())):
                 outcomes += self._of_node(node, has_address=has_address)
+        if link.owner.shares_nodes:
+            outcomes += (*self._failed_starts(link.tail), *self._failed_starts(link.head))
         of_addresses: list[ConditionOutcome] = []
         for end in (route.local, route.remote):
             if end.addresses:
@@ -114,6 +120,16 @@ class HopOutcomes:
         for default in (*(_INTERNAL if is_internal else _UNJUDGED), *_UNRESTRICTED):
             deciding.setdefault(default.condition, default)
         return deciding
+
+    def _failed_starts(self, node: str) -> list[ConditionOutcome]:
+        """Return why each server of a node does not start, or nothing if one of them may start."""
+        failed: list[ConditionOutcome] = []
+        for server in self._servers_of.get(node, ()):
+            start = worst(self._outcomes.get((server, None), ())).get(Condition.START)
+            if start is None or start.standing is not Standing.BROKEN:
+                return []
+            failed.append(start)
+        return failed
 
     def _is_inside_one_broker(self, link: Link) -> bool:
         return link.tail in self._brokers_of and self._brokers_of[link.tail] == self._brokers_of.get(link.head)

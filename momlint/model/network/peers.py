@@ -136,6 +136,8 @@ class ManifestSettings(NamedTuple):
     named_parts: frozenset[str] | None = None
     #: The name that a design gives to a cluster whose servers run one broker together, by its deployed name.
     cluster_names: Mapping[str, str] = {}
+    #: The keys and values of the topology file that may refer to brokers, as one text.
+    written: str = ""
 
 
 class MqttBridge(NamedTuple):

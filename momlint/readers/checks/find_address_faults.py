@@ -12,9 +12,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from momlint.base.hosts import is_short
+from momlint.base.labels import prefixed_by_project
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Problem, Severity
 from momlint.model.network.addresses import Address
+from momlint.model.network.applications import link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.network import Network
 from momlint.model.network.peers import Peers
@@ -29,6 +31,7 @@ def find(network: Network) -> Iterator[Problem]:
     """Yield a problem for each address that is ambiguous or unresolved."""
     peers = network.peers
     for broker in network.brokers.values():
+        yield from _ambiguous_sessions(peers, broker)
         addresses = [address for address in broker.addresses() if _may_fail(peers, broker, address)]
         if not addresses:
             continue
@@ -57,6 +60,14 @@ def find(network: Network) -> Iterator[Problem]:
                 yield from _unresolved(peers, broker, address)
 
 
+def _ambiguous_sessions(peers: Peers, mirror: Broker) -> Iterator[Problem]:
+    """Yield a gap for each bootstrap server of a mirror that may belong to several clusters."""
+    connections = (connection for own in link_sessions(mirror) for connection in own.session.connections)
+    for address in dict.fromkeys(connection.address for connection in connections):
+        if address and peers.resolution(mirror, address).kind == "ambiguous":
+            yield from _unresolved(peers, mirror, address)
+
+
 def _may_fail(peers: Peers, broker: Broker, address: Address) -> bool:
     """Return whether an address needs a check. A resolved one can fail only if the topology file is ``closed``."""
     return peers.manifest.closed or peers.resolution(broker, address).kind != "found"
@@ -79,6 +90,10 @@ def _unresolved(peers: Peers, broker: Broker, address: Address) -> Iterator[Prob
     choose = f"in a topology file, add `hosts: [{json.dumps(address.text)}]` to the broker that this address reaches"
     if kind == "ambiguous":
         message = phrase("ambiguous-address", address=address.text, targets=listed(targets, 10))
+        if all("#" in id_ for id_ in targets) and (names := prefixed_by_project(targets)):
+            line = f"brokers: {{{json.dumps(names[0])}: {{hosts: [{json.dumps(address.text)}]}}}}"
+            choose = f"if it reaches `{names[0]}`, add `{line}` to a topology file with `deployment`"
+            choose += f"; the other {'name is' if len(names) == 2 else 'names are'} {listed(names[1:])}"
         yield replace(_gap(broker, address, message, choose), label="ambiguous address", severity=None)
     elif kind == "similar":
         is_single = len(present) == 1

@@ -118,6 +118,10 @@ class Service(Placement):
     possible: Sequence[ApiRequest] = ()
     #: The name that it shares with its other replicas, if each of them is a service.
     replica_of: str = ""
+    #: The name of a release whose only server it is. Reports prefer it to the name of the pod.
+    release_name: str = ""
+    #: The kind and name of the Kubernetes object that starts it, also if that is a custom resource.
+    started_by: tuple[str, str] | None = None
     #: The names of the Kubernetes Secrets that it or its init containers read, also if the repository lacks them.
     secrets: Sequence[str] = ()
     #: The variables that Kubernetes sets for the Services of a namespace. They do not show that it uses a broker.

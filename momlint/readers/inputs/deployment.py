@@ -83,8 +83,8 @@ def open_deployment(deployment: Deployment, workspace: Workspace, *, skip_option
         if description.names or any(description.cluster_names):
             parts = _parts(deployment, read, None, description)
         facts = description.read_facts(parts, deployment.peers)
-        cluster_peers = facts.without_declared(deployment.cluster_peers)
-        if facts.peers == tuple(deployment.peers) and len(cluster_peers) == len(deployment.cluster_peers):
+        cluster_peers = facts.applied_to_mirrors(deployment.cluster_peers)
+        if facts.peers == tuple(deployment.peers) and cluster_peers == tuple(deployment.cluster_peers):
             unchanged = parts
         deployment, versions = deployment._replace(peers=facts.peers, cluster_peers=cluster_peers), facts.versions
         redirects_clients = bool(facts.hosts and deployment.clients)
@@ -297,13 +297,16 @@ def _parts(
     cluster_peers = {key: resolution for key, resolution in deployment.cluster_peers if key[0] not in pipelines}
     external = {key for key, resolution in deployment.peers if key[0] in pipelines and resolution.kind == "external"}
     peers.update(cluster_peers)
-    written = description.written if description else ""
+    written, designed = (description.written, description.names) if description else ("", {})
+    services = ((project, service) for project in read.projects for service in project.services)
+    releases = {f"{project.file}#{service.name}": service.release_name for project, service in services}
     part_of = partial(
         DeploymentPart,
         peers=peers,
-        preferred_names={**read.names, **description.names} if description else read.names,
+        preferred_names={**read.names, **designed},
         assumption=assumption,
         written=written,
+        release_names={id_: name for id_, name in releases.items() if name and id_ not in designed},
         visitors=read.visitors,
         cluster_names=description.cluster_names if description else ClusterNames(),
         named_parts=description.named_parts if description else None,

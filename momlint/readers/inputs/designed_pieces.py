@@ -8,11 +8,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Sequence
 
+from momlint.model.topology.design import servers_by_cluster
 from momlint.model.topology.requirements.dividing import written_names
 from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.model.units import Deployment
 from momlint.readers.inputs.deployment import parts_of
 from momlint.readers.inputs.topology_files.facts import broker_entries
+from momlint.readers.products.registry import is_cluster_server
 from momlint.source.workspace import Workspace
 
 
@@ -77,6 +79,12 @@ def _designed_in(deployment: Deployment, designed: Collection[str], workspace: W
         paths = {broker.id: f"{broker.id}/{broker.file}".replace("\\", "/") for broker in part.brokers}
         for name, nodes in part.configured.items():
             folders[name] = {folder for node in nodes for folder in paths.get(node.broker, "").split("/")}
+        for name, servers in servers_by_cluster(part.joined.clusters).items():
+            folders.setdefault(name, folders.get(servers[0], set()))
+        # A cluster has the alias of a mirror until another cluster with its own name is beside it.
+        for id_, name in part.joined.network.peers.names.items():
+            if is_cluster_server(part.joined.network.brokers[id_].kind):
+                folders.setdefault(name, {*paths[id_].split("/")})
     names = set()
     for name in designed:
         steps = name.split("/")

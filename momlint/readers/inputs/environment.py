@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from momlint.model.network.peers import Resolution
+from momlint.model.topology.design import servers_by_cluster
 from momlint.model.topology.requirements.dividing import written_names
 from momlint.model.topology.validation.validate import ValidatedDocument
 from momlint.model.units import Deployment
@@ -71,7 +72,7 @@ def named_leftovers(
     # A copy may have the name of its original.
     written = written_names(documents)
     written.difference_update(*(part.configured for other in described for part in parts_of(other, workspace)))
-    containers = {id_ for other in described for id_ in _container_ids(other)}
+    containers = {id_ for other in described for id_ in container_ids(other)}
     named = []
     for leftover in linked:
         if any(not written.isdisjoint(part.configured) for part in parts_of(leftover, workspace)):
@@ -85,11 +86,12 @@ def named_leftovers(
 
 def connects_to(leftover: Deployment, other: Deployment) -> bool:
     """Return whether an address of a leftover leads to a container of another deployment."""
-    ids = _container_ids(other)
+    ids = container_ids(other)
     return any(not ids.isdisjoint(resolution.targets) for _, resolution in leftover.peers)
 
 
-def _container_ids(deployment: Deployment) -> set[str]:
+def container_ids(deployment: Deployment) -> set[str]:
+    """Return the ids of a deployment's packaged brokers."""
     return {f"{package.file}#{service}" for package in deployment.packages for service in package.services}
 
 
@@ -102,4 +104,9 @@ def _named(parts: dict[str, list[DeploymentPart]], written: set[str]) -> set[str
 
 def _names(part: DeploymentPart) -> set[str]:
     members = (member.name for cluster in part.joined.clusters for member in cluster.members)
-    return {*part.names, *members, *(hop.client for hop in part.joined.client_hops)}
+    return {
+        *part.names,
+        *servers_by_cluster(part.joined.clusters),
+        *members,
+        *(hop.client for hop in part.joined.client_hops),
+    }

@@ -26,7 +26,7 @@ from momlint.readers.formats.model import Project
 from momlint.readers.formats.registry import FORMATS
 from momlint.readers.inputs.addresses.alternatives import likeness
 from momlint.readers.inputs.addresses.cluster_aliases import cluster_aliases, with_aliases
-from momlint.readers.inputs.addresses.cluster_servers import file_edges, resolve_clusters, used_slots
+from momlint.readers.inputs.addresses.cluster_servers import dialled_servers, file_edges, resolve_clusters, used_slots
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.census import (
@@ -37,7 +37,7 @@ from momlint.readers.inputs.census import (
 )
 from momlint.readers.inputs.groups.candidates import CollectedBrokers, DeploymentCandidate, collect
 from momlint.readers.inputs.groups.dials import Dials
-from momlint.readers.inputs.groups.edges import Peers, joined_slots, own_folder, router_groups
+from momlint.readers.inputs.groups.edges import Peers, joined_slots, mirrored_slots, own_folder, router_groups
 from momlint.readers.inputs.groups.leftovers import Leftovers
 from momlint.readers.inputs.kinds import IGNORED, UNREAD, is_closed_link
 from momlint.readers.inputs.packagings import known_products
@@ -151,7 +151,9 @@ def _grouped(
     # Find the slots that the addresses connect.
     peers = _with_claimed_peers(peers, kinds, claimed)
     leftovers = Leftovers(candidates, workspace)
-    linked = _components(candidates, joined_slots(leftovers.without_service_names(peers), workspace))
+    edges = joined_slots(leftovers.without_service_names(peers), workspace)
+    edges += mirrored_slots(dialled_servers(cluster_peers), {candidate.slot for candidate in candidates})
+    linked = _components(candidates, edges)
     groups = router_groups(peers, workspace)
     shared_clusters = _components(
         (other for other in collected.candidates if other.has_only_servers), file_edges(servers)
@@ -488,7 +490,7 @@ def _folder(deployment: Deployment) -> str:
 
 
 def deployments_named(name: str, deployments: Sequence[Deployment]) -> list[Deployment]:
-    """Return the deployments with this name, or else those with this variant, path, project name or main file.
+    """Return the deployments with this name, or else those with this variant, path, project, main file or overlay.
 
     A name depends on the working directory and on the other deployments, but a variant and the end of a path do not.
     """
@@ -508,10 +510,15 @@ def deployments_named(name: str, deployments: Sequence[Deployment]) -> list[Depl
         paths = (os.path.abspath(file).replace(os.sep, "/") for file in deployment.main_files)
         return any(f"{path}{colon}{variant}".endswith(f"/{name}") for path in paths)
 
+    def has_folder(deployment: Deployment) -> bool:
+        return any(
+            enclosing_folders(file)[0].replace(os.sep, "/").endswith(f"/{name}") for file in deployment.main_files
+        )
+
     exact = [deployment for deployment in deployments if deployment.name == name]
     by_member = [led for deployment in deployments if (led := _led_by(name, deployment))]
     by_alias = [*filter(has_alias, deployments)] or [*filter(has_project_name, deployments)]
-    return exact or by_member or by_alias or [*filter(has_file, deployments)]
+    return exact or by_member or by_alias or [*filter(has_file, deployments)] or [*filter(has_folder, deployments)]
 
 
 def _led_by(name: str, deployment: Deployment) -> Deployment | None:

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import NamedTuple
 
+from momlint.base.globs import matching_names
 from momlint.model.network.applications import Application, AttachedApplications
 from momlint.model.network.broker import Broker
 from momlint.model.network.linking import Assumption, link
@@ -20,7 +21,7 @@ from momlint.model.network.lowering import Lowered, lower
 from momlint.model.network.model import NodeId
 from momlint.model.network.peers import ManifestSettings, PeerKey, Resolution
 from momlint.readers.checks import checked
-from momlint.readers.products.naming import folder_names, unique_names
+from momlint.readers.products.naming import folder_names, is_written, unique_names
 from momlint.readers.products.registry import is_cluster_server
 from momlint.source.gaps import Effect, has_effect
 
@@ -56,6 +57,8 @@ class DeploymentPart:
     cluster_names: ClusterNames = field(default_factory=ClusterNames)
     #: See `ManifestSettings.named_parts`.
     named_parts: frozenset[str] | None = None
+    #: By broker id, the name of each Helm release that has one server.
+    release_names: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def has_only_servers(self) -> bool:
@@ -83,6 +86,7 @@ class DeploymentPart:
             assumption=self.assumption,
             written=self.written,
             attached=self.attached,
+            release_names=self.release_names,
         )
         if not separate:
             return joined
@@ -134,6 +138,7 @@ def join(
     assumption: Assumption | None = None,
     written: str = "",
     attached: AttachedApplications | None = None,
+    release_names: Mapping[str, str] = {},
 ) -> Lowered:
     """Join brokers whose addresses are resolved. `preferred_names` holds the names of some broker ids.
 
@@ -144,10 +149,15 @@ def join(
     others = [broker for broker in brokers if not is_cluster_server(broker.kind)] if servers else brokers
     former = unique_names(others, preferred_names)
     names = _current_names(former, folder_names(others, preferred_names), written)
+    names = _with_release_names(names, preferred_names, release_names, written)
     renamed = {former[id_]: name for id_, name in names.items() if name != former[id_]}
     if servers:
-        names = {**names, **unique_names(servers, preferred_names, names.values())}
-    network = link(brokers, resolutions, names, manifest or ManifestSettings(), assumption)
+        plain = unique_names(servers, preferred_names, names.values())
+        prefixed = {
+            id_: name for id_, name in folder_names(servers, preferred_names).items() if name not in former.values()
+        }
+        names = {**names, **_current_names(plain, prefixed, written)}
+    network = link(brokers, resolutions, names, (manifest or ManifestSettings())._replace(written=written), assumption)
     if attached and attached.applications:
         network = replace(network, attached=attached)
     network = checked(network)
@@ -160,18 +170,32 @@ def join(
     return lower(network, in_manifest=manifest is not None and manifest.exists)
 
 
+def _with_release_names(
+    names: Mapping[str, str], pods: Mapping[str, str], releases: Mapping[str, str], written: str
+) -> dict[str, str]:
+    """Name the only server of a release after it, unless the topology file selects it by the name of its pod."""
+    patterns = re.findall(r"[^\s*]*\*\S*", written) if releases else []
+
+    def is_selected(name: str) -> bool:
+        return is_written([name], written) or any(matching_names(pattern, [name]) for pattern in patterns)
+
+    chosen = dict(names)
+    for id_ in sorted(names.keys() & releases.keys()):
+        release = names[id_].removesuffix(pods[id_]) + releases[id_]
+        is_pod_written = is_written([names[id_]], written) or (is_selected(names[id_]) and not is_selected(release))
+        if not is_pod_written and release not in chosen.values():
+            chosen[id_] = release
+    return chosen
+
+
 def _current_names(former: dict[str, str], prefixed: Mapping[str, str], written: str) -> dict[str, str]:
     """Return the broker names. Brokers with the same name get their folder as a prefix.
 
     Release 0.2 gave no prefix to the first of them. Its `former` names stay if the topology file uses only those.
     """
-
-    def is_written(names: Iterable[str]) -> bool:
-        return any(name in written and re.search(rf"(?<![\w/]){re.escape(name)}(?!\w)", written) for name in names)
-
     names = {**former, **prefixed}
     old, new = {*former.values()}, {*names.values()}
     has_clash = len(new) < len(old)
-    if has_clash or (is_written(old - new) and not is_written(new - old)):
+    if has_clash or (is_written(old - new, written) and not is_written(new - old, written)):
         return former
     return names

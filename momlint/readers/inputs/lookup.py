@@ -18,7 +18,7 @@ from momlint.model.units import DeclaredHosts, DeployedClient, Deployment, Docum
 from momlint.readers.inputs.deployment import parts_of
 from momlint.readers.inputs.designed_pieces import named_pieces, with_pieces
 from momlint.readers.inputs.discovery.discover import discover
-from momlint.readers.inputs.environment import connects_to, described_together, named_leftovers
+from momlint.readers.inputs.environment import connects_to, container_ids, described_together, named_leftovers
 from momlint.readers.inputs.grouping import deployments_named, deployments_to_describe
 from momlint.readers.inputs.topology_files.description import documents_of, outlines_of, workspace_of
 from momlint.readers.inputs.topology_files.facts import declared_hosts, declared_name, hosts_for_clients, is_design
@@ -261,8 +261,16 @@ def _joined_by_hosts(
     for number, deployment in enumerate(deployments):
         for name in (name for part in parts_of(deployment, workspace) for name in part.configured):
             owners[name].add(number)
+    homes = {id_: number for number, deployment in enumerate(deployments) for id_ in container_ids(deployment)}
     edges = []
     for number, deployment in enumerate(deployments):
+        # Brokers with the same name get their folders as a prefix only if one deployment has them all.
+        for (_, host, port), resolution in (*deployment.peers, *deployment.cluster_peers):
+            name = declared_name(hosts, host, port)
+            if resolution.kind == "ambiguous" and name and len(owners.get(name, ())) != 1:
+                edges += ((number, homes[target]) for target in resolution.targets if target in homes)
+            elif resolution.kind == "ambiguous" and name:
+                edges.append((number, min(owners[name])))
         for (_, host, port), _ in deployment.peers:
             targets = owners.get(declared_name(hosts, host, port) or "", ())
             if len(targets) == 1:
@@ -278,7 +286,7 @@ def _merged(first: Deployment, second: Deployment) -> Deployment:
         first.name,
         files=(*first.files, *second.files),
         loose=(*first.loose, *second.loose),
-        packages=(*first.packages, *second.packages),
+        packages=tuple(dict.fromkeys((*first.packages, *second.packages))),
         unread=tuple(dict.fromkeys((*first.unread, *second.unread))),
         peers=(*first.peers, *second.peers),
         former_names=(*first.former_names, *second.former_names),

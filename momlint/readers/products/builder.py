@@ -61,6 +61,7 @@ class BrokerBuilder(BrokerView):
     self_routes: list[Route] = field(default_factory=list)
     placed: PlacedPods | None = None
     separate_replicas: SeparateReplicas | None = None
+    started_by: tuple[str, str] | None = None
     assumed: set[str] = field(default_factory=set)
 
     def __post_init__(self) -> None:
@@ -103,6 +104,7 @@ class BrokerBuilder(BrokerView):
             [*broker.self_routes],
             broker.placed,
             broker.separate_replicas,
+            broker.started_by,
             {*broker.assumed},
         )
 
@@ -146,6 +148,7 @@ class BrokerBuilder(BrokerView):
             self_routes=tuple(self.self_routes),
             placed=self.placed,
             separate_replicas=self.separate_replicas,
+            started_by=self.started_by,
         )
 
     def at(self, sourced: Sourced) -> At:

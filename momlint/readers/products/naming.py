@@ -6,10 +6,9 @@ import re
 from collections import defaultdict
 from collections.abc import Container, Iterable, Mapping, Sequence
 from functools import lru_cache
-from itertools import takewhile
 from typing import Final, Protocol
 
-from momlint.base.labels import VARIANT_WORDS, reserve
+from momlint.base.labels import VARIANT_WORDS, folders_of, reserve, with_folders
 from momlint.readers.products.registry import LINKING_KINDS, SUFFIXES, without_template_suffix
 
 #: Parts of a file name that describe the file and not its broker.
@@ -141,26 +140,15 @@ def folder_names(brokers: Sequence[NamedBroker], preferred: Mapping[str, str]) -
         if len(group) == 1:
             continue
         # Overlays share the file of their base. An id starts with the file of the broker's own project.
-        projects = [_folders_of(broker.id.partition("#")[0]) for broker in group]
-        if prefixed := _prefixed(name, [*map(_folders, group)]) or _prefixed(name, projects):
+        projects = [folders_of(broker.id.partition("#")[0]) for broker in group]
+        if prefixed := with_folders(name, [*map(_folders, group)]) or with_folders(name, projects):
             names.update(zip((broker.id for broker in group), prefixed, strict=True))
     return names
 
 
-def _prefixed(name: str, paths: Sequence[Sequence[str]]) -> list[str]:
-    """Return the name with the fewest folders of each path that make all results differ, or nothing."""
-    start, end = _shared(paths), _shared([path[::-1] for path in paths])
-    paths = [path[start : len(path) - end] for path in paths]
-    for depth in range(1, max(map(len, paths)) + 1):
-        prefixed = ["/".join([*path[-depth:], name]) for path in paths]
-        if len({*prefixed}) == len(paths):
-            return prefixed
-    return []
-
-
-def _shared(paths: Sequence[Sequence[str]]) -> int:
-    """Return the number of leading folders that all paths have in common."""
-    return len([*takewhile(lambda folders: len({*folders}) == 1, zip(*paths, strict=False))])
+def is_written(names: Iterable[str], written: str) -> bool:
+    """Return whether the text of a topology file has one of the names."""
+    return any(name in written and re.search(rf"(?<![\w/]){re.escape(name)}(?!\w)", written) for name in names)
 
 
 def _own_name(broker: NamedBroker, preferred: Mapping[str, str]) -> str:
@@ -169,11 +157,7 @@ def _own_name(broker: NamedBroker, preferred: Mapping[str, str]) -> str:
 
 def _folders(broker: NamedBroker) -> list[str]:
     # The name of an embedded text continues after "#" with a path that the repository does not have.
-    return _folders_of(broker.file.partition("#")[0] if broker.id != broker.file else broker.file)
-
-
-def _folders_of(file: str) -> list[str]:
-    return [part for part in file.replace("\\", "/").split("/")[:-1] if part not in ("", ".", "..")]
+    return folders_of(broker.file.partition("#")[0] if broker.id != broker.file else broker.file)
 
 
 def _without_suffix(name: str) -> str:

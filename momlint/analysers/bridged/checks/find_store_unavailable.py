@@ -8,7 +8,7 @@ from functools import partial
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
-from momlint.findings.verdict import Limit
+from momlint.findings.verdict import AssumedDetail, Limit
 from momlint.model.facts.stores import Store
 
 
@@ -28,6 +28,7 @@ def check_stores(context: BridgedContext) -> list[Draft]:
     from momlint.analysers.bridged.storage.sessions import exposed_sessions
     from momlint.analysers.bridged.storage.store_check import StoreCheck
     from momlint.analysers.stores.design_assumptions import assumed_of_stores
+    from momlint.analysers.stores.domains import is_outside_zones
 
     writable: dict[Hashable, bool] = {}
     designed: dict[int, list[Store]] = {}
@@ -53,6 +54,9 @@ def check_stores(context: BridgedContext) -> list[Draft]:
 
     drafts = context.in_levels(in_level)
     context.assumed_details.update(assumed_of_stores(context.topology, designed))
+    if "outside-zones" in context.assumed:
+        outside = filter(is_outside_zones, context.topology.clusters)
+        context.assumed_details.update(AssumedDetail("outside-zones", cluster.name) for cluster in outside)
     context.assumed.update(detail.condition for detail in context.assumed_details)
     for cluster in exposed_sessions(context.topology):
         if cluster.sessions == "local":

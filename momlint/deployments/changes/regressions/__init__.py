@@ -31,6 +31,7 @@ from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
 from momlint.lint.selection import CHANGE_RULES
 from momlint.model.network.comments import suppressions_of
+from momlint.readers.checks.certainty import confirmed
 
 __all__ = ["Revisions", "TouchedDeployments", "find_regressions"]
 
@@ -49,6 +50,11 @@ def find_regressions(
     hide_gaps(results, problems)
     if all(problem.doubts for problem in problems):  # Otherwise a refused file explains the losses.
         problems += lost.problems()
+        for result in results:
+            result.findings[:] = (
+                confirmed(finding, "the base revision connects") if lost.proves(finding) else finding
+                for finding in result.findings
+            )
     own = FileResult()
     for problem in problems:
         assert problem.file is not None

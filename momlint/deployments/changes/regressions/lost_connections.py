@@ -30,7 +30,7 @@ from momlint.deployments.changes.regressions.vacant_names import VacantNames
 from momlint.findings import Finding, Problem, Related, Span
 from momlint.findings.census import CensusEntry, WorkloadOutcome, WorkloadRole
 from momlint.model.network.addresses import Address
-from momlint.model.network.applications import Application
+from momlint.model.network.applications import Application, link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.peers import PeerKey
 from momlint.model.opened import real_location
@@ -88,14 +88,25 @@ class LostConnections:
         """Yield one fault for each lost broker, and a note for each other client that is no longer checked."""
         losses: dict[_Location, dict[Hashable, _Loss]] = defaultdict(dict)
         notes: dict[Hashable, Problem] = {}
-        for unit in self._candidates:
-            for outcome in (*self._client_outcomes(unit), *self._link_losses(unit)):
+        for unit, link_losses in zip(self._candidates, self._lost_links, strict=True):
+            for outcome in (*self._client_outcomes(unit), *link_losses):
                 if isinstance(outcome, Problem):
                     notes.setdefault((outcome.file, outcome.span), outcome)
                 elif outcome.broker not in self._stopped_brokers and _line_of(outcome.at) not in self._cited:
                     losses[outcome.broker_at].setdefault((outcome.at, outcome.caller), outcome)
         yield from (_fault([*own.values()]) for own in losses.values())
         yield from notes.values()
+
+    def proves(self, finding: Finding) -> bool:
+        """Return whether a warning about an unknown host is certain, because a link has lost the broker there."""
+        if finding.code != "MOM808" or finding.kind != "unknown-host" or not finding.doubts:
+            return False
+        lines = {_line_of(loss.at) for losses in self._lost_links for loss in losses if not loss.doubt}
+        return any(_line_of(place) in lines for place in places_of(finding))
+
+    @cached_property
+    def _lost_links(self) -> list[list[_Loss]]:
+        return [[*self._link_losses(unit)] for unit in self._candidates]
 
     @cached_property
     def _cited(self) -> set[tuple[str, int]]:
@@ -324,6 +335,11 @@ def _dialled_by_routes(broker: Broker) -> Iterator[Sequence[Address]]:
         servers = [(server, *server.rpartition(":")[::2]) for server in sorted(node.hosts)]
         if addresses := [Address(text, host, int(port), node.at) for text, host, port in servers if port.isdecimal()]:
             yield addresses
+            continue
+        # The listeners of a Strimzi cluster share one identifier without a port.
+        for own in link_sessions(broker):
+            if own.node == node.key and (written := [each.address for each in own.session.connections if each.address]):
+                yield written
 
 
 def _definition(old: Contents, broker: str) -> tuple[str, _Location]:

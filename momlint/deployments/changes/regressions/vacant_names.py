@@ -80,7 +80,8 @@ def _name_takers(projects: Iterable[Project]) -> set[Hashable]:
     """Return the brokers, the unread workloads and the gaps of some projects."""
     takers: set[Hashable] = set()
     for project in projects:
-        takers.update(service.name for service in project.services if broker_distribution(service))
+        # The files show every name of a pod, so `_holders_of_names` decides for it.
+        takers.update(service.name for service in project.services if broker_distribution(service) and not service.pod)
         takers.update((workload.name, workload.file) for workload in project.unread)
         takers.update((problem.file, problem.message) for problem in project.problems)
     return takers

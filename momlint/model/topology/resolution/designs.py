@@ -17,6 +17,7 @@ from momlint.model.facts.syntaxes import Syntax
 from momlint.model.facts.wiring import WireNeed
 from momlint.model.topology.design import Design, Ends, WrittenBroker, directions, servers_by_cluster
 from momlint.model.topology.membership import ClusterMembership
+from momlint.model.topology.requirements.dividing import written_names
 from momlint.model.topology.resolution.added_links import added_by
 from momlint.model.topology.resolution.bridged import with_valid_filters
 from momlint.model.topology.resolution.brokers import BrokerResolver, guard_of
@@ -41,6 +42,15 @@ def designed_clusters(
     return {name: servers for name, servers in servers_by_cluster(clusters).items() if name in names}
 
 
+def required_clusters(
+    context: ResolutionContext, clusters: Sequence[Cluster], written: int
+) -> dict[str, Sequence[str]]:
+    """Return the servers of each cluster that the first `written` documents name, if they are no design."""
+    names = written_names(context.documents[:written])
+    names.update(name for number, model in context.models if number < written for name in model.brokers or ())
+    return {name: servers for name, servers in servers_by_cluster(clusters).items() if name in names}
+
+
 def as_designed(context: ResolutionContext, clusters: Sequence[Cluster]) -> Iterator[Cluster]:
     """Yield the deployed clusters with what a design says of those that it declares.
 
@@ -48,12 +58,25 @@ def as_designed(context: ResolutionContext, clusters: Sequence[Cluster]) -> Iter
     """
     failures = [model.failures for _, model in context.models if model.failures]
     unprotected = {name for section in failures for name in section.unprotected or ()}
+    without_zone = _without_zone(context)
     for cluster in clusters:
         if cluster.name in context.origins.members:
             is_shared = cluster.has_shared_address or bool(cluster.advertises_to)
             yield cluster._replace(has_shared_address=is_shared, is_unprotected=cluster.name in unprotected)
+        elif cluster.name in without_zone and len(cluster.members) == 1:
+            yield cluster._replace(is_outside_zones=True)
         else:
             yield cluster
+
+
+def _without_zone(context: ResolutionContext) -> set[str]:
+    """Return the single brokers that have no ``zone``, if the design gives one to any other broker."""
+    members = context.origins.members
+    entries = [item for _, model in context.models if model.design for item in (model.brokers or {}).items()]
+    zoned = {name for name, entry in entries if entry and entry.zone}
+    if not zoned and not any(member.entry.zone for own in members.values() for member in own):
+        return set()
+    return {name for name, _ in entries}.difference(zoned, members)
 
 
 class DesignResolver:

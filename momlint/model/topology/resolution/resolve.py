@@ -225,7 +225,7 @@ class Resolver:
 
     def _deployed_clusters(self, clusters: Sequence[Cluster]) -> Sequence[Cluster]:
         """Return the `clusters` of the configuration files, with what a design adds to them."""
-        if not (self._context.is_design and self._context.origins.members):
+        if not self._context.is_design:
             return clusters
         from momlint.model.topology.resolution.designs import as_designed
 
@@ -252,6 +252,10 @@ class Resolver:
             from momlint.model.topology.resolution.designs import designed_clusters
 
             brokers.clusters = designed_clusters(context, clusters, self._completing)
+        elif 0 < self._completing < len(context.documents) and clusters:
+            from momlint.model.topology.resolution.designs import required_clusters
+
+            brokers.clusters = required_clusters(context, clusters, self._completing)
         brokers.resolve(self._completing)
         return brokers
 

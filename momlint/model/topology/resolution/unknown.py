@@ -147,6 +147,8 @@ class UnknownNames:
         hint = broker_hint(name, self._candidates(places)) if with_hint else ""
         message = phrase("undeclared-broker", name=name, hint=hint)
         help_ = name_help(hint, "declare it under `brokers:`")
+        if not hint and all(map(_accepts_client, places)):
+            help_ = self._help_for_service(name) or help_
         if places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (link := self._link_with_one_dash(name)):
             help_ = f"write `{link}` to name the link"
         elif places[0].path[:-2] in (("groups",), *SCENARIO_PATHS) and (inside := self._in_zone(name)):
@@ -162,6 +164,16 @@ class UnknownNames:
             elif with_hint and (advice := self._brokers.selectable.advice_for_syntax(name, {})):
                 message, help_ = phrase("undeclared-broker", name=name, hint=""), advice
         return message, help_
+
+    def _help_for_service(self, name: str) -> str:
+        """Return the help for a publisher or subscriber that may be an application, or nothing without a broker."""
+        brokers = self._brokers.declared
+        ends = [*self._context.origins.members] or [broker.id for broker in brokers if broker.part_of is None]
+        if not ends:
+            return ""
+        noun = "cluster" if self._context.origins.members else "broker"
+        advice = f"write the {noun} that it connects to, such as `{ends[0]}`"
+        return f"if `{name}` is a service, {advice}; only a further broker belongs under `brokers:`"
 
     def _in_zone(self, zone: str) -> list[str]:
         names = [broker.id for broker in self._brokers.declared if broker.zone == zone]

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Final, Literal, NamedTuple
 
-from momlint.base.hosts import is_internal, is_loopback
+from momlint.base.hosts import MULTI_CLUSTER, is_internal, is_loopback
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.findings.verdict import Condition, Standing
@@ -147,7 +147,7 @@ class Remotes:
 
     def _is_direct(self, broker: Broker, address: Address, target: Broker, port: int | None) -> bool:
         host = address.host
-        if is_internal(host):
+        if is_internal(host) or host.endswith(MULTI_CLUSTER):
             if is_loopback(host) or (broker.has_own_network and target.has_own_network):
                 return True
         elif port != address.port:

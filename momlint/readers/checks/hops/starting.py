@@ -7,7 +7,7 @@ from typing import Final
 
 from momlint.findings import Problem
 from momlint.findings.verdict import Condition, Standing
-from momlint.model.network.broker import UNKNOWN_START, Broker, stops_broker
+from momlint.model.network.broker import UNKNOWN_START, Broker
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At
 from momlint.model.network.outcomes import ConditionOutcome, Outcomes, Subject
@@ -20,7 +20,7 @@ _WORST_FIRST: Final = (Standing.BROKEN, Standing.ASSUMED, Standing.MET)
 def start_outcomes(broker: Broker, peers: Peers) -> Iterator[tuple[Subject, ConditionOutcome]]:
     """Yield the outcome of each prerequisite, for the whole broker or for each link that needs it."""
     is_start_known = False
-    if refusals := [*filter(stops_broker, broker.problems)]:
+    if refusals := [*filter(broker.is_stopped_by, broker.problems)]:
         yield (broker.id, None), _refused(broker, min(refusals, key=lambda refusal: len(refusal.doubts)))
     for prerequisite in broker.prerequisites:
         outcome = _outcome(broker, prerequisite)

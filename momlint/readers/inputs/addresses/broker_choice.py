@@ -15,20 +15,22 @@ from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, NetworkEn
 from momlint.readers.products.registry import is_cluster_server
 
 
+def environment_words(endpoint: BrokerEndpoint) -> list[str]:
+    """Return the words in the path of a broker's project that name an environment."""
+    return sorted(word for word in re.findall(r"[^\W_]+", endpoint.slot.lower()) if word in VARIANT_WORDS)
+
+
 def same_environment(source: BrokerEndpoint, found: list[BrokerEndpoint]) -> list[BrokerEndpoint]:
     """Prefer the projects whose paths name the source's environment, so ``edge/prod`` finds ``hub/prod``.
 
     Among those, prefer a folder with the same name as the source's.
     """
 
-    def environment(endpoint: BrokerEndpoint) -> list[str]:
-        return sorted(word for word in re.findall(r"[^\W_]+", endpoint.slot.lower()) if word in VARIANT_WORDS)
-
     def folder_name(endpoint: BrokerEndpoint) -> list[str]:
         return endpoint.slot.split("/")[-2:-1]  # Empty if the path has no folder.
 
     if len(found) > 1:
-        found = [endpoint for endpoint in found if environment(endpoint) == environment(source)] or found
+        found = [endpoint for endpoint in found if environment_words(endpoint) == environment_words(source)] or found
     return [endpoint for endpoint in found if folder_name(endpoint) == folder_name(source)] or found
 
 

@@ -3,8 +3,8 @@
 A *mirror* is a replicator such as MirrorMaker. A server's *coordinators* (`seeds`) are the addresses through which it
 joins its cluster. A *slot* is the path of a project or standalone file.
 
-A server has no links of its own. It therefore takes no part in the grouping of other brokers, and never joins two of
-their deployments. A deployment borrows the clusters that its mirrors use.
+A server has no links of its own. A project that has only servers therefore joins no deployments: each deployment
+borrows the clusters that its mirrors use. A project that also has links joins the mirrors that dial its servers.
 """
 
 from __future__ import annotations
@@ -41,25 +41,35 @@ def resolve_clusters(
     peers = {}
     users = (other for other in others if other.broker.shares_nodes or (pipelines and other.broker.clusters))
     for source in (*servers, *users):
-        addresses = tuple(_addresses(source))
+        # The address of a pod's session can be ambiguous or lost, so it counts in the form in which it is written.
+        written = source.broker.clusters if source.broker.shares_nodes and source.namespaces else ()
+        addresses = (*_addresses(source), *written)
         resolutions = index.peers(replace(source, broker=replace(source.broker, addresses=addresses, clusters=())))
+        sessions = {(source.broker.id, address.host, address.port) for address in written}
         peers[source] = {
             key: resolution
             for key, resolution in resolutions.items()
             if resolution.kind in ("service", "private")
             or (resolution.kind == "found" and _is_near(source, by_id[resolution.targets[0]], key[1]))
+            or (key in sessions and _spans_clusters(resolution, by_id))
         }
     exact = AddressIndex(servers)
     for mirror in others:
         if mirror.broker.shares_nodes and not runs_in_container(mirror):
-            peers[mirror].update(_of_sessions(mirror, exact, by_id))
+            peers[mirror].update(session_peers(mirror, exact, by_id))
     return peers
 
 
-def _of_sessions(
+def _spans_clusters(resolution: Resolution, servers: Mapping[str, BrokerEndpoint]) -> bool:
+    """Return whether an address may lead to the pods of several projects."""
+    targets = [servers[target] for target in resolution.targets] if resolution.kind == "ambiguous" else []
+    return len({target.slot for target in targets}) > 1 and all(target.namespaces for target in targets)
+
+
+def session_peers(
     mirror: BrokerEndpoint, index: AddressIndex, servers: Mapping[str, BrokerEndpoint]
 ) -> Iterator[tuple[PeerKey, Resolution]]:
-    """Yield the servers and ports that the sessions of a mirror reach, if the files do not show where it runs."""
+    """Yield the servers and ports that the sessions of a mirror reach, by the rules for links."""
     source = replace(mirror, broker=replace(mirror.broker, addresses=mirror.broker.clusters, clusters=()))
     for (_, host, port), resolution in index.peers(source).items():
         if resolution.kind in ("found", "closed") and _is_near(mirror, servers[resolution.targets[0]], host):
@@ -96,6 +106,19 @@ def file_edges(servers: Sequence[BrokerEndpoint]) -> Iterator[tuple[str, str]]:
         yield from pairwise(group)
 
 
+def dialled_servers(peers: ClusterPeers) -> Iterator[tuple[BrokerEndpoint, BrokerEndpoint]]:
+    """Yield each mirror with each server that it reaches as a pod, or on a network that both have."""
+    servers = defaultdict(list)
+    for server in peers:
+        servers[server.broker.id].append(server)
+    for mirror in (source for source in peers if source.broker.shares_nodes):
+        found = (resolution for key, resolution in peers[mirror].items() if key[0] == mirror.broker.id)
+        targets = {target for resolution in found if resolution.kind == "found" for target in resolution.targets}
+        for server in (server for target in sorted(targets) for server in servers[target]):
+            if server.namespaces or not {*mirror.networks}.isdisjoint(server.networks):
+                yield mirror, server
+
+
 def used_slots(sources: Collection[BrokerEndpoint], peers: ClusterPeers) -> set[str]:
     """Return the projects and standalone files that have a server which a mirror among the `sources` reaches."""
     targets: set[str] = set()
@@ -103,6 +126,6 @@ def used_slots(sources: Collection[BrokerEndpoint], peers: ClusterPeers) -> set[
     for mirror in mirrors:
         for (caller, _, _), resolution in peers.get(mirror, {}).items():
             # The address of a session may only be meant for its target.
-            if caller == mirror.broker.id:
+            if caller == mirror.broker.id and resolution.kind == "found":
                 targets.update(resolution.targets)
     return {server.slot for server in peers if server.broker.id in targets} if targets else set()

@@ -12,12 +12,23 @@ from collections import defaultdict, deque
 from collections.abc import Iterable, Sequence
 from typing import TypeAlias
 
-from momlint.base.hosts import ANY_DOMAIN, ASSIGNED_PORT, NODE_PORTS, is_private, server_name
+from momlint.base.hosts import (
+    ANY_DOMAIN,
+    ASSIGNED_PORT,
+    CLUSTER_NETWORK,
+    DEFAULT_NAMESPACE,
+    MULTI_CLUSTER,
+    NODE_PORTS,
+    is_private,
+    server_name,
+    service_of,
+)
 from momlint.model.network.peers import EXTERNAL, Resolution
 from momlint.readers.formats.claims import MACHINE, AddressClaim
 from momlint.readers.inputs.addresses.alternatives import companions
 from momlint.readers.inputs.addresses.broker_choice import (
     decide,
+    environment_words,
     has_only_similar_name,
     ids_of,
     is_unpublished_container,
@@ -41,7 +52,15 @@ from momlint.readers.inputs.addresses.host_keys import (
     weak_keys,
     word_runs,
 )
-from momlint.readers.inputs.addresses.searching import MAX_ALIASES, PRIVATE, HostKind, Search, resolution_of, unaliased
+from momlint.readers.inputs.addresses.searching import (
+    MAX_ALIASES,
+    PRIVATE,
+    HostKind,
+    Match,
+    Search,
+    resolution_of,
+    unaliased,
+)
 
 Link: TypeAlias = Dial[BrokerEndpoint]
 
@@ -78,10 +97,12 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
     def answers(self, dial: Link) -> list[Answer]:
         """Return the one answer to a link. Its targets may be several variants of one broker."""
         host = unaliased(dial.source, dial.address.host)
-        return [Answer(self._with_replicas(host, self._with_claims(dial, MAX_ALIASES)), host)]
+        return [Answer(self._with_replicas(host, dial.address.port, self._with_claims(dial, MAX_ALIASES)), host)]
 
-    def _with_replicas(self, host: str, resolution: Resolution) -> Resolution:
+    def _with_replicas(self, host: str, port: int | None, resolution: Resolution) -> Resolution:
         """Add the replicas that share a host name with the broker that it was resolved to."""
+        if resolution.kind == "ambiguous" and (selected := self._selected_together(host, resolution.targets)):
+            return through_service(selected[:1], host, port, BrokerEndpoint.listens)._replace(replicas=ids_of(selected))
         if not self._replicated or resolution.kind not in ("found", "closed", "foreign"):
             return resolution
         if (key := (resolution.targets, host)) not in self._replicas:
@@ -94,6 +115,15 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
             if any(self._hides_replicas(target, host) for target in self._replicated.get(id_, ())):
                 return resolution._replace(omits_replicas=True)
         return resolution
+
+    def _selected_together(self, host: str, targets: Sequence[str]) -> list[BrokerEndpoint]:
+        """Return the pods of one Service that selects all the `targets`, which are the brokers of several workloads."""
+        named = [end for end in self._by_key.get(("balanced", host), ()) if end.broker.id in targets and end.namespaces]
+        services = {(end.slot, end.variant, end.namespaces, end.broker.kind) for end in named}
+        if len(services) != 1 or len(ids_of(named)) < len(targets):
+            return []
+        sharing = self._by_key["balanced", host]
+        return [*named, *(end for end in sharing if end.broker.id in replicas_of(named, sharing))]
 
     def _hides_replicas(self, target: BrokerEndpoint, host: str) -> bool:
         """Return whether a broker has replicas, and a host is none of its names on their network."""
@@ -217,6 +247,8 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
         match = self._match(dial, unaliased(source, host))
         if match.kind is HostKind.UNKNOWN:
             return self._at_unknown_host(dial, match.host)
+        if exporters := self._exporters(dial, match):
+            return Resolution("ambiguous", ids_of(exporters))
         if match.kind in (HostKind.BOUND, HostKind.NEIGHBOUR):
             match = match._replace(ends=same_environment(source, match.ends))
         resolution = resolution_of(match, port)
@@ -228,6 +260,25 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
         is_possible = source.namespaces and resolution.kind == "found" and not self._in_pod(dial, resolution)
         return Resolution("similar", resolution.targets) if is_possible else resolution
 
+    def _exporters(self, dial: Link, match: Match[BrokerEndpoint]) -> list[BrokerEndpoint]:
+        """Return the brokers of several projects that a multi-cluster name may mean, or none if the match stands.
+
+        The link's own project usually wins. It does not if the link would then end where it starts.
+        """
+        source = dial.source
+        if not match.host.endswith(MULTI_CLUSTER):
+            return []
+        local = {server.partition(" ")[0].partition(":")[0] for node in source.broker.nodes for server in node.hosts}
+        local = {host for host in local if source.broker.shares_nodes and not host.endswith(MULTI_CLUSTER)}
+        if match.host not in source.service_names and all(local.isdisjoint(end.service_names) for end in match.ends):
+            return []
+        named = self._by_key.get(("network", CLUSTER_NETWORK, match.host), [])
+        ends = [
+            end for end in named if source.broker.family.connects_to(end.broker.family) and run_together(source, end)
+        ]
+        ends = [end for end in ends if environment_words(end) == environment_words(source)] or ends
+        return ends if len({end.slot for end in ends}) > 1 else []
+
     def _at_unknown_host(self, dial: Link, host: str) -> Resolution:
         """Resolve a host that nothing has on the source's networks."""
         source, address = dial.source, dial.address
@@ -237,6 +288,8 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
             return Resolution("similar", ids_of(apart))  # The two services share no network.
         if namespaces := source.namespaces:
             dial = dial._replace(address=address._replace(host=host))
+            if resolution := self._in_open_namespace(dial, host):
+                return resolution
             if elsewhere := self._in_other_namespace(dial, namespaces, host):
                 return Resolution("similar", ids_of(elsewhere))
         return self._by_name(dial) or self._guess(dial)
@@ -248,6 +301,20 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
         names = source.names
         pod = self._nearest(dial, ["pod"], lambda other: bool(other.placement and other.names == names))
         return set(ids_of(pod)).issuperset(resolution.targets)
+
+    def _in_open_namespace(self, dial: Link, host: str) -> Resolution | None:
+        """Resolve the Service in a mirror's address among the clusters whose files leave their namespace open."""
+        source = dial.source
+        name, namespace = service_of(host, "")
+        if not (source.broker.shares_nodes and namespace and ".svc" in host):
+            return None
+        named = self._by_key.get(("network", f"{CLUSTER_NETWORK}/{DEFAULT_NAMESPACE}", name), [])
+        ends = [end for end in named if run_together(source, end) and _has_open_namespace(end)]
+        dialled = {service_of(other, "") for other, _ in source.addresses if service_of(other, "")[0] == name}
+        if len(dialled) > 1:  # The mirror uses the name in two namespaces, and only one of them can be its own.
+            return Resolution("ambiguous", ids_of(ends)) if len({end.slot for end in ends}) > 1 else None
+        ends = [end for end in ends if end.slot == source.slot] or same_environment(source, ends)
+        return decide(ends, lambda _: True) if ends else None
 
     def _in_other_namespace(self, dial: Link, namespaces: frozenset[str], host: str) -> list[BrokerEndpoint]:
         """Return the pods that a cluster address would reach if it named their namespace."""
@@ -421,6 +488,10 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
 
     def _are_neighbours(self, source: BrokerEndpoint, other: BrokerEndpoint) -> bool:
         return self._neighbourhood(other) in source.folders or self._neighbourhood(source) in other.folders
+
+
+def _has_open_namespace(end: BrokerEndpoint) -> bool:
+    return end.placement is not None and end.placement.pod is not None and not end.placement.pod.namespace.is_stated
 
 
 def _may_share(namespace: str, namespaces: frozenset[str]) -> bool:

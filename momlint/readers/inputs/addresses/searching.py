@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Generic, NamedTuple, TypeVar
 
-from momlint.base.hosts import DOCKER_HOST, is_loopback
+from momlint.base.hosts import DOCKER_HOST, is_loopback, without_cluster_id
 from momlint.model.network.peers import EXTERNAL, Resolution
 from momlint.readers.inputs.addresses.broker_choice import decide, through_bound, through_published, through_service
 from momlint.readers.inputs.addresses.dials import Answer, Dial, Purpose
@@ -80,8 +80,9 @@ class Search(ABC, Generic[Source, Target]):
             return Match(HostKind.MACHINE, host, self._on_machine(dial))
         if source.placement is None:
             return Match(HostKind.UNKNOWN, host, [])
-        if ends := self._on_networks(dial, host):
-            return Match(HostKind.NEIGHBOUR, host, ends)
+        for name in dict.fromkeys((host, without_cluster_id(host))):
+            if ends := self._on_networks(dial, name):
+                return Match(HostKind.NEIGHBOUR, name, ends)
         if source.sees_other_service(host):
             # The service's image may be built elsewhere from a configuration file in the project's folder.
             loose = self._nearest(dial, [("name", host)], lambda other: not other.placement, source.folders[:1])

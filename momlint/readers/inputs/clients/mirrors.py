@@ -17,12 +17,12 @@ from momlint.model.network.addresses import read_address
 from momlint.model.network.applications import Application, LinkSession, as_client, link_sessions
 from momlint.model.network.locations import TOP
 from momlint.model.network.peers import PeerKey, Resolution
-from momlint.readers.inputs.addresses.cluster_servers import ClusterPeers
+from momlint.readers.inputs.addresses.cluster_servers import ClusterPeers, session_peers
 from momlint.readers.inputs.addresses.dials import Dial, Purpose
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, ClientEnd, NetworkEnd, runs_in_container
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 from momlint.readers.inputs.clients.reaches import Reach, advertised_by, advertised_reaches, reaches_of
-from momlint.readers.inputs.paths.ends import client_end
+from momlint.readers.inputs.paths.ends import client_end, misses_name
 from momlint.readers.inputs.paths.refining import NetworkPaths
 from momlint.readers.inputs.paths.repository import Repository
 from momlint.source.workspace import Workspace
@@ -45,6 +45,7 @@ def with_mirror_paths(peers: ClusterPeers, servers: Sequence[BrokerEndpoint], re
     reached = {client: {*_reached_clusters(client, index)} for client in ends}
     index.with_path = paths.with_path
     completed = dict(peers)
+    as_links, by_id = AddressIndex(servers), {server.broker.id: server for server in servers}
     for mirror, by_node in clients.items():
         reaches: list[Reach] = []
         for client in by_node:
@@ -55,8 +56,21 @@ def with_mirror_paths(peers: ClusterPeers, servers: Sequence[BrokerEndpoint], re
         # Many manifests may share a namespace, so a pod that reaches no cluster may belong to other ones.
         is_placed = any(reached[client] for client in by_node)
         inside = [reach for reach in reaches if not _may_lead_outside(reach, is_placed=is_placed)]
-        completed[mirror] = {**peers[mirror], **_resolutions(inside, peers[mirror])}
+        sessions = _resolutions(inside, peers[mirror])
+        if mirror.namespaces:
+            sessions = _following_links(sessions, dict(session_peers(mirror, as_links, by_id)))
+            ambiguous = {key[1:] for key, resolution in peers[mirror].items() if resolution.kind == "ambiguous"}
+            sessions = {key: resolution for key, resolution in sessions.items() if key[1:] not in ambiguous}
+        completed[mirror] = {**peers[mirror], **sessions}
     return completed
+
+
+def _following_links(
+    sessions: Mapping[PeerKey, Resolution], as_links: Mapping[PeerKey, Resolution]
+) -> dict[PeerKey, Resolution]:
+    """Add the servers that only the rules for links find. Unlike a client, a mirror may dial another environment."""
+    reached = {key: found for key, found in sessions.items() if found.targets and not misses_name(found)}
+    return {**sessions, **as_links, **reached}
 
 
 def _sessions_by_node(mirror: BrokerEndpoint, workspace: Workspace) -> list[ClientEnd]:

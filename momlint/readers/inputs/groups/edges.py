@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 
 from momlint.base.components import connected
@@ -28,6 +28,27 @@ def joined_slots(peers: Peers, workspace: Workspace) -> list[tuple[str, str]]:
     return _edges(
         {source: _evidence(source, resolutions, with_brokers=True) for source, resolutions in peers.items()}, workspace
     )
+
+
+def mirrored_slots(
+    dialled: Iterable[tuple[BrokerEndpoint, BrokerEndpoint]], linking: Container[str]
+) -> Iterator[tuple[str, str]]:
+    """Yield the pairs of slots that the `dialled` servers of mirrors join. The `linking` slots may have links.
+
+    A cluster without links joins two mirrors only if one writes to it and the other reads from it.
+    """
+    readers: dict[str, list[str]] = defaultdict(list)
+    writers: dict[str, list[str]] = defaultdict(list)
+    for mirror, server in dialled:
+        if server.slot in linking:
+            yield mirror.slot, server.slot
+            continue
+        for sources, targets in _flows(mirror):
+            for users, servers in ((readers, sources), (writers, targets)):
+                if any(re.split("[: ]", address)[0] in server.service_names for address in servers):
+                    users[server.broker.id].append(mirror.slot)
+    for cluster in sorted(readers.keys() & writers.keys()):
+        yield from pairwise((*readers[cluster], *writers[cluster]))
 
 
 def router_groups(peers: Peers, workspace: Workspace) -> dict[str, str]:

@@ -155,6 +155,7 @@ def read_service(
         has_own_network=not (service.shares_network or service.unmanaged or service.container.config),
         doubt=doubt_about_container(container),
         placed=service.placed,
+        started_by=service.started_by,
     )
     for fault in project.start_faults:
         broker = _with_start_fault(broker, fault)

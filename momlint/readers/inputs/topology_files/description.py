@@ -181,7 +181,8 @@ class Description:
             return [self._share(parts[0], documents)]
         candidates = [
             CandidateTopology(
-                names=(part.names | self._selectable(part)) - (part.configured.keys() & self._facts.others),
+                names=(part.names | self._selectable(part) | self._named_clusters(part))
+                - (part.configured.keys() & self._facts.others),
                 routed=part.joined.routed,
                 clusters=part.joined.clusters,
                 client_hops=part.joined.client_hops,
@@ -213,6 +214,10 @@ class Description:
             if has_same_deployment and any(name in part.configured for _, name, _ in broker_entries(sibling)):
                 return True
         return False
+
+    def _named_clusters(self, part: DeploymentPart) -> set[str]:
+        """Return the clusters of separate servers that the requirements name in a part."""
+        return written_names(self._documents).intersection(servers_by_cluster(part.joined.clusters))
 
     def _selectable(self, part: DeploymentPart) -> set[str]:
         """Return the names that selectors match in a part. In a design, these are only the designed brokers."""

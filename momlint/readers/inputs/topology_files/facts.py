@@ -16,7 +16,7 @@ from momlint.base.read_cache import real_path
 from momlint.base.versions import Version
 from momlint.findings import Draft, Place
 from momlint.model.network.addresses import read_address
-from momlint.model.network.applications import is_client_id
+from momlint.model.network.applications import client_id_of, is_client_id
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import NodeId
 from momlint.model.network.peers import EXTERNAL, PeerKey, Resolution
@@ -53,13 +53,18 @@ class Facts(NamedTuple):
     #: The ids of the configured brokers at each address under ``hosts``.
     hosts: Mapping[tuple[str, int | None], tuple[str, ...]] = {}
 
-    def without_declared(self, peers: Sequence[tuple[PeerKey, Resolution]]) -> tuple[tuple[PeerKey, Resolution], ...]:
-        """Omit the faulty addresses of mirrors that ``hosts`` lists. Their connections are then assumed."""
+    def applied_to_mirrors(self, peers: Sequence[tuple[PeerKey, Resolution]]) -> tuple[tuple[PeerKey, Resolution], ...]:
+        """Settle the ambiguous addresses that ``hosts`` lists, and omit the faulty ones. Those are then assumed."""
         kept = []
         for (caller, host, port), resolution in peers:
             is_declared = (host, port) in self.hosts or (host, None) in self.hosts
             is_faulty = resolution.kind == "closed" or misses_name(resolution)
-            if not (is_declared and is_faulty and is_client_id(caller)):
+            if is_declared and resolution.kind == "ambiguous":
+                ids = self.hosts.get((host, port)) or self.hosts.get((host, None), ())
+                if servers := tuple(id_ for id_ in ids if id_ in resolution.targets)[:1]:
+                    keys = (caller, host, port), (client_id_of(caller), host, port)
+                    kept += ((key, Resolution("found", servers)) for key in keys)
+            elif not (is_declared and is_faulty and is_client_id(caller)):
                 kept.append(((caller, host, port), resolution))
         return tuple(kept)
 
@@ -124,9 +129,6 @@ def read_facts(
     is_whole = is_design(loaded.checked)
     if is_whole:
         implied.update(step for part in parts for step in part.joined.parts if step not in configured)
-        clusters = [cluster for part in parts for cluster in part.joined.clusters]
-        for name, servers in servers_by_cluster(clusters).items():
-            configured.setdefault(name, [node for server in servers for node in configured.get(server, ())])
     linking = {broker.id for part in parts for broker in part.brokers if not is_cluster_server(broker.kind)}
     for _, name, entry in broker_entries(loaded.checked):
         # A pipeline's target counts as external, even if the deployment has a cluster of that name.
@@ -209,12 +211,21 @@ def _configured(loaded: LoadedTopology, parts: Sequence[DeploymentPart]) -> dict
         for part in parts:
             for name, own_nodes in part.configured.items():
                 nodes[name] += own_nodes
-        return dict(nodes)
+        return _with_clusters(nodes, parts)
     names = {path: name for name, path in config_paths(loaded).items()}
     for broker in (broker for part in parts for broker in part.brokers if broker.has_config):
         if (path := real_path(broker.file)) in names:
             nodes[names[path]].append(NodeId(broker.id, ""))
-    return dict(nodes)
+    return _with_clusters(nodes, parts) if is_design(loaded.checked) else dict(nodes)
+
+
+def _with_clusters(nodes: Mapping[str, list[NodeId]], parts: Sequence[DeploymentPart]) -> dict[str, list[NodeId]]:
+    """Add the name of each cluster whose servers are separate brokers. It stands for the `nodes` of them all."""
+    clusters = servers_by_cluster(cluster for part in parts for cluster in part.joined.clusters)
+    of_clusters = {
+        name: [node for server in servers for node in nodes.get(server, ())] for name, servers in clusters.items()
+    }
+    return {**nodes, **{name: own for name, own in of_clusters.items() if name not in nodes}}
 
 
 def _misplaced(name: str, entry: BrokerEntry, *, is_configured: bool, is_router: bool) -> Iterator[tuple[str, str]]:

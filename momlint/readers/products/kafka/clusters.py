@@ -12,7 +12,7 @@ from momlint.model.network.model import Destination, Filter, NodeId
 from momlint.model.network.peers import Attachment, AttachmentRequest, Linked, Peers, Unattached
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.kafka.clustering.forming import check_cluster
-from momlint.readers.products.kafka.membership import clusters_among, is_server, name_clusters
+from momlint.readers.products.kafka.membership import clusters_among, dialled_clusters, is_server, name_clusters
 from momlint.readers.products.kafka.model.servers import KafkaServer
 from momlint.readers.products.linker import Linker
 
@@ -36,22 +36,22 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
     linker = Linker(brokers, peers)
     mirrors = [broker for broker in brokers if not is_server(broker)]
     names: Mapping[NodeId, str] = {}
-    targets: set[str] = set()
+    targets: set[NodeId] = set()
     linker.guard = {"once": False}
     clusters = clusters_among([*filter(is_server, brokers)], peers.resolutions)
     if mirrors:
         from momlint.readers.products.kafka.mirrors.mirror_links import link_flows
         from momlint.readers.products.kafka.mirrors.mirror_rights import apply_acls
 
-        names, targets = link_flows(linker, mirrors, len(clusters))
+        names, targets = link_flows(linker, mirrors, dialled_clusters(mirrors, clusters, peers), len(clusters))
         apply_acls(linker, mirrors, clusters)
-    names = {**names, **name_clusters(brokers, names, peers)}
+    names = name_clusters(brokers, names, peers)
     if any(route.size_limit for mirror in mirrors for route in mirror.routes):
         from momlint.readers.products.kafka.mirrors.target_sizes import check_target_sizes
 
         check_target_sizes(linker.brokers, names)
     linker.rename(names)
-    _report_idle_grants(linker, targets)
+    _report_idle_grants(linker, {names[target] for target in targets})
     for servers in clusters:
         check_cluster(servers, linker.by_id, peers)
     for request in linker.requests:

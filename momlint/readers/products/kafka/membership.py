@@ -11,11 +11,13 @@ from momlint.base.components import connected
 from momlint.base.hosts import is_loopback
 from momlint.base.labels import reserve
 from momlint.model.network.addresses import read_address
+from momlint.model.network.applications import link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import Node, NodeId
 from momlint.model.network.peers import EXTERNAL, PeerKey, Peers, Resolution
 from momlint.readers.products.kafka.model.servers import ZOOKEEPER, KafkaServer
+from momlint.readers.products.naming import is_written
 from momlint.source.gaps import is_unread
 
 _WORD = re.compile(r"[0-9]+|[A-Za-z][a-z]*|.")
@@ -109,15 +111,34 @@ def _may_join(other: Broker, servers: Sequence[Broker]) -> bool:
 
 def servers_at(mirror: Broker, node: Node, resolutions: Mapping[PeerKey, Resolution]) -> Iterator[str]:
     """Yield the ids of the servers that the bootstrap addresses of a mirror's cluster reach."""
-    for host in sorted(node.hosts):
-        address = read_address(host.partition(" ")[0], node.at)
+    addresses = [read_address(host.partition(" ")[0], node.at) for host in sorted(node.hosts)]
+    sessions = (own.session for own in link_sessions(mirror) if own.node == node.key) if mirror.project else ()
+    addresses += (each.address for session in sessions for each in session.connections if each.address)
+    for address in addresses:
         resolution = resolutions.get((mirror.id, address.host, address.port), EXTERNAL)
         if resolution.kind == "found":
             yield from resolution.targets
 
 
+def dialled_clusters(
+    mirrors: Sequence[Broker], clusters: Sequence[Sequence[Broker]], peers: Peers
+) -> dict[NodeId, int]:
+    """Return the position in `clusters` of the one cluster that the addresses of each alias reach."""
+    number_of = {server.id: number for number, servers in enumerate(clusters) for server in servers}
+    dialled = {}
+    for mirror in mirrors:
+        for node in mirror.nodes:
+            numbers = {number_of[id_] for id_ in servers_at(mirror, node, peers.resolutions) if id_ in number_of}
+            if len(numbers) == 1:
+                dialled[NodeId(mirror.id, node.key)] = numbers.pop()
+    return dialled
+
+
 def name_clusters(brokers: Sequence[Broker], aliases: Mapping[NodeId, str], peers: Peers) -> dict[NodeId, str]:
-    """Return the name of each server's cluster. A cluster that a mirror uses has the name in `aliases`."""
+    """Return the name of the cluster of each server, and of each node in `aliases`.
+
+    A cluster that a mirror uses has the name in `aliases`, unless its own name identifies it better.
+    """
     clusters = clusters_among([*filter(is_server, brokers)], peers.resolutions)
     number_of = {server.id: number for number, servers in enumerate(clusters) for server in servers}
     reached: dict[str, set[int]] = defaultdict(set)
@@ -132,10 +153,35 @@ def name_clusters(brokers: Sequence[Broker], aliases: Mapping[NodeId, str], peer
         if len(numbers) == 1:
             names.setdefault(min(numbers), alias)
     taken = {*aliases.values(), *(name for id_, name in peers.names.items() if id_ not in number_of)}
+    shared = _shared_aliases(brokers, aliases)
+    renamed = {}
     for number, servers in enumerate(clusters):
-        if number not in names:
-            names[number] = reserve(_own_name(servers, peers), taken)
-    return {NodeId(id_): names[number] for id_, number in number_of.items()}
+        own, alias = _own_name(servers, peers), names.get(number)
+        if alias is None:
+            names[number] = reserve(own, taken)
+        elif own != alias and (alias in shared or _prefers_folder(own, alias, peers.manifest.written)):
+            names[number] = renamed[alias] = reserve(own, taken)
+    of_mirrors = {node: renamed.get(alias, alias) for node, alias in aliases.items()}
+    return of_mirrors | {NodeId(id_): names[number] for id_, number in number_of.items()}
+
+
+def _shared_aliases(brokers: Sequence[Broker], aliases: Mapping[NodeId, str]) -> set[str]:
+    """Return the names of the clusters whose alias means another cluster to a mirror of another project."""
+    projects = {broker.id: broker.project for broker in brokers}
+    meanings: dict[str, set[tuple[str, str]]] = defaultdict(set)
+    for node, name in aliases.items():
+        meanings[node.key].add((projects[node.broker], name))
+    return {
+        name
+        for uses in meanings.values()
+        for project, name in uses
+        if any(project != other_project and name != other_name for other_project, other_name in uses)
+    }
+
+
+def _prefers_folder(own: str, alias: str, written: str) -> bool:
+    """Return whether a cluster keeps a name such as ``east/events``. It does unless only its alias is `written`."""
+    return "/" in own and (is_written([own], written) or not is_written([alias], written))
 
 
 def _own_name(servers: Sequence[Broker], peers: Peers) -> str:

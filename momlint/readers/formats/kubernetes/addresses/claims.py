@@ -125,7 +125,7 @@ def _proxy_claims(body: Table, file: str) -> Iterator[AddressClaim]:
 
 def _service_names(name: str, claim: AddressClaim) -> Iterator[AddressClaim]:
     namespace = claim.namespace or DEFAULT_NAMESPACE
-    for host in (name, *sorted(dns_names(name, namespace)), f"{name}.{namespace}.svc.clusterset.local"):
+    for host in (name, *sorted(dns_names(name, namespace))):
         yield claim._replace(host=host, is_internal=True)
 
 

@@ -136,6 +136,7 @@ def _name_pod(pod: Pod, service: Service, file: str, products: Products) -> None
     pod_names = [f"{pod.hostname}.{pod.subdomain}"] if pod.hostname and pod.subdomain else []
     for name in (*pod.services, *pod.hosts, *pod_names):
         _add_name(service, name, namespace)
+    service.balanced = service.balanced.union(*(_spellings(name, namespace) for name in pod.shared_services))
     # No host has a name with a slash. These put the pod on its networks, and let MOM815 find similar addresses.
     hints = {pod.name, *(node.partition(".")[0] for node in node_names(pod))}
     if products.common_words.issuperset(pod.owner.name.value.split("-")):
@@ -159,10 +160,14 @@ def _add(service: Service, network: str, names: Iterable[str]) -> None:
 
 def _add_name(service: Service, name: str, namespace: str) -> set[str]:
     """Add a name in a namespace, and return all its spellings."""
-    qualified = {*dns_names(name, namespace), f"{name}.{namespace}.svc.cluster.local.".lower()}
-    _add(service, CLUSTER_NETWORK, qualified)
+    spellings = _spellings(name, namespace)
+    _add(service, CLUSTER_NETWORK, spellings - {name.lower()})
     _add(service, f"{CLUSTER_NETWORK}/{namespace}", [name.lower()])
-    return {name.lower(), *qualified}
+    return spellings
+
+
+def _spellings(name: str, namespace: str) -> set[str]:
+    return {name.lower(), *dns_names(name, namespace), f"{name}.{namespace}.svc.cluster.local.".lower()}
 
 
 def _expose(resource: KubernetesObject, pod: Pod, service: Service) -> set[str]:
@@ -215,6 +220,10 @@ def _route(
         pods: Iterable[Pod] = selection.of(backend) if backend else managed
         for pod in pods:
             _add_route(services[pod], host)
+        shared = (pod for pod in services if name in pod.shared_services and route.may_be_in(pod.owner.namespace))
+        replicas: Iterable[Pod] = selection.replicas(backend) if backend else shared
+        for pod in replicas:
+            services[pod].balanced |= {host}
 
 
 def _add_route(service: Service, host: str) -> None:

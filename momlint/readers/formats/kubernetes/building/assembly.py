@@ -211,6 +211,7 @@ def name_services(services: Mapping[Pod, Service], used: Iterable[str] = ()) -> 
     taken = set(used)
     for pod, service in sorted(services.items(), key=lambda item: not item[0].product):
         service.name = reserve(f"{pod.name}.{pod.owner.namespace}" if uses[pod.name] > 1 else pod.name, taken)
+        service.release_name = pod.release_name and pod.release_name + service.name.removeprefix(pod.name)
         if uses[pod.name] > 1:
             names = [f"{name}.{pod.owner.namespace}" for name in service.container.replica_names]
             service.container = service.container._replace(replica_names=names)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from itertools import islice
 from typing import NamedTuple
@@ -10,6 +9,7 @@ from typing import NamedTuple
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.allow_lists import allow_lists
+from momlint.readers.formats.kubernetes.discovery.generators import parameters_of
 from momlint.readers.formats.kubernetes.discovery.go_templates import directive_in, filled
 from momlint.readers.formats.kubernetes.discovery.repository import (
     ManifestRepository,
@@ -19,7 +19,7 @@ from momlint.readers.formats.kubernetes.discovery.repository import (
 )
 from momlint.readers.formats.kubernetes.model.mappings import section
 from momlint.readers.formats.kubernetes.model.objects import tables
-from momlint.source.values import Invalid, Table, walk
+from momlint.source.values import Invalid, Table
 
 MAX_APPLICATIONS = 64
 
@@ -74,16 +74,21 @@ def applications(repository: ManifestRepository) -> Iterator[ArgoApplication]:
         for body in repository.documents(file, is_template=is_template):
             try:
                 if text_of(body, "apiVersion").startswith("argoproj.io/"):
-                    yield from argo_sources(body, repository.words(file), is_template)
+                    yield from argo_sources(body, repository.words(file), is_template, repository)
             except Invalid as error:
                 repository.errors.setdefault(file, error)
 
 
-def argo_sources(body: Table, words: frozenset[str], is_template: bool) -> Iterator[ArgoApplication]:
-    """Yield the sources of an Application or an ApplicationSet. May raise `Invalid`."""
+def argo_sources(
+    body: Table, words: frozenset[str], is_template: bool, repository: ManifestRepository | None = None
+) -> Iterator[ArgoApplication]:
+    """Yield the sources of an Application or an ApplicationSet. May raise `Invalid`.
+
+    Without a `repository`, the folders of a Git generator stay unknown.
+    """
     kind = text_of(body, "kind")
     gaps = unlisted(body.table("spec"), "argo", "set", "argocd app manifests") if kind == "ApplicationSet" else []
-    for application in {"Application": [body], "ApplicationSet": _generated(body)}.get(kind, ()):
+    for application in {"Application": [body], "ApplicationSet": _generated(body, repository)}.get(kind, ()):
         spec = application.table("spec")
         cluster = known(text_of(spec, "destination.name"))
         for source in tables(spec, "sources") or tables(spec, "source"):
@@ -94,12 +99,12 @@ def argo_sources(body: Table, words: frozenset[str], is_template: bool) -> Itera
             yield ArgoApplication(application, source, words | words_of(cluster), source_gaps)
 
 
-def _generated(body: Table) -> Iterator[Table]:
-    """Yield an Application for each element of a list generator. The parameters of other generators stay unknown."""
+def _generated(body: Table, repository: ManifestRepository | None) -> Iterator[Table]:
+    """Yield an Application for each set of parameters that the generators give."""
     template = section(body, "spec.template")
     for generator in tables(body.table("spec"), "generators") or [Table()]:
-        elements = tables(generator.table("list"), "elements")
-        if not elements or len(elements) > MAX_APPLICATIONS:
+        sets = [*islice(parameters_of(generator, repository), MAX_APPLICATIONS + 1)]
+        if len(sets) > MAX_APPLICATIONS:
             yield template
-        for element in islice(elements, MAX_APPLICATIONS):
-            yield filled(template, {re.sub(r"\W", "_", "_".join(path)): value.value for path, value in walk(element)})
+        for parameters in sets[:MAX_APPLICATIONS]:
+            yield filled(template, parameters) if parameters else template

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 from momlint.base.access import Access
+from momlint.base.hosts import MULTI_CLUSTER
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.containers import ApiRequest
@@ -71,6 +72,10 @@ class Pod:
     declared: object = None
     #: The volumes that an operator or a chart mounts besides those in `container`, or None if they are unknown.
     volumes: Sequence[Volume] | None = None
+    #: The Services of an operator or a chart that select all replicas. Only the first one has them in `services`.
+    shared_services: Sequence[str] = ()
+    #: The name of a release whose only server it is.
+    release_name: str = ""
     #: The names of the StatefulSet pods that it stands for. They are stable host names.
     replica_names: Sequence[str] = ()
     #: These two become the fields of `momlint.readers.formats.model.Service`.
@@ -208,5 +213,9 @@ def variable_name(name: str) -> str:
 
 
 def dns_names(name: str, namespace: str) -> frozenset[str]:
-    """Return the names of a Service, or of ``POD.SERVICE``, that work in every namespace."""
-    return frozenset(f"{name}.{namespace}{suffix}".lower() for suffix in ("", ".svc", ".svc.cluster.local"))
+    """Return the names of a Service, or of ``POD.SERVICE``, that work in every namespace.
+
+    A command can export a Service to other clusters, so its multi-cluster name needs no ``ServiceExport`` in the files.
+    """
+    suffixes = ("", ".svc", ".svc.cluster.local", MULTI_CLUSTER)
+    return frozenset(f"{name}.{namespace}{suffix}".lower() for suffix in suffixes)

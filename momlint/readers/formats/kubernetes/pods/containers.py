@@ -48,6 +48,7 @@ def start(cluster: KubernetesCluster, pod: Pod) -> Started:
     service.pod, service.secrets = identity_of(pod), _secrets(pod)
     service.definition = _definition(pod.owner.release or pod.owner)
     service.fixed_values = pod.fixed_values
+    service.started_by = pod.owner.kind, pod.owner.name.value
     for name, ports in pod.service_ports.items():
         service.ports = {**service.ports, **dict.fromkeys([name, *sorted(dns_names(name, pod.owner.namespace))], ports)}
     hook = pod.container.table("lifecycle").table("postStart").table("exec")

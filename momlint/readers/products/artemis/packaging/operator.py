@@ -56,8 +56,9 @@ def _pod(resource: KubernetesObject, cluster: KubernetesCluster, ordinal: int, s
     pod.labels = labels(plan.table("labels")) | {"ActiveMQArtemis": name, "application": f"{name}-app"}
     pod.labels["statefulset.kubernetes.io/pod-name"] = host
     pod.services = [f"{name}-{acceptor.string('name')}-{ordinal}-svc" for acceptor in tables(spec, "acceptors")]
-    if ordinal == 0:  # A connection to the headless Service reaches one pod.
-        pod.services = [f"{name}-hdls-svc", *pod.services]
+    pod.shared_services = [f"{name}-hdls-svc"]
+    if ordinal == 0:
+        pod.services = [*pod.shared_services, *pod.services]
     pod.replica_names, pod.volumes = [host], [*_volumes(resource)]
     pod.routes = [*_routes(resource, ordinal)]
     pod.container.put(at.with_value("env"), spec.get("env"))

@@ -1,7 +1,7 @@
 """Links the mirrors between Kafka clusters: it names their clusters, and sets the loop prevention of their flows.
 
 A *flow* copies topics from one cluster to another. Each MirrorMaker file calls its clusters by its own *aliases*, so
-aliases that share a bootstrap server are merged into one cluster first.
+aliases that lead to the same servers are merged into one cluster first.
 """
 
 from __future__ import annotations
@@ -79,12 +79,14 @@ class _RequiredTopics:
         return bool(rest)
 
 
-def link_flows(linker: Linker, mirrors: Sequence[Broker], deployed: int) -> tuple[Names, set[str]]:
+def link_flows(
+    linker: Linker, mirrors: Sequence[Broker], dialled: Mapping[NodeId, int], deployed: int
+) -> tuple[Names, set[NodeId]]:
     """Give the mirrors their final routes. Return the names of their clusters, and the clusters that they write to.
 
-    `deployed` is the number of clusters that have servers.
+    `deployed` is the number of clusters that have servers. `dialled` identifies the one that each alias reaches.
     """
-    names = _cluster_names(mirrors, linker.peers.names)
+    names = _cluster_names(mirrors, dialled, linker.peers.names)
     flows: list[_LinkedFlow] = []
     for broker in linker.brokers:
         flows += _linked_flows(broker, names)
@@ -104,21 +106,34 @@ def link_flows(linker: Linker, mirrors: Sequence[Broker], deployed: int) -> tupl
         if linked.runs:
             linked.broker.routes.append(linked.route._replace(selector=_own_denials(linked, required)))
     _report_twin_sites(linker.brokers)
-    return names, {linked.target for linked in flows}
+    return names, {NodeId(linked.broker.id, linked.flow.route.remote.key) for linked in flows}
 
 
-def _cluster_names(brokers: Sequence[Broker], names: Mapping[str, str]) -> Names:
-    """Name the clusters. Aliases that share a bootstrap server get the same name.
+def _cluster_names(brokers: Sequence[Broker], dialled: Mapping[NodeId, int], names: Mapping[str, str]) -> Names:
+    """Name the clusters. Aliases that reach the same servers, or else share a bootstrap server, get the same name.
 
     `names` holds each file's name, which distinguishes different clusters that have the same alias.
     """
     clusters = [(owner.id, node) for owner in brokers for node in owner.nodes]
     groups: DisjointSets[object] = DisjointSets()
     sites = {(server, is_local(node.hosts)) for _, node in clusters for server in node.hosts}
+    reached: dict[str, set[int]] = defaultdict(set)
+    #: The aliases that name the site of a local address. With several, the same files run at several sites.
+    site_aliases: dict[int, set[str]] = defaultdict(set)
     for file, node in clusters:
+        if (number := dialled.get(NodeId(file, node.key))) is not None:
+            for server in node.hosts:
+                reached[server].add(number)
+            if all(" " in server for server in node.hosts):
+                site_aliases[number].add(node.key)
+    for file, node in clusters:
+        number = dialled.get(NodeId(file, node.key))
+        if number is not None and len(site_aliases[number]) < 2:
+            groups.join((file, node.key), ("cluster", number))
         for server in sorted(node.hosts):
             # An alias only joins a cluster's local address to its external item.
-            if not server.startswith(SITE) or {(server, True), (server, False)} <= sites:
+            is_shared = not server.startswith(SITE) or {(server, True), (server, False)} <= sites
+            if is_shared and len(reached[server]) < 2:
                 groups.join((file, node.key), ("server", server))
     by_node: dict[NodeId, str] = {}
     by_cluster: dict[object, str] = {}

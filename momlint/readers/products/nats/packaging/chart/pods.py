@@ -98,10 +98,10 @@ def pods_of(release: NatsRelease, owner: KubernetesObject, problems: list[Proble
         pod.hosts = [f"{name}.{servers.headless}.{owner.namespace}.svc.{servers.domain}"]
         pod.pod_sets = partial(pod_sets, owner, values, servers, labels, is_legacy=release.is_legacy)
         pod.declared = WholeConfiguration() if is_whole else None
-        # A connection through a Service reaches one replica, and all replicas are alike.
+        pod.labels, pod.shared_services = labels, [servers.service, servers.headless, *names]
+        pod.release_name = servers.name if servers.replicas == 1 else ""
         if not index:
-            pod.services = [servers.service, servers.headless, *names]
-            pod.labels = labels
+            pod.services = pod.shared_services
             if is_whole and (ports := layouts.service_ports(values)):
                 pod.service_ports = {servers.service: ports}
         pods.append(pod)

@@ -199,6 +199,11 @@ class _Reader:
             namespaces = ("default", "nats", word, f"nats-{word}")
             names |= {host for name in local for namespace in namespaces for host in dns_names(name, namespace)}
             service.networks = {**service.networks, "kubernetes": service.networks["kubernetes"] | names}
+            # The names of the first replica's Services lead to the others too.
+            own = {name for name in names if name.partition(".")[0] == service.name}
+            if is_alone and not index:
+                for replica in self.project.services:
+                    replica.balanced |= names - own if replica.balanced else set()
 
 
 def _named(release: NatsRelease, at: Scalar) -> NatsRelease:
