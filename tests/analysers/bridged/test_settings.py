@@ -324,7 +324,7 @@ def test_acknowledged_records_survive_unless_one_zone_can_have_them_all(zones: s
 
 
 def test_no_failure_gives_no_claim_about_acknowledged_records() -> None:
-    entry = f"topics:\n  orders: {{publishers: [main], subscribers: [main], durable: true, {SAFE}}}\n"
+    entry = f"topics:\n  orders: {{publishers: [main], subscribers: [main], durable: true, max_outage: 1h, {SAFE}}}\n"
     verdict = kafka(("main", "abc"), rest=entry).verdict
     assert (verdict.status, verdict.acknowledgements) == ("proved", ())
 
