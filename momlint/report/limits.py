@@ -97,6 +97,7 @@ LIMITS: Final = {
     "built-in-topics": (
         "The design was compared without the built-in filters of links, such as MirrorMaker's default exclusions"
     ),
+    "transactions": "Transactions may stop in a covered failure. They need {phrases}, but the files state other values",
     "idle-replicas": "The `replicas` of {topics} were not checked, because its messages meet no declared cluster",
     "idle-tolerate": "No check has used {subjects} in `tolerate`, because no required route depends on such a failure",
     "unselected-rows": "Nothing was checked for {phrases} that no entry selects",

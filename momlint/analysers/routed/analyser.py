@@ -69,6 +69,7 @@ SETTLES: Final = "MOM410"
 MANY_BROKERS = 200
 
 _UNDELIVERED: Final = "MOM303"
+_UNLOCATED_RELAY: Final = "MOM511"
 _LATENCY_EXCEEDED: Final = "MOM601"
 _HOPS_EXCEEDED: Final = "MOM602"
 _LATENCY_MISSING: Final = "MOM603"
@@ -161,6 +162,8 @@ class RoutedAnalysis:
         sections = report_sections(self.loaded, context, request)
         selected = {rule.code for rule in rule_names() if request.selects(rule.code)}
         meets_tolerance = is_tolerance_met(self._level_contexts, context.ask, selected.difference(found))
+        if any(group.noun in ("zone", "site") for group in context.topology.groups):
+            meets_tolerance &= _UNLOCATED_RELAY in selected
 
         self._confirm()
         proof = proof_of(

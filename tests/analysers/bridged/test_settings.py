@@ -261,7 +261,7 @@ topics:
 
 
 @pytest.mark.parametrize(
-    ("minimum", "expected"), [("", {"broker kafka: transaction.state.log.min.isr=1"}), ("1", set())]
+    ("minimum", "expected"), [("", {"broker kafka: transaction.state.log.min.isr=1"}), ("1", set()), ("3", set())]
 )
 def test_the_files_of_brokers_settle_a_setting(minimum: str, expected: set[str], tmp_path: Path) -> None:
     services = {}

@@ -105,7 +105,7 @@ def test_a_long_outage_concerns_a_route_within_one_cluster_that_has_a_standby(tm
 
 
 def test_the_standby_of_another_cluster_does_not_expose_a_route_to_a_long_outage(tmp_path):
-    failures = "failures: {tolerate: {clusters: 1, among: [south]}, takeover: {south: [north]}}\n"
+    failures = "failures: {tolerate: [{clusters: 1, among: [south]}, {brokers: 1}], takeover: {south: [north]}}\n"
     assert "outage-length" not in limits_of_confirmed(LOCAL_ORDERS + failures, tmp_path)
 
 

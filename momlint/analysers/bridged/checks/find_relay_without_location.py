@@ -49,9 +49,11 @@ def _relays(
     def is_wanted(_: BridgedNetwork, requirement: Requirement) -> bool:
         return requirement.entry in keys
 
-    for working, requirement, followed in classes_on_all_paths(net, context.outcomes.listed.required, is_wanted):
+    unseen, required = set(suspects), context.outcomes.listed.required
+    for working, requirement, followed in classes_on_all_paths(net, required, is_wanted, lambda: not unseen):
         for arc in filter(is_link, arcs_before(working, followed, is_link)):
             if processes[arc.head] in suspects:
+                unseen.discard(processes[arc.head])
                 yield processes[arc.head], requirement.label
 
 

@@ -10,7 +10,7 @@ from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 from momlint.findings.settings import Setting, merged_settings
-from momlint.findings.verdict import AssumedDetail
+from momlint.findings.verdict import AssumedDetail, Limit
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.plan.design import Design
@@ -50,7 +50,12 @@ def _record_settings(context: BridgedContext) -> Literal[True]:
     elif any(cluster.transaction_store for cluster in context.topology.clusters):
         from momlint.analysers.bridged.plan.kafka.internal_topics import deployed_transaction_settings
 
-        settings += deployed_transaction_settings(finder, routes)
+        for setting, is_open in deployed_transaction_settings(finder, routes):
+            if is_open:
+                settings.append(setting)
+            else:  # No requirement is about transactions, so another value is no error.
+                needed = f"`{setting.name}={setting.value}` at `{setting.where.names[0]}`"
+                context.not_covered.add(Limit("transactions", (needed,)))
     context.settings.update(merged_settings(settings))
     return True
 

@@ -81,7 +81,11 @@ def _without_latencies(
     tells_discovered = has_times(net)
     discovered: dict[str, Arc] = {}
     unstated: dict[str, set[int]] = defaultdict(set)
-    for working, requirement, followed in classes_on_all_paths(net, requirements, _has_limit):
+
+    def is_done() -> bool:
+        return all(topic.name in discovered or topic.name in unstated for topic in topics)
+
+    for working, requirement, followed in classes_on_all_paths(net, requirements, _has_limit, is_done):
         for arc in delivering_arcs(working, followed):
             if tells_discovered and has_unknown_latency(working, arc):
                 discovered.setdefault(requirement.label, arc)

@@ -36,9 +36,12 @@ def followed_classes(
 
 
 def classes_on_all_paths(
-    net: BridgedNetwork, requirements: Sequence[Requirement], is_wanted: IsWanted
+    net: BridgedNetwork, requirements: Sequence[Requirement], is_wanted: IsWanted, is_done: Callable[[], bool]
 ) -> Iterator[FollowedClass]:
-    """Yield the wanted classes in each scenario that may give them another path. Raises `TooLarge`."""
+    """Yield the wanted classes in each scenario that may give them another path. Raises `TooLarge`.
+
+    The search ends after the first scenario in which the caller `is_done`.
+    """
     picked = with_every_end(net).arcs[len(net.arcs) :]
     # Only a failure that moves a link or a client gives a route another path.
     movable = movable_brokers(net).union(net.topology.with_hosted(net.topology.takeover))
@@ -49,6 +52,8 @@ def classes_on_all_paths(
         units = scenario.units
         others = [arc for arc in picked if not arc.is_cut(units) and units.isdisjoint((arc.tail, arc.head))]
         yield from followed_classes(scenario, requirements, is_wanted, others)
+        if is_done():
+            return
 
 
 def delivering_arcs(net: BridgedNetwork, followed: Followed) -> Iterator[Arc]:

@@ -58,8 +58,11 @@ class InternalTopics:
         return stopping_failure(self._placement, replication.replicas, replication.minimum, outage) is None
 
 
-def deployed_transaction_settings(finder: RouteFinder, routes: Sequence[RouteEnds]) -> Iterator[Setting]:
-    """Yield the replication that the transaction log of each deployed cluster lacks. Raises `TooLarge`."""
+def deployed_transaction_settings(finder: RouteFinder, routes: Sequence[RouteEnds]) -> Iterator[tuple[Setting, bool]]:
+    """Yield the replication that the transaction log of each deployed cluster lacks. Raises `TooLarge`.
+
+    Each setting comes with whether the files leave it at its default.
+    """
     clusters = finder.net.topology.clusters
     required: dict[int, dict[tuple[Replication, Tolerate | None], Store]] = defaultdict(dict)
     for ends in routes:
@@ -77,5 +80,5 @@ def deployed_transaction_settings(finder: RouteFinder, routes: Sequence[RouteEnd
             stated = Replication(log.requested_copies or log.copies, log.requested_needs or log.needs)
             needed = InternalTopics(finder, cluster, next(iter(stores.values())), stores).nearest(stated)
             brokers = SettingScope("broker", (cluster.name,))
-            yield from replicas_setting.needed(brokers, needed.replicas, stated.replicas)
-            yield from minimum_setting.needed(brokers, needed.minimum, stated.minimum)
+            for setting, value, present in zip((replicas_setting, minimum_setting), needed, stated, strict=True):
+                yield from ((each, present == setting.default) for each in setting.needed(brokers, value, present))
