@@ -74,7 +74,7 @@ def _refusals(topology: Topology, network: Network, *, is_design: bool) -> Itera
                 rights.at.span,
                 phrase("publisher-refused", key=topic.filter, why=why),
                 f"allow `{own_filter}` to the login of the applications at `{name}`",
-                file=broker.file_of(rights.at),
+                file=rights.file or broker.file_of(rights.at),
                 label="grants no application the topic",
                 data={"broker": name},
             )

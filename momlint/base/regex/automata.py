@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable
 from functools import lru_cache
+from itertools import product
 from typing import NamedTuple
 
 from momlint.base.phrasing import phrase
@@ -42,6 +43,21 @@ def automaton_of(expression: str) -> tuple[AutomatonState, ...]:
 def search_automaton_of(expression: str) -> tuple[AutomatonState, ...]:
     """Return the states for an expression that may match any part of a name. Raise `Malformed` or `Unsupported`."""
     return _automaton(parse_search(expression), PRINTABLE)
+
+
+def share_a_name(expression: str, other: str) -> bool:
+    """Return whether two expressions accept a common name. Raises `Malformed` and `Unsupported`."""
+    left, right = automaton_of(expression), automaton_of(other)
+    pending = [(0, 0)]
+    seen = set(pending)
+    for first, second in pending:
+        if left[first].accepts and right[second].accepts:
+            return True
+        for (letters, target), (other_letters, other_target) in product(left[first].moves, right[second].moves):
+            if (target, other_target) not in seen and not set(letters).isdisjoint(other_letters):
+                seen.add((target, other_target))
+                pending.append((target, other_target))
+    return False
 
 
 def _automaton(expression: Node, alphabet: str) -> tuple[AutomatonState, ...]:

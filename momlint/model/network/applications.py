@@ -58,6 +58,9 @@ class ClientSession(NamedTuple):
     connections: tuple[Connection, ...] = ()
     #: The user name, which is empty for an anonymous client.
     user: str | None = None
+    #: The subject of its certificate, such as ``CN=shop``, and whether only the name of its file shows that.
+    subject: str = ""
+    is_subject_assumed: bool = False
     #: The names of the Kubernetes Secrets that the application reads, and its namespace. They may identify its user.
     secrets: tuple[str, ...] = ()
     namespace: str = ""

@@ -8,12 +8,11 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Collection, Sequence
-from typing import Final, Literal, NamedTuple, TypeAlias
+from typing import Final, Literal, NamedTuple, Protocol, TypeAlias
 
 from momlint.model.facts.clients import Direction
 from momlint.model.network.addresses import Address
 from momlint.model.network.locations import At
-from momlint.model.network.topics import FilterSyntax
 from momlint.source.origin import Sourced
 
 #: How many of the names in a need are allowed. ``some`` also stands for an unknown share.
@@ -133,6 +132,18 @@ class Login(NamedTuple):
         return all(self.extent(need) == "all" for need in self.needs)
 
 
+class FilterComparison(Protocol):
+    """Compares filters as `Login.covers` and `Login.meet` do. A `FilterSyntax` is one."""
+
+    @property
+    def covers(self) -> Callable[[str, str], bool]:
+        """Return the test of whether a filter has all the topics of another."""
+
+    @property
+    def intersection(self) -> Callable[[str, str], str | None]:
+        """Return the function that gives a filter with the common topics of two, if they have any."""
+
+
 class ClientRights(NamedTuple):
     """All the `logins` of a broker, virtual host or account. `at` locates the setting that restricts them."""
 
@@ -140,9 +151,11 @@ class ClientRights(NamedTuple):
     logins: Collection[str]
     #: Returns the most that a login may do in one direction.
     grants: Callable[[str, Direction], Sequence[Grant]]
-    syntax: FilterSyntax
+    syntax: FilterComparison
     #: The logins that links use, here or at other brokers.
     of_links: Collection[str] = ()
+    #: The file of `at`, if that may belong to another server of the cluster.
+    file: str = ""
 
     def allows_some(self, direction: Direction, filter_: str) -> bool:
         """Return whether some login may use some topic of a filter."""

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from itertools import product
 from typing import Final
 
 from momlint.base.regex import expression_in
@@ -164,24 +163,13 @@ def as_expression(text: str) -> str:
 
 
 def _expressions_overlap(key: str, other: str) -> bool:
-    """Return whether the automata of two expressions accept a common name."""
-    from momlint.base.regex.automata import automaton_of
+    from momlint.base.regex.automata import share_a_name
     from momlint.base.regex.syntax import Malformed, Unsupported
 
     try:
-        left, right = automaton_of(key), automaton_of(other)
+        return share_a_name(key, other)
     except (Malformed, Unsupported):
         return False  # Resolution reports the expression.
-    pending = [(0, 0)]
-    seen = set(pending)
-    for first, second in pending:
-        if left[first].accepts and right[second].accepts:
-            return True
-        for (letters, target), (other_letters, other_target) in product(left[first].moves, right[second].moves):
-            if (target, other_target) not in seen and not set(letters).isdisjoint(other_letters):
-                seen.add((target, other_target))
-                pending.append((target, other_target))
-    return False
 
 
 def _words(text: str, facts: TopicSyntax) -> Words:

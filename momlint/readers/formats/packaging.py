@@ -156,6 +156,8 @@ class Scripts(NamedTuple):
     generators: tuple[Generator, ...] = ()
     #: The product's own launchers. A repository may hold a copy of one, which is not evaluated.
     launchers: str = ""
+    #: The SHA-256 of each script that runs its arguments as a command, and changes neither them nor any setting.
+    supervisors: tuple[str, ...] = ()
     #: Calls that ask a broker about its objects, and calls that succeed once it has started.
     queries: str = ""
     succeeding: str = ""

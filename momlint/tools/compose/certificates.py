@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import secrets
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
@@ -12,6 +13,7 @@ from cryptography import x509
 from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
+from cryptography.hazmat.primitives.serialization import pkcs12
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from momlint.tools.compose.project import Certificate
@@ -31,12 +33,7 @@ class Authority:
 
     def __init__(self, pem: bytes) -> None:
         self._certificate = _certificate_in(pem)
-        try:
-            key = serialization.load_pem_private_key(pem, password=None)
-        except (ValueError, TypeError, UnsupportedAlgorithm):
-            raise InvalidPem("it has no key without a password") from None
-        if not isinstance(key, ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey):
-            raise InvalidPem("its key is neither an RSA nor an elliptic-curve key")
+        key = _key_in(pem)
         if key.public_key() != self._certificate.public_key():
             raise InvalidPem("its key does not belong to its first certificate")
         self._key = key
@@ -80,6 +77,16 @@ def self_signed(wanted: Certificate) -> bytes:
     return _pem(key, _peer_builder(wanted, key).issuer_name(_name(wanted.login.name)).sign(key, hashes.SHA256()))
 
 
+def key_store(pem: bytes, password: str, present: bytes | None) -> bytes:
+    """Return a key with its certificate as PKCS #12. That is `present`, if it has them. Raises `InvalidPem`."""
+    certificate = _certificate_in(pem)
+    with suppress(ValueError):  # It has another password, or is damaged.
+        if present and pkcs12.load_key_and_certificates(present, password.encode())[1] == certificate:
+            return present
+    encryption = serialization.BestAvailableEncryption(password.encode())
+    return pkcs12.serialize_key_and_certificates(b"key", _key_in(pem), certificate, None, encryption)
+
+
 def public_part(pem: bytes) -> bytes:
     """Return the certificates of a file without its key. Raises `InvalidPem`."""
     return b"".join(each.public_bytes(serialization.Encoding.PEM) for each in _certificates_in(pem))
@@ -92,6 +99,16 @@ def missing_hosts(pem: bytes, hosts: Sequence[str]) -> list[str]:
         if isinstance(extension.value, x509.SubjectAlternativeName):
             listed = {str(name.value).lower() for name in extension.value}
     return [host for host in hosts if host.lower() not in listed]
+
+
+def _key_in(pem: bytes) -> ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey:
+    try:
+        key = serialization.load_pem_private_key(pem, password=None)
+    except (ValueError, TypeError, UnsupportedAlgorithm):
+        raise InvalidPem("it has no key without a password") from None
+    if not isinstance(key, ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey):
+        raise InvalidPem("its key is neither an RSA nor an elliptic-curve key")
+    return key
 
 
 def _certificate_in(pem: bytes) -> x509.Certificate:

@@ -1,6 +1,6 @@
 """Prints the plan of a Kafka design for the image ``apache/kafka``.
 
-Each cluster gets a folder with the ``server.properties`` of its servers, and a script that creates its topics. That
+Each cluster gets a folder with the ``server.properties`` of its servers, and a script for its topics and ACLs. That
 script runs once all brokers are up. Each flow has its own file in ``mirrors/``, and its workers start last.
 """
 
@@ -8,26 +8,44 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import math
 import re
+import shlex
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from momlint.analysers.bridged.model.mirrored_names import MirroredNames
 from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.foreign_keys import is_left_out
+from momlint.analysers.bridged.plan.kafka.acls import Acl, flow_login, planned_acls
 from momlint.analysers.bridged.plan.kafka.building import kafka_plan
 from momlint.analysers.bridged.plan.kafka.records import (
     PlannedCluster,
     PlannedFlow,
     PlannedServer,
-    PlannedTopic,
     changed_values,
 )
 from momlint.analysers.bridged.plan.kafka.refusals import cluster_refusals, flow_refusals
+from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, server_login
 from momlint.base.phrasing import counted, listed
+from momlint.base.regex import expression_in
 from momlint.base.versions import parse_version
 from momlint.model.facts import product_settings as facts
+from momlint.tools.compose.kafka_acls import acl_commands
 from momlint.tools.compose.numbers import Numbers
-from momlint.tools.compose.project import Condition, Mount, Port, Project, Refused, Service
+from momlint.tools.compose.project import (
+    AUTHORITY_PATH,
+    OWNER_FOLDER,
+    Certificate,
+    Client,
+    Condition,
+    KeyStore,
+    Mount,
+    Port,
+    Project,
+    Refused,
+    Service,
+)
 from momlint.tools.compose.text import rendered
 
 _REPOSITORY: Final = "apache/kafka"
@@ -42,6 +60,17 @@ _SERVER_FILE: Final = "/mnt/shared/config/server.properties"
 _DATA_FOLDER: Final = "/var/lib/kafka/data"
 _SCRIPT: Final = "/etc/kafka/create-topics.sh"
 _MIRROR_FILE: Final = "/etc/kafka/mm2.properties"
+_WORKER_SCRIPT: Final = Mount("run-worker.sh", "/etc/kafka/run-worker.sh")
+_JOB_SETTINGS: Final = Mount("operator.properties", "/etc/kafka/operator.properties")
+_CLIENT_FILE: Final = "client.properties"
+#: The image turns variables into settings, and they replace those of the file.
+_HEAP_FILE: Final = "heap.env"
+_BROKER_OVERRIDES: Final = f"{OWNER_FOLDER}/brokers.env"
+_WORKER_OVERRIDES: Final = f"{OWNER_FOLDER}/mirrors.env"
+_HEAP_MB: Final = 320
+#: What a JVM with that heap takes in all.
+_MEMORY_GB: Final = 0.5
+_STORE_PASSWORD: Final = "KEY_STORE_PASSWORD"
 
 
 def project(design: Design, numbers: Numbers) -> Project:
@@ -67,12 +96,14 @@ def project(design: Design, numbers: Numbers) -> Project:
     summary = counted(sum(len(cluster.servers) for cluster in clusters), "Kafka broker")
     if flows:
         summary += f" and {counted(len({link.place for flow in flows.values() for link in flow.links}), 'link')}"
-    printer = _Printer(Project(summary), numbers, clusters)
+    printer = _Printer(Project(summary, settings_file=_BROKER_OVERRIDES), numbers, clusters)
+    acls = planned_acls(clusters, flows.values(), MirroredNames(design.net))
     for cluster in clusters:
-        printer.add_cluster(cluster)
+        printer.add_cluster(cluster, acls[cluster.name])
     for flow in flows.values():
         printer.add_flow(flow)
-    printer.project.notes += _notes(plan.clusters, left_out)
+    printer.add_clients(design, clusters)
+    printer.project.notes += (*_notes(plan.clusters, left_out), _memory_note(printer.project))
     return printer.project
 
 
@@ -85,17 +116,20 @@ class _Printer:
         self._service_names = {server.host.lower() for cluster in clusters for server in cluster.servers}
         #: What a client of each written cluster waits for, by the cluster's name.
         self._readiness: dict[str, dict[str, Condition]] = {}
+        project.files[_HEAP_FILE] = rendered("kafka/heap.env.j2", megabytes=_HEAP_MB, owner_file=_BROKER_OVERRIDES)
 
-    def add_cluster(self, cluster: PlannedCluster) -> None:
-        """Add the servers of a cluster, and the service that creates its topics."""
+    def add_cluster(self, cluster: PlannedCluster, acls: Sequence[Acl]) -> None:
+        """Add the servers of a cluster, and the job that creates its topics and ACLs."""
+        if _BROKER_OVERRIDES not in self.project.owner_files:
+            self.project.owner_files[_BROKER_OVERRIDES] = rendered("kafka/overrides.env.j2", is_broker=True)
+            self.project.files[_JOB_SETTINGS.path] = _client_settings(Certificate(OPERATOR).path, AUTHORITY_PATH)
         node_ids = {server.name: self._numbers.node_id(cluster.name, server.name) for server in cluster.servers}
         controllers = [server for server in cluster.servers if server.is_controller]
         voters = [f"{node_ids[server.name]}@{server.host}:{_CONTROLLER_PORT}" for server in controllers]
         for server in cluster.servers:
             self._add_server(cluster, server, node_ids[server.name], voters)
         self._readiness[cluster.name] = {server.host: "service_healthy" for server in cluster.brokers}
-        if topics := [topic for topic in cluster.topics.values() if not topic.is_wildcard]:
-            self._add_topics(cluster, topics)
+        self._add_job(cluster, acls)
 
     def _add_server(self, cluster: PlannedCluster, server: PlannedServer, node_id: int, voters: Sequence[str]) -> None:
         release = _release(server)
@@ -104,6 +138,7 @@ class _Printer:
         if release < _SHARE_GROUPS_SINCE:
             values = [value for value in values if value.setting not in facts.KAFKA_SHARE_GROUPS]
         path = f"{cluster.name}/{server.host}.properties"
+        certificate = Certificate(server_login(server.host), [server.host])
         self.project.files[path] = rendered(
             "kafka/server.properties.j2",
             cluster=cluster,
@@ -115,6 +150,10 @@ class _Printer:
             published_port=port,
             data_folder=_DATA_FOLDER,
             values=values,
+            owner_file=_BROKER_OVERRIDES,
+            certificate=certificate.path,
+            authority=AUTHORITY_PATH,
+            super_users=[OPERATOR, *(server_login(each.host) for each in cluster.servers)],
             text=_property_text,
         )
         service = Service(
@@ -122,6 +161,8 @@ class _Printer:
             _image(release),
             comment=_location(server),
             environment={"CLUSTER_ID": _cluster_id(cluster.name)},
+            env_files=[_HEAP_FILE, _BROKER_OVERRIDES],
+            secrets=[certificate],
             ports=[] if port is None else [Port(port, port)],
             mounts=[Mount(path, _SERVER_FILE)],
             data_folder=_DATA_FOLDER,
@@ -130,21 +171,25 @@ class _Printer:
         )
         self.project.services.append(service)
 
-    def _add_topics(self, cluster: PlannedCluster, topics: Sequence[PlannedTopic]) -> None:
+    def _add_job(self, cluster: PlannedCluster, acls: Sequence[Acl]) -> None:
+        topics = [topic for topic in cluster.topics.values() if not topic.is_wildcard]
         path = f"{cluster.name}/create-topics.sh"
         self.project.files[path] = rendered(
             "kafka/create-topics.sh.j2",
             cluster=cluster,
             addresses=_addresses(cluster),
             topics=topics,
+            acl_commands=acl_commands(acls),
+            settings=_JOB_SETTINGS.target,
             retention_ms=facts.retention_ms,
         )
         service = Service(
             self._free_name(f"{cluster.name}-topics"),
             _image(_release(cluster.servers[0])),
-            comment=f"Creates the topics of {cluster.name}, and ends.",
+            comment=f"Creates the topics and ACLs of {cluster.name}, and ends.",
             command=["sh", _SCRIPT],
-            mounts=[Mount(path, _SCRIPT)],
+            secrets=[Certificate(OPERATOR)],
+            mounts=[Mount(path, _SCRIPT), _JOB_SETTINGS],
             depends_on=self._readiness[cluster.name],
             runs_once=True,
         )
@@ -155,31 +200,68 @@ class _Printer:
 
     def add_flow(self, flow: PlannedFlow) -> None:
         """Add the file and the workers of a flow."""
+        if _WORKER_OVERRIDES not in self.project.owner_files:
+            self.project.owner_files[_WORKER_OVERRIDES] = rendered("kafka/overrides.env.j2", is_broker=False)
+            self.project.files[_WORKER_SCRIPT.path] = rendered("kafka/run-worker.sh.j2")
         name = self._free_name(f"mirror-{flow.source.name}-to-{flow.target.name}")
         path = f"mirrors/{name.removeprefix('mirror-')}.properties"
+        workers = (
+            [self._free_name(f"{name}-{number + 1}") for number in range(flow.workers)] if flow.workers > 1 else []
+        )
+        certificate = Certificate(flow_login(flow))
+        # The workers trust only each other, so their certificate needs no authority.
+        key_store = KeyStore(Certificate(server_login(name), workers, is_self_signed=True), _STORE_PASSWORD)
         self.project.files[path] = rendered(
             "kafka/mm2.properties.j2",
             flow=flow,
             addresses=_addresses,
             values=changed_values(flow.values),
             storage=[topic.replicas for topic in facts.MIRROR_STORAGE],
+            owner_file=_WORKER_OVERRIDES,
+            certificate=certificate.path,
+            authority=AUTHORITY_PATH,
+            key_store=key_store,
             text=_property_text,
         )
         waits_for = self._readiness.get(flow.source.name, {}) | self._readiness.get(flow.target.name, {})
         comment = f"The flow {flow.name}."
-        if flow.workers > 1:
+        if workers:
             comment += f" Run its workers near {flow.target.name}, in places that do not fail together."
-        for number in range(1, flow.workers + 1):
+        secrets: list[Certificate | KeyStore] = (
+            [] if flow.source.is_external and flow.target.is_external else [certificate]
+        )
+        hosts = " ".join(address.rpartition(":")[0].strip("[]") for address in _addresses(flow.source))
+        for worker in workers or [name]:
             service = Service(
-                name if flow.workers == 1 else self._free_name(f"{name}-{number}"),
+                worker,
                 _image(_RELEASE),
                 comment=comment,
+                entrypoint=["sh", _WORKER_SCRIPT.target],
                 # Without `--clusters`, a worker also needs the source to start.
                 command=["/opt/kafka/bin/connect-mirror-maker.sh", _MIRROR_FILE, "--clusters", flow.target.name],
-                mounts=[Mount(path, _MIRROR_FILE)],
+                environment={"SOURCE_HOSTS": hosts, **({"WORKER_HOST": worker} if workers else {})},
+                env_files=[_HEAP_FILE, _WORKER_OVERRIDES],
+                secrets=[*secrets, key_store.certificate, key_store] if workers else secrets,
+                random_variables={_STORE_PASSWORD: name} if workers else {},
+                mounts=[Mount(path, _MIRROR_FILE), _WORKER_SCRIPT],
                 depends_on=waits_for,
             )
             self.project.services.append(service)
+
+    def add_clients(self, design: Design, clusters: Sequence[PlannedCluster]) -> None:
+        """Add the applications of each cluster and the operator, and a command that publishes a record."""
+        servers = {
+            cluster.name: ",".join(f"127.0.0.1:{self._numbers.port(server.host)}" for server in cluster.brokers)
+            for cluster in clusters
+        }
+        applications = {name: _client(Certificate(application_login(name)), servers[name]) for name in servers}
+        self.project.clients += (*applications.values(), _client(Certificate(OPERATOR), ""))
+        for name, topic in _published_examples(design):
+            if name in applications:
+                words = ["--bootstrap-server", servers[name].partition(",")[0], "--sync", "--topic", topic]
+                words += "--producer.config", f"{applications[name].folder}/{_CLIENT_FILE}"
+                self.project.publish_command = f"echo hello | kafka-console-producer.sh {shlex.join(words)}"
+                return
 
     def _free_name(self, wanted: str) -> str:
         """Return a name that no other service has."""
@@ -189,6 +271,29 @@ class _Printer:
             name = f"{wanted}-{number}"
         self._service_names.add(name.lower())
         return name
+
+
+def _client(certificate: Certificate, servers: str) -> Client:
+    paths = Client(certificate)
+    return Client(certificate, {_CLIENT_FILE: _client_settings(paths.certificate_file, paths.authority_file, servers)})
+
+
+def _client_settings(certificate: str, authority: str, servers: str = "") -> str:
+    return rendered("kafka/client.properties.j2", certificate=certificate, authority=authority, servers=servers)
+
+
+def _published_examples(design: Design) -> Iterator[tuple[str, str]]:
+    """Yield a cluster and a topic for each publisher of each entry. The entries with subscribers come first."""
+    topology = design.topology
+    for entry in sorted(topology.topics, key=lambda entry: not entry.subscribers):
+        if expression_in(entry.filter) is None:
+            topic = entry.filter.replace("*", "test").replace("?", "x")
+            yield from ((topology.brokers[broker].id, topic) for broker in entry.publishers)
+
+
+def _memory_note(project: Project) -> str:
+    gigabytes = math.ceil(_MEMORY_GB * sum(not service.runs_once for service in project.services))
+    return f"Each broker and worker has a heap of {_HEAP_MB} MB. Together they need about {gigabytes} GB of memory."
 
 
 def _addresses(cluster: PlannedCluster) -> list[str]:
@@ -256,6 +361,7 @@ def _escape(character: re.Match[str]) -> str:
 def _notes(clusters: Sequence[PlannedCluster], left_out: Sequence[str]) -> Iterator[str]:
     if left_out:
         yield f"The files leave out the links that another program makes: {listed(left_out)}."
+        yield "Such a program logs in with the certificate of each cluster's applications."
     alone = [each.name for each in clusters if len(each.servers) == 1 and not (each.has_members or each.is_external)]
     if alone:
         yield f"The design lists no servers for {listed(alone)}, so each has one, and all its topics have one replica."

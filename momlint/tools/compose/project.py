@@ -82,6 +82,23 @@ class Trusted(NamedTuple):
         return f"{MOUNTED_SECRETS}/{self.file}"
 
 
+class KeyStore(NamedTuple):
+    """One of a service's certificates as a PKCS #12 file. One of its `Service.random_variables` has the password."""
+
+    certificate: Certificate
+    password_variable: str
+
+    @property
+    def file(self) -> str:
+        """Return the name of the file."""
+        return f"{self.certificate.login.name}.p12"
+
+    @property
+    def path(self) -> str:
+        """Return the path in a container."""
+        return f"{MOUNTED_SECRETS}/{self.file}"
+
+
 @dataclass(frozen=True, slots=True)
 class Client:
     """A peer outside the project. `settings` has the text of the files that the product's usual client reads."""
@@ -126,7 +143,7 @@ class Service:
     #: Files of the project with further variables. A later file wins, and `environment` wins over all.
     env_files: Sequence[str] = ()
     #: The files that it gets in `MOUNTED_SECRETS`, beside the certificate of the authority.
-    secrets: Sequence[Certificate | Trusted] = ()
+    secrets: Sequence[Certificate | Trusted | KeyStore] = ()
     #: The group of each variable with a random value, such as a cluster. The services of a group share the value.
     random_variables: Mapping[str, str] = field(default_factory=dict)
     ports: Sequence[Port] = ()

@@ -33,6 +33,7 @@ from momlint.tools.compose.project import (
     SECRETS_FOLDER,
     SECRETS_MARK,
     Certificate,
+    KeyStore,
     Project,
     Service,
     Trusted,
@@ -196,11 +197,21 @@ class _Maker:
             if isinstance(secret, Trusted):
                 self._put(f"{holder}/{secret.file}", self._trusted_content(secret))
         variables = {name: self._random_value(name, group) for name, group in service.random_variables.items()}
+        for store in (secret for secret in service.secrets if isinstance(secret, KeyStore)):
+            self._add_key_store(
+                f"{holder}/{store.file}", f"{holder}/{store.certificate.file}", variables[store.password_variable]
+            )
         if holder is not None:
             files = sorted({AUTHORITY_FILE, *(secret.file for secret in service.secrets)})
             variables[_DIGEST_VARIABLE] = digest(b"".join(self._content(f"{holder}/{file}") or b"" for file in files))
         lines = (f"{name}={value}\n" for name, value in variables.items())
         self._put(service.secret_variables_file, "".join(lines).encode())
+
+    def _add_key_store(self, path: str, pem_path: str, password: str) -> None:
+        try:
+            self._put(path, certificates.key_store(self._content(pem_path) or b"", password, self._content(path)))
+        except InvalidPem as error:
+            raise self._unusable(pem_path, error) from None
 
     def _random_value(self, variable: str, group: str) -> str:
         path = f"{SECRETS_FOLDER}/random/{variable}-{hashlib.sha256(group.encode()).hexdigest()[:12]}"

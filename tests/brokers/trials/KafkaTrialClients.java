@@ -20,13 +20,24 @@ import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.AlterConfigOp.OpType;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.ListTopicsOptions;
+import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.acl.AccessControlEntry;
+import org.apache.kafka.common.acl.AclBinding;
+import org.apache.kafka.common.acl.AclOperation;
+import org.apache.kafka.common.acl.AclPermissionType;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.AuthorizationException;
+import org.apache.kafka.common.resource.PatternType;
+import org.apache.kafka.common.resource.ResourcePattern;
+import org.apache.kafka.common.resource.ResourceType;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
@@ -42,6 +53,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
  *   <li>{@code publish SETTINGS SECONDS AGE TOPIC TEXT...} answers with the acknowledged texts. Their timestamps are AGE
  *       seconds old. With a {@code transactional.id}, they form one transaction.
  *   <li>{@code replicas SETTINGS} answers with the numbers of brokers and topics, if all replicas are in sync.
+ *   <li>{@code topics SETTINGS} answers with the names of all topics, or with none after an error.
+ *   <li>{@code try SETTINGS ACTION NAME} answers with {@code done}, {@code denied} or another error. See {@link #act}.
  * </ul>
  */
 public class KafkaTrialClients {
@@ -79,6 +92,8 @@ public class KafkaTrialClients {
             }
             case "publish" -> answer.addAll(publish(words));
             case "replicas" -> answer.add(replicas(words[1]));
+            case "topics" -> answer.addAll(topics(words[1]));
+            case "try" -> answer.add(attempt(words[1], words[2], words[3]));
             default -> throw new IllegalArgumentException(words[0]);
         }
         return answer;
@@ -208,6 +223,70 @@ public class KafkaTrialClients {
             }
         }
         return acknowledged;
+    }
+
+    private static Set<String> topics(String pairs) throws InterruptedException {
+        Admin admin = admins.computeIfAbsent(pairs, own -> Admin.create(settings(own)));
+        try {
+            return admin.listTopics(new ListTopicsOptions().listInternal(true)).names().get();
+        } catch (ExecutionException error) {
+            error.printStackTrace();
+            return Set.of();
+        }
+    }
+
+    private static String attempt(String pairs, String action, String name) {
+        try {
+            act(pairs, action, name);
+            return "done";
+        } catch (Exception error) {
+            Throwable cause = error instanceof ExecutionException ? error.getCause() : error;
+            return cause instanceof AuthorizationException ? "denied" : cause.toString().replaceAll("\\s+", " ");
+        }
+    }
+
+    /** Does something with a topic. {@code join} takes a group, and {@code own} creates, uses and deletes its topic. */
+    private static void act(String pairs, String action, String name) throws Exception {
+        Admin admin = admins.computeIfAbsent(pairs, own -> Admin.create(settings(own)));
+        var change = List.of(new AlterConfigOp(new ConfigEntry("retention.ms", "1"), OpType.SET));
+        switch (action) {
+            case "delete" -> admin.deleteTopics(List.of(name)).all().get();
+            case "change" ->
+                admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, name), change)).all().get();
+            case "join" -> admin.alterConsumerGroupOffsets(name, Map.of(new TopicPartition("t", 0), new OffsetAndMetadata(0)))
+                .all().get();
+            case "grant" -> {
+                var topic = new ResourcePattern(ResourceType.TOPIC, name, PatternType.LITERAL);
+                var entry = new AccessControlEntry("User:*", "*", AclOperation.ALL, AclPermissionType.ALLOW);
+                admin.createAcls(List.of(new AclBinding(topic, entry))).all().get();
+            }
+            case "read" -> firstRecord(pairs, name);
+            case "own" -> {
+                admin.createTopics(List.of(new NewTopic(name, 1, (short) 1))).all().get();
+                try (var producer = new KafkaProducer<>(settings(pairs), new StringSerializer(), new StringSerializer())) {
+                    producer.send(new ProducerRecord<>(name, "request")).get();
+                }
+                firstRecord(pairs, name).orElseThrow();
+                admin.deleteTopics(List.of(name)).all().get();
+            }
+            default -> throw new IllegalArgumentException(action);
+        }
+    }
+
+    /** Returns the first record of a topic, or nothing if none arrives in a minute. */
+    private static Optional<String> firstRecord(String pairs, String topic) {
+        var partitions = List.of(new TopicPartition(topic, 0));
+        try (var consumer = new KafkaConsumer<>(settings(pairs), new StringDeserializer(), new StringDeserializer())) {
+            consumer.assign(partitions);
+            consumer.seekToBeginning(partitions);
+            consumer.position(partitions.get(0));
+            for (int polls = 0; polls < 60; polls++) {
+                for (var record : consumer.poll(POLL)) {
+                    return Optional.ofNullable(record.value());
+                }
+            }
+        }
+        return Optional.empty();
     }
 
     private static String replicas(String pairs) {

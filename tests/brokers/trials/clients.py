@@ -14,6 +14,7 @@ from momlint.analysers.bridged.plan.logins import application_login
 from tests.brokers.trials.credentials import Credentials
 from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import Promises
+from tests.support.timing import HANG_SECONDS
 
 #: A client tries again if it gets no answer in this time.
 ANSWER_SECONDS = 5.0
@@ -97,6 +98,25 @@ class Clients(ABC):
     def attempts(self) -> Iterator[Attempt]:
         """Yield what the brokers must refuse, and what they must still allow."""
         return iter(())
+
+    def handshakes(self, service: str, port: int, login: str, own: Credentials) -> Iterator[Attempt]:
+        """Yield the attempts to start TLS at a port: with `own`, with another project's `login`, and anonymously."""
+        peers = {
+            "the project": own,
+            "another project": self.project.stranger(login),
+            "nobody": self.project.anonymous(),
+        }
+        for owner, credentials in peers.items():
+            shakes_hands = partial(self.shakes_hands, service, port, credentials._replace(authority=own.authority))
+            yield Attempt(f"a certificate of {owner} opens port {port} of {service}", shakes_hands, credentials is own)
+
+    def shakes_hands(self, service: str, port: int, credentials: Credentials) -> bool:
+        """Raise `OSError` unless TLS starts. In TLS 1.2, a server refuses a certificate before the handshake ends."""
+        context = credentials.context()
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        with closing(Stream(self.project.connect(service, port, HANG_SECONDS))) as stream:
+            stream.start_tls(context, service)
+        return True
 
     @abstractmethod
     def subscribe(self, readers: Collection[Reader]) -> bool:

@@ -39,6 +39,8 @@ _JVM_OPTIONS = (
 _KAFKA_TOOLS = {
     "kafka-server-start": "kafka.Kafka",
     "kafka-topics": "org.apache.kafka.tools.TopicCommand",
+    "kafka-acls": "org.apache.kafka.tools.AclCommand",
+    "kafka-console-producer": "org.apache.kafka.tools.ConsoleProducer",
     "kafka-configs": "kafka.admin.ConfigCommand",
     "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
 }

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import re
 import subprocess
-from collections.abc import Collection, Mapping
-from itertools import permutations
+from collections.abc import Collection, Iterator, Mapping
+from functools import partial
+from itertools import count, permutations
 from pathlib import Path
 
+from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, link_login
 from tests.brokers.java import JavaProgram
-from tests.brokers.trials.clients import Batch, Clients, Reader, Receipt
+from tests.brokers.trials.clients import Attempt, Batch, Clients, Reader, Receipt
 from tests.brokers.trials.images import (
     CLASS_LIST,
     REFRESH_SECONDS,
@@ -18,7 +20,7 @@ from tests.brokers.trials.images import (
     kafka_program,
     mirror_program,
 )
-from tests.brokers.trials.project import CLIENTS, Project
+from tests.brokers.trials.project import CLIENTS, FOLDER, Project
 from tests.brokers.trials.promises import Promises, outage_seconds
 from tests.support.timing import HANG_SECONDS
 
@@ -30,6 +32,7 @@ _PRODUCER_TIMEOUTS = {
 }
 _CONSUMER_TIMEOUTS = {"metadata.max.age.ms": 3000, "session.timeout.ms": 20_000, "fetch.max.wait.ms": 2000}
 _ADMIN_TIMEOUTS = {"request.timeout.ms": 10_000, "default.api.timeout.ms": 10_000}
+_WORKER_PORT = 8083
 #: An old record expires this long after it is written, if its topic keeps records for just ``max_outage``.
 _SPARE_SECONDS = 3600
 #: A record may have 1 MiB, and the producer of a MirrorMaker task buffers 32 MiB.
@@ -57,9 +60,12 @@ class KafkaClients(Clients):
         self._failures = 0
         self._topic_counts: list[str] = []
         self._counted_at = 0.0
+        self._own_topics = (f"own{number}" for number in count())
         with project.log_path(CLIENTS).open("w") as log:
             streams = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": log}
-            self._process = project.sandbox.start(CLIENTS, java_command(self._program), **streams)
+            self._process = project.sandbox.start(
+                CLIENTS, ["env", "-C", FOLDER, *java_command(self._program)], **streams
+            )
 
     def services(self, server: str) -> list[str]:
         """Return the services of a server. A broker without members has one for each replica."""
@@ -115,7 +121,7 @@ class KafkaClients(Clients):
         """Also wait until the flows create no more mirrors. A second path or a leak may need one."""
         topic_counts = []
         for broker in self.promises.brokers:
-            brokers, *topic_count = self._ask("replicas", self._settings(broker, _ADMIN_TIMEOUTS))
+            brokers, *topic_count = self._ask("replicas", self._settings(broker, _ADMIN_TIMEOUTS, OPERATOR.name))
             if brokers != str(len(self._brokers_of(broker))):
                 self.project.pause(2)
                 return False
@@ -126,6 +132,100 @@ class KafkaClients(Clients):
             self.project.pause(REFRESH_SECONDS / 2)
             return False
         return True
+
+    def attempts(self) -> Iterator[Attempt]:
+        for cluster in self.promises.brokers:
+            yield from self._handshakes(cluster)
+            yield from self._attempts_of_applications(cluster)
+        for source, target in permutations(self.promises.brokers, 2):
+            if self._workers(source, target):
+                yield from self._attempts_of_flow(source, target)
+
+    def _handshakes(self, cluster: str) -> Iterator[Attempt]:
+        """Yield the attempts at each listener of each server."""
+        login = application_login(cluster).name
+        for server in self.services_of(cluster):
+            (settings,) = (path for path in self.project.mounted_files(server) if path.suffix == ".properties")
+            listeners = re.search(r"(?m)^listeners=(.*)", settings.read_text())[1]
+            for port in re.findall(r":(\d+)", listeners):
+                yield from self.handshakes(server, int(port), login, self.application(cluster))
+
+    def _attempts_of_applications(self, cluster: str) -> Iterator[Attempt]:
+        attempt = partial(self._attempt, cluster, application_login(cluster).name)
+        yield Attempt(f"an application uses its own topic at {cluster}", partial(self._uses_own_topic, cluster), True)
+        topics = self._existing_topics(cluster)
+        for topic in topics:
+            yield attempt("delete", topic)
+        yield from (attempt(action, topics[-1]) for action in ("change", "grant"))
+        for source in self.promises.brokers:
+            if self._workers(source, cluster):
+                yield attempt("read", f"mm2-configs.{source}.internal")
+                yield attempt("join", f"{source}-mm2")
+
+    def _attempts_of_flow(self, source: str, target: str) -> Iterator[Attempt]:
+        login, workers = link_login(f"{source}-to-{target}").name, self._workers(source, target)
+        (settings,) = (path for path in self.project.mounted_files(workers[0]) if path.suffix == ".properties")
+        lists = dict(re.findall(r"(?m)\.(topics|topics\.exclude) = (.*)", settings.read_text()))
+        allowed, denied = (
+            lists.get(key, "").replace(", ", "|").replace("\\\\", "\\") for key in ("topics", "topics.exclude")
+        )
+        for topic in self._existing_topics(source):
+            is_listed = re.fullmatch(allowed, topic) and not re.fullmatch(denied, topic)
+            # An ACL has only a prefix, so it withholds from `*.eu` only the topics that the design names.
+            is_named = topic.startswith(("__", "mm2-")) or topic in self._created_topics(source)
+            if (
+                is_named
+                and topic != f"mm2-offset-syncs.{target}.internal"
+                and not (is_listed and topic in self._created_topics(source))
+            ):
+                yield self._attempt(source, login, "read", topic)
+        for other in self.promises.brokers:
+            if other != source and self._workers(other, target):
+                yield self._attempt(target, login, "join", f"{other}-mm2")
+                yield self._attempt(target, login, "read", f"mm2-offsets.{other}.internal")
+        yield from (self._attempt(target, login, "delete", topic) for topic in self._created_topics(target)[:1])
+        for worker in workers if len(workers) > 1 else ():
+            own = self.project.credentials(f"server-{worker.rpartition('-')[0]}")
+            own = own._replace(authority=own.certificate)
+            yield from self.handshakes(worker, _WORKER_PORT, login, own)
+            outsider = self.application(target)._replace(authority=own.authority)
+            yield Attempt(
+                f"an application reaches {worker}", partial(self.shakes_hands, worker, _WORKER_PORT, outsider)
+            )
+
+    def _created_topics(self, cluster: str) -> list[str]:
+        (script,) = (path for path in self.project.mounted_files(f"{cluster}-topics") if path.suffix == ".sh")
+        return re.findall(r"(?m)^create --topic (\S+)", script.read_text())
+
+    def _existing_topics(self, cluster: str) -> list[str]:
+        """Return the planned and the internal topics of a cluster."""
+        settings, names = self._settings(cluster, _ADMIN_TIMEOUTS, OPERATOR.name), []
+        assert self.project.wait(lambda: names.extend(self._ask("topics", settings)) or names, self.patience_seconds)
+        planned = [flow.topic for flow in self.promises.flows if flow.publisher == cluster] + self._created_topics(
+            cluster
+        )
+        return sorted(name for name in names if name.startswith(("__", "mm2-")) or name in planned)
+
+    def _attempt(self, cluster: str, login: str, action: str, name: str) -> Attempt:
+        return Attempt(
+            f"{login} may {action} {name} at {cluster}", partial(self._is_admitted, cluster, login, action, name)
+        )
+
+    def _is_admitted(self, cluster: str, login: str, action: str, name: str) -> bool:
+        """Return False only if the broker denies an action. A timeout is no answer, so it is tried again."""
+        settings, answers = self._settings(cluster, _ADMIN_TIMEOUTS, login), []
+
+        def has_answer() -> bool:
+            answers[:] = self._ask("try", settings, action, name)
+            return "Timeout" not in answers[0]
+
+        assert self.project.wait(has_answer, self.patience_seconds), answers
+        return answers != ["denied"]
+
+    def _uses_own_topic(self, cluster: str) -> bool:
+        settings = self._settings(cluster, {})
+        (self.errors[cluster],) = self._ask("try", settings, "own", next(self._own_topics))
+        return self.errors[cluster] == "done"
 
     def close(self) -> None:
         self._archive_classes()
@@ -156,7 +256,7 @@ class KafkaClients(Clients):
         return [
             name
             for name in self.project.services
-            if any(setting.search(path.read_text()) for path in self.project.mounted_files(name))
+            if any(setting.search(path.read_text(errors="replace")) for path in self.project.mounted_files(name))
         ]
 
     def _workers(self, source: str, target: str) -> list[str]:
@@ -167,9 +267,14 @@ class KafkaClients(Clients):
         brokers = self._services_with(re.compile(r"^process\.roles *=.*broker", re.MULTILINE))
         return [name for name in self.services_of(cluster) if name in brokers]
 
-    def _settings(self, cluster: str, settings: Mapping[str, object]) -> str:
-        addresses = ",".join(f"{name}:9092" for name in self._brokers_of(cluster))
-        return " ".join(f"{name}={value}" for name, value in {"bootstrap.servers": addresses, **settings}.items())
+    def _settings(self, cluster: str, settings: Mapping[str, object], login: str = "") -> str:
+        """Add the written settings of the cluster's applications. Another login differs only in its key store."""
+        lines = (self.application(cluster).folder / "client.properties").read_text().splitlines()
+        written = dict(line.split("=", 1) for line in lines if not line.startswith("#"))
+        written["bootstrap.servers"] = ",".join(f"{name}:9092" for name in self._brokers_of(cluster))
+        if login:
+            written["ssl.keystore.location"] = self.project.on_host(self.project.credentials(login).certificate)
+        return " ".join(f"{name}={value}" for name, value in {**written, **settings}.items())
 
     def _ask(self, *words: str) -> list[str]:
         print(*words, sep="\t", file=self._process.stdin, flush=True)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import ssl
 import struct
 from collections.abc import Callable, Iterator
 from contextlib import closing
@@ -13,7 +12,6 @@ from typing import Any, NamedTuple
 
 from tests.brokers import amqp091
 from tests.brokers.trials.clients import Attempt, Batch, Reader, SocketClients, Stream
-from tests.brokers.trials.credentials import Credentials
 from tests.support.timing import HANG_SECONDS
 
 _CONSUME, _GET, _DELIVER, _ACK, _DECLARE = (60, 20), (60, 70), (60, 60), (60, 80), (50, 10)
@@ -197,10 +195,7 @@ class RabbitClients(SocketClients):
         for port in _PLAIN_PORTS:
             yield Attempt(f"a client connects to port {port} of {node}", partial(self._connects, node, port))
         own = self.application(broker)
-        peers = {"the project": own, "another project": self.project.stranger(own.certificate.stem)}
-        for owner, credentials in {**peers, "nobody": self.project.anonymous()}.items():
-            description = f"a certificate of {owner} opens the port for nodes of {node}"
-            yield Attempt(description, partial(self._shakes_hands, node, credentials), is_allowed=credentials is own)
+        yield from self.handshakes(node, _INTER_NODE_PORT, own.certificate.stem, own)
 
     def _attempts_of_applications(self, broker: str) -> Iterator[Attempt]:
         definitions, login = self._definitions(self.services_of(broker)[0]), self.application(broker).certificate.stem
@@ -261,14 +256,6 @@ class RabbitClients(SocketClients):
 
     def _connects(self, node: str, port: int) -> bool:
         self.dial(node, None, port).close()
-        return True
-
-    def _shakes_hands(self, node: str, credentials: Credentials) -> bool:
-        """Use TLS 1.2, in which a server refuses a certificate before the handshake ends."""
-        context = credentials.context()
-        context.maximum_version = ssl.TLSVersion.TLSv1_2
-        with closing(self.dial(node, None, _INTER_NODE_PORT)) as stream:
-            stream.start_tls(context, node)
         return True
 
     def _federations_from(self, upstream: str) -> list[_Federation]:

@@ -50,30 +50,10 @@ def rename_mosquitto(files):
     return _edited(files, ".conf", r"^remote_clientid ", "remote_clientid prod.")
 
 
-def secure_kafka(files):
-    module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
-    trust = "ssl.truststore.type=PEM\nssl.truststore.location=/certs/ca.pem\n"
-    login = f'{module} username="admin" password="{PASSWORD}"'
-    server = f"""INTERNAL:SASL_SSL,HOST:SASL_SSL,CONTROLLER:SSL
-sasl.enabled.mechanisms=PLAIN
-sasl.mechanism.inter.broker.protocol=PLAIN
-listener.name.internal.plain.sasl.jaas.config={login} user_admin="{PASSWORD}";
-listener.name.host.plain.sasl.jaas.config={module} user_app="{PASSWORD}";
-ssl.keystore.type=PEM
-ssl.keystore.location=/certs/server.pem
-{trust}"""
-    client = f"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config={login};\n{trust}"
-    files = _edited(files, ".properties", r"INTERNAL:PLAINTEXT.*\n", server)
-    of_cluster = "".join(rf"\1.{line}\n" for line in client.splitlines())
-    files = _edited(files, ".properties", r"^(\w+)\.bootstrap\.servers.*\n", rf"\g<0>{of_cluster}")
-    files = _edited(files, ".sh", " --create ", " --command-config /certs/client.properties --create ")
-    return _with_certificates(files) | {"certs/client.properties": client}
-
-
 def rename_kafka(files):
     """Rename the jobs. The design names the topics, and the aliases of the clusters are part of those names."""
     files = _edited(files, "compose.yaml", r"\b(\w+)-topics:", r"init-\1:")
-    return _edited(files, "compose.yaml", r"mirror-\w+-to-\w+-(\d):", r"mm2-worker-\1:")
+    return _edited(files, "compose.yaml", r"(?<= )mirror-\w+-to-\w+-(\d)", r"mm2-worker-\1")
 
 
 def rename_rabbitmq(files):
@@ -105,7 +85,7 @@ def rename_nats(files):
 #: The edits of each product, in the order in which they combine.
 EDITS = {
     "mosquitto": (rename_mosquitto, mosquitto_passwords, moved),
-    "kafka": (rename_kafka, secure_kafka, moved),
+    "kafka": (rename_kafka, moved),
     "rabbitmq": (rename_rabbitmq, moved),
     "nats": (rename_nats, secure_nats, moved),
 }

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from momlint.base.regex.globs import enclosing_glob
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
-from momlint.readers.products.kafka.mirrors.globs import enclosing_glob
 from momlint.readers.products.reading import read_config
 from momlint.readers.products.registry import kind_of
 from momlint.source.files import File

@@ -157,13 +157,13 @@ def test_a_flow_dials_an_external_cluster(run):
     assert "Create `orders` at the external cluster `east`" in output
     flow = properties("mirrors/east-to-west.properties")
     assert flow["east.bootstrap.servers"] == "a.example.net:9094,b.example.net:9092"
-    assert [*services()] == ["west", "west-topics", "mirror-east-to-west"]
+    assert [*services()] == ["west", "west-topics", "mirror-east-to-west", "ready"]
 
 
 def test_an_assumed_link_is_left_out(run):
     output = render(run, design(ORDERS, links=["from: east, to: west, assumed: true"])).out
     assert "leave out" in output
-    assert [*services()] == ["east", "east-topics", "west", "west-topics"]
+    assert [*services()] == ["east", "east-topics", "west", "west-topics", "ready"]
 
 
 def test_a_flow_may_continue_an_assumed_link(run):
@@ -181,7 +181,7 @@ def test_a_version_selects_the_image_and_its_settings(run):
 
 def test_a_service_does_not_take_the_name_of_a_server(run):
     written(run, design(local("orders", "replicas: 1"), brokers="{east-topics: {cluster: east}}"))
-    assert [*services()] == ["east-topics", "east-topics-2"]
+    assert [*services()] == ["east-topics", "east-topics-2", "ready"]
 
 
 #: Each proved design with the text at which it is refused.

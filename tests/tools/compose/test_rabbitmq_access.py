@@ -113,6 +113,13 @@ def test_a_node_that_takes_no_such_login_fails(file, old, new, reason):
     assert any(re.search(reason, finding.message) for finding in errors())
 
 
+@pytest.mark.parametrize(("action", "verb"), [("write", "publish"), ("read", "receive")])
+def test_applications_without_a_permission_fail(action, verb):
+    confirmed(CLINIC)
+    change("centre", lambda declared: declared["permissions"][0].update({action: "^$"}))
+    assert any(finding.code == "MOM803" and verb in finding.message for finding in errors())
+
+
 def test_a_link_with_many_exchanges_stays_proved():
     ends = "{publishers: [shop], subscribers: [hub]}"
     confirmed(design(link("federation"), "\n  ".join(f'"store{number}x.#": {ends}' for number in range(30))))

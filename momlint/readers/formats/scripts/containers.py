@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import posixpath
 import re
 from collections.abc import Mapping
@@ -54,12 +55,26 @@ def _evaluated(original: Project, variables: Mapping[str, str], products: Produc
     )
     startups = Startups(project, variables, products, is_compose=is_compose)
     for service in project.services:
+        if _has_supervisor(service, products):
+            service.container = service.container._replace(entrypoint=())
         if _needs_evaluation(service, products):
             # The paths are listed on first use, and the original must stay as it is.
             service.container = service.container._replace(paths=copy(service.container.paths))
             startups.evaluate(service, _command(service, products))
     startups.cover_packaging()
     return project
+
+
+def _has_supervisor(service: Service, products: Products) -> bool:
+    """Return whether a container's entry point is a known script that only watches its command."""
+    words = [word.value for word in service.container.entrypoint]
+    if len(words) != 2 or words[0] != "sh" or not service.container.command:
+        return False
+    try:
+        script = service.files.read("", words[1])
+    except (OSError, ValueError):
+        return False  # The evaluation reports the missing script.
+    return hashlib.sha256(script.data).hexdigest() in products.scripts.supervisors
 
 
 def _command(service: Service, products: Products) -> list[Sourced]:

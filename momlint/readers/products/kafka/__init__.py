@@ -58,6 +58,7 @@ _FAMILY = Family(
     link=f"{__name__}.clusters:link",
     clusters=f"{__name__}.clustering.stores:clusters",
     accounts=f"{__name__}.access.accounts:accounts",
+    client_rights=f"{__name__}.access.client_rights:client_rights",
     sessions=f"{__name__}.mirrors.flows:sessions_of",
     facts=f"{__name__}.facts:facts",
     client_protocols=("kafka",),

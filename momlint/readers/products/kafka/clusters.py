@@ -11,13 +11,14 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.model import Destination, Filter, NodeId
 from momlint.model.network.peers import Attachment, AttachmentRequest, Linked, Peers, Unattached
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.kafka.access.certificate_users import CertificateUsers
 from momlint.readers.products.kafka.clustering.forming import check_cluster
 from momlint.readers.products.kafka.membership import clusters_among, dialled_clusters, is_server, name_clusters
 from momlint.readers.products.kafka.model.servers import KafkaServer
 from momlint.readers.products.linker import Linker
 
 
-def _report_idle_grants(linker: Linker, mirror_targets: set[str]) -> None:
+def _report_grants(linker: Linker, mirror_targets: set[str]) -> None:
     """Give the first server of each cluster the findings about its grants."""
     clusters: dict[str, list[BrokerBuilder]] = defaultdict(list)
     for broker in linker.brokers:
@@ -29,6 +30,8 @@ def _report_idle_grants(linker: Linker, mirror_targets: set[str]) -> None:
             from momlint.readers.products.kafka.access.idle_grants import idle_grants
 
             brokers[0].problems += idle_grants(servers, name, is_mirror_target=name in mirror_targets)
+            if servers[0].certificate_ports:
+                brokers[0].problems += CertificateUsers(servers).refused_commands(name)
 
 
 def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
@@ -51,7 +54,7 @@ def link(brokers: Sequence[Broker], peers: Peers) -> Linked:
 
         check_target_sizes(linker.brokers, names)
     linker.rename(names)
-    _report_idle_grants(linker, {names[target] for target in targets})
+    _report_grants(linker, {names[target] for target in targets})
     for servers in clusters:
         check_cluster(servers, linker.by_id, peers)
     for request in linker.requests:

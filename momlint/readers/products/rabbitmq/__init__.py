@@ -54,6 +54,7 @@ _FAMILY = Family(
     link=f"{__name__}.links:link",
     clusters=f"{__name__}.clustering.cluster_facts:clusters",
     accounts=f"{__name__}.access.accounts:accounts",
+    client_rights=f"{__name__}.access.client_rights:client_rights",
     facts=f"{__name__}.facts:facts",
     client_protocols=("amqp", "mqtt"),
     inner_parts=f"{__name__}.exchanges.inner_parts:inner_parts",

@@ -34,6 +34,7 @@ def planned_flows(design: Design, uses: TopicUses, clusters: Sequence[PlannedClu
         allowed = [each for link in links for each in _expressions(design, link, denies=False)]
         flow = PlannedFlow(
             links,
+            [arc.link for arc in arcs],
             source,
             target,
             is_on_route=bool(filled),

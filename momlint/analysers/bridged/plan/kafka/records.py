@@ -144,6 +144,8 @@ class PlannedFlow:
     """One direction of a link, or of several parallel `links`."""
 
     links: list[Link]
+    #: Their positions among the links of the topology.
+    link_numbers: list[int]
     source: PlannedCluster
     target: PlannedCluster
     #: Whether a required route takes it.

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator
-from functools import cache, partial
-from typing import Final
+from functools import cache, cached_property, partial
+from typing import Final, NamedTuple
 
 from momlint.model.facts.clients import ClientGrant, Direction, Filters, NameKind
 from momlint.model.facts.syntaxes import Syntax
@@ -14,6 +14,7 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.network import Network
 from momlint.model.network.protocols import translated
 from momlint.model.network.rights import Grant, Login, RequiredRight
+from momlint.readers.products.kafka.access.certificate_users import CertificateUsers
 from momlint.readers.products.kafka.access.users import KafkaPrincipal, KafkaPrincipals
 from momlint.readers.products.kafka.membership import is_server
 from momlint.readers.products.kafka.model.acls import (
@@ -63,12 +64,22 @@ def _written_in(syntax: Syntax, filters: Filters | None) -> Filters | None:
     return tuple((everything if pattern == "*" else pattern, denies) for pattern, denies in filters)
 
 
+class SessionGrants(NamedTuple):
+    """The grants of a session's user, and why it may have further ones."""
+
+    grants: tuple[Grant, ...]
+    doubt: str
+    #: Whether only the name of a certificate's file shows the user.
+    is_name_assumed: bool
+
+
 class ClusterAccounts:
     """The users of the cluster that consists of `servers` and declares the `topics`."""
 
     def __init__(self, name: str, servers: list[KafkaServer], topics: set[str]) -> None:
         self._name = name
         self._topics = topics
+        self._servers = servers
         self._users = KafkaPrincipals(servers)
         self._logins: dict[int | None, str | None] = {
             port: login for server in servers for port, login in server.logins.items()
@@ -98,13 +109,28 @@ class ClusterAccounts:
             right=partial(self._right, user), lacks_creator=partial(self._lacks_creator, user), doubt=self.doubt
         )
 
-    def all_grants(self, session: ClientSession) -> tuple[Grant, ...] | None:
+    def all_grants(self, session: ClientSession) -> SessionGrants | None:
         """Return the rights of a session to read and write, as globs. Return None unless the ACLs alone decide."""
-        user, authoriser = self._principal(session), self._users.authoriser
-        if user is None or not user.is_exact or authoriser.may_exempt(user.principal) or not self._denies_unlisted():
+        users, user, doubt = self._users, self._principal(session), self.doubt
+        by_certificate = bool(session.subject) and any(session.port in each.certificate_ports for each in self._servers)
+        if by_certificate:
+            users = self._certificates.principals
+            user = self._certificates.user(session.subject, is_assumed=session.is_subject_assumed)
+            doubt = "" if any(users.all_acls()) else doubt
+        if (
+            user is None
+            or not user.is_exact
+            or users.authoriser.may_exempt(user.principal)
+            or not self._denies_unlisted()
+        ):
             return None
-        acls = (*user.acls, *self._users.shared)
-        return tuple(grant for kind, _, operation in _RIGHTS for grant in grants_of(acls, kind, operation))
+        acls = (*user.acls, *users.shared)
+        grants = tuple(grant for kind, _, operation in _RIGHTS for grant in grants_of(acls, kind, operation))
+        return SessionGrants(grants, doubt, is_name_assumed=by_certificate and session.is_subject_assumed)
+
+    @cached_property
+    def _certificates(self) -> CertificateUsers:
+        return CertificateUsers(self._servers)
 
     def _denies_unlisted(self) -> bool:
         authoriser = self._users.authoriser

@@ -12,6 +12,7 @@ from momlint.model.network.peers import Peers, Resolution
 from momlint.readers.checks.hops.advertising import listener_named
 from momlint.readers.checks.hops.logging_in import login_outcome
 from momlint.readers.checks.hops.remote import Remote
+from momlint.readers.products.kafka.access.certificate_users import has_named_files
 from momlint.readers.products.kafka.access.users import KafkaPrincipals
 from momlint.readers.products.kafka.model.servers import ANONYMOUS, PROTOCOL_MAP, StartFault
 from momlint.readers.products.kafka.nodes.listeners import ListenerPlan
@@ -23,7 +24,9 @@ class MemberLogins:
 
     def __init__(self, plans: Mapping[Broker, ListenerPlan], peers: Peers) -> None:
         self._plans, self._peers = plans, peers
-        self._principals = KafkaPrincipals([plan.server for plan in plans.values()])
+        servers = [plan.server for plan in plans.values()]
+        self._principals = KafkaPrincipals(servers)
+        self._has_named_files = has_named_files(servers)
         #: Whether the input shows that every login so far succeeds.
         self.is_shown = True
 
@@ -48,6 +51,21 @@ class MemberLogins:
             yield from self._logged_in(caller, member, name, mechanism_key)
         else:
             self.is_shown = False
+            if own == "SSL":
+                yield from self._certified(caller, member, name)
+
+    def _certified(self, caller: Broker, member: Broker, name: str) -> Iterator[tuple[Broker, StartFault]]:
+        """Yield the fault of a server whose certificate has a user without rights."""
+        certificate, server = self._plans[caller].server.certificate, self._plans[member].server
+        if certificate is None or server.for_listener(name, "ssl.client.auth").text != "required":
+            return
+        subject, is_assumed = certificate.subject, certificate.is_assumed
+        known = server.authoriser.super_users
+        # A guessed name is a fault if the other names hold, or if no name could help.
+        if not is_assumed or not known or self._has_named_files:
+            yield from self._authorised(
+                member, name, server.authoriser.principal_of(subject, known if is_assumed else ())
+            )
 
     def _logged_in(
         self, caller: Broker, member: Broker, name: str, mechanism_key: str

@@ -18,7 +18,7 @@ from momlint.readers.products.kafka.model.acls import (
     common_name,
     is_unknown,
 )
-from momlint.readers.products.kafka.model.declared import ACLS, SECRETS, USERS
+from momlint.readers.products.kafka.model.declared import ACL_COMMANDS, ACLS, SECRETS, USERS
 from momlint.readers.products.kafka.model.servers import KafkaServer
 from momlint.source.values import Table, text_at
 
@@ -49,9 +49,9 @@ class KafkaPrincipal:
 
 
 class KafkaPrincipals:
-    """The users of the cluster that consists of `servers`."""
+    """The users of the cluster that consists of `servers`. `with_commands` adds the ACLs that scripts create."""
 
-    def __init__(self, servers: Sequence[KafkaServer]) -> None:
+    def __init__(self, servers: Sequence[KafkaServer], *, with_commands: bool = False) -> None:
         authorisers = {server.authoriser for server in servers}
         self.authoriser = authorisers.pop() if len(authorisers) == 1 else Authoriser("other")
         self.by_principal: dict[str, KafkaPrincipal] = {}
@@ -66,6 +66,9 @@ class KafkaPrincipals:
                 self._add_user(request)
             elif request.path[0].value == ACLS:
                 self._add_acls(request)
+            elif request.path[0].value == ACL_COMMANDS and with_commands:
+                # A removal matches ACLs by filters, so its effect stays unknown.
+                self._add_acls(request._replace(body=None) if request.method == "DELETE" else request)
             elif request.path[0].value == SECRETS and request.is_certain:
                 self._add_secret(request.path[1].value, text_at(request.body, "user"), request)
         self._by_name: dict[str, list[KafkaPrincipal]] = defaultdict(list)

@@ -1,58 +1,26 @@
-"""Converts Java regular expressions to globs, where ``*`` matches any text and ``?`` matches one character."""
+"""Compares the globs of MirrorMaker's filters, where ``*`` matches any text and ``?`` matches one character."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from itertools import product
-from math import prod
 
 from momlint.base.regex import expression_in
-from momlint.base.regex.syntax import ANY, END, Alternation, Letters, Node, Repeat
+from momlint.base.regex.globs import enclosing_glob, expanded
+from momlint.base.regex.syntax import Alternation
 from momlint.model.network.topics import glob_words, subsumes
-
-#: The largest number of globs for one expression, and for one character class.
-_MAX_GLOBS, _MAX_LETTERS = 64, 62
 
 
 def globs_of(expression: Alternation) -> list[str] | None:
-    """Return globs that match the same names as a parsed expression, or None if that needs an automaton."""
-    unanchored = tuple(option[:-1] if option[-1:] == (END,) else option for option in expression.options)
-    globs = _globs(Alternation(unanchored))
+    """Return the fewest globs that match the same names as a parsed expression, or None if there are none."""
+    globs = expanded(expression)
     return None if globs is None else without_covered(globs)
-
-
-def _globs(node: Node) -> list[str] | None:
-    match node:
-        case Letters() if node == ANY:
-            return ["?"]
-        case Letters(letters) if len(letters) <= _MAX_LETTERS and set(letters).isdisjoint("*?/"):
-            return [*letters]
-        case Repeat(inner, 0 | 1 as least, None) if inner == ANY:
-            return ["?" * least + "*"]
-        case Repeat(inner, 0, 1):
-            return _globs(Alternation(((), (inner,))))
-        case Alternation(options):
-            globs: list[str] = []
-            for option in options:
-                parts = [part for part in map(_globs, option) if part]
-                if len(parts) < len(option) or len(globs) + prod(map(len, parts)) > _MAX_GLOBS:
-                    return None
-                globs += map("".join, product(*parts))
-            return globs
-    return None
 
 
 def glob_of(pattern: str) -> str:
     """Return a glob that covers the topics of a filter's pattern, which may hold a regular expression."""
     expression = expression_in(pattern)
     return pattern if expression is None else enclosing_glob(expression)
-
-
-def enclosing_glob(expression: str) -> str:
-    """Return a glob that matches every name that the expression can match: its literal prefix, then ``*``."""
-    prefix = re.match(r"\^?((?:(?:[\w-]|\\[.-])(?![*?{\\])|[\w-](?=\\[.dw-]))*)", expression)
-    return "*" if prefix is None or "|" in expression else prefix[1].replace("\\", "") + "*"
 
 
 def without_covered(several: Iterable[str]) -> list[str]:
@@ -83,3 +51,12 @@ def covers(wide: str, narrow: str) -> bool:
     if expression_in(wide) or expression_in(narrow):
         return wide in ("*", narrow)
     return subsumes(glob_words(wide), glob_words(narrow))
+
+
+def acl_overlap(pattern: str, glob: str) -> str | None:
+    """Return `pattern`, a literal or prefixed ACL, if it matches some name that `glob` matches."""
+    if not pattern.endswith("*"):
+        return pattern if covers(glob, pattern) else None
+    head, star, _ = glob.partition("*")
+    fits = all(sign in ("?", other) for sign, other in zip(head, pattern[:-1], strict=False))
+    return pattern if fits and (star or len(head) >= len(pattern) - 1) else None

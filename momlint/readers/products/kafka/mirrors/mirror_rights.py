@@ -7,15 +7,17 @@ from collections.abc import Callable, Sequence
 from functools import cache
 
 from momlint.base.phrasing import phrase
+from momlint.base.regex import expression_in
+from momlint.base.regex.automata import share_a_name
 from momlint.model.facts.clients import Direction
 from momlint.model.network.applications import LinkSession, as_client, link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.model import Filter, Route
 from momlint.model.network.peers import Peers
-from momlint.model.network.rights import Login
+from momlint.model.network.rights import Grant, Login
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.kafka.access.accounts import ClusterAccounts
-from momlint.readers.products.kafka.mirrors.globs import covers, glob_of
+from momlint.readers.products.kafka.access.accounts import ClusterAccounts, SessionGrants
+from momlint.readers.products.kafka.mirrors.globs import acl_overlap, covers, glob_of
 from momlint.readers.products.kafka.model.acls import READ, WRITE, need_of
 from momlint.readers.products.kafka.model.servers import KafkaServer
 from momlint.readers.products.linker import Linker
@@ -36,8 +38,10 @@ def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Seq
         builder, client = linker.by_id[mirror.id], as_client(mirror)
         logins: dict[str | None, list[tuple[Login, Direction]]] = defaultdict(list)
         for own in link_sessions(mirror):
-            if login := _login(client, own, linker.peers, lambda server: accounts_of(cluster_of[server.id])):
-                logins[own.route].append((login, own.direction))
+            if found := _login(client, own, linker.peers, lambda server: accounts_of(cluster_of[server.id])):
+                logins[own.route].append((found[0], own.direction))
+                if found[1].is_name_assumed:
+                    builder.assumed.add("certificate-names")
         permitted = [_permitted(builder, route, logins[route.id]) for route in builder.routes]
         builder.routes[:] = filter(None, permitted)
         builder.logins += (login._replace(ends_process=True) for login, _ in logins[None] if login.missing)
@@ -45,7 +49,7 @@ def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Seq
 
 def _login(
     client: Broker, own: LinkSession, peers: Peers, accounts_at: Callable[[Broker], ClusterAccounts]
-) -> Login | None:
+) -> tuple[Login, SessionGrants] | None:
     """Return the grants of a session and the names that it needs, or None unless the ACLs of its cluster decide."""
     session = own.session
     for connection in session.connections:
@@ -56,16 +60,17 @@ def _login(
         is_reached = resolution.kind == "found" and (resolution.path is None or resolution.path.is_open is not False)
         grants = accounts.all_grants(session._replace(port=peers.port_at(client, address))) if is_reached else None
         if grants is not None:
-            return Login(
+            login = Login(
                 connection.login_at or session.at,
                 own.node,
                 needs=tuple(need_of(_operation(use.direction), use.kind, use.name or "") for use in session.uses),
-                grants=grants,
+                grants=grants.grants,
                 covers=covers,
-                meet=_overlap,
-                doubt=accounts.doubt or session.doubt,
+                meet=acl_overlap,
+                doubt=grants.doubt or session.doubt,
                 purpose=own.purpose,
             )
+            return login, grants
     return None
 
 
@@ -78,7 +83,8 @@ def _permitted(broker: BrokerBuilder, route: Route, logins: Sequence[tuple[Login
         login = stated
         if direction:
             needs = {entry: need_of(_operation(direction), "topic", _names(entry, direction)) for entry in listed}
-            login = stated._replace(needs=(*needs.values(),))
+            grants = [grant for grant in stated.grants if grant.allows or _may_block(grant, route, direction)]
+            login = stated._replace(needs=(*needs.values(),), grants=tuple(grants))
             missing = login.missing
             login = login._replace(is_fatal=len(missing) == len(needs))
             if not login.doubt:
@@ -97,6 +103,30 @@ def _permitted(broker: BrokerBuilder, route: Route, logins: Sequence[tuple[Login
     return route.may_block() if may_block else route
 
 
+def _may_block(denial: Grant, route: Route, direction: Direction) -> bool:
+    """Return whether a denial may concern a topic that a route carries."""
+    if denial.pattern is None:
+        return True
+    prefix = next((entry.add for entry in route.filters if not entry.denied), "") if direction == "writes" else ""
+    if not denial.pattern.startswith(prefix):
+        return True
+    names = denial.pattern.removeprefix(prefix)
+    for entry in route.filters:
+        if entry.denied and (covers(entry.pattern, names) or ("*" not in names and _meets(entry.pattern, names))):
+            return False
+        if not entry.denied and _meets(entry.pattern, names):
+            return True
+    return False
+
+
+def _meets(pattern: str, names: str) -> bool:
+    """Return whether the pattern of a filter matches a name of a literal or prefixed ACL."""
+    expression = expression_in(pattern)
+    if expression is None:
+        return acl_overlap(names, pattern) is not None
+    return share_a_name(expression, names.replace(".", "[.]").replace("*", ".*"))
+
+
 def _operation(direction: Direction) -> str:
     return WRITE if direction == "writes" else READ
 
@@ -109,12 +139,3 @@ def _names(entry: Filter, direction: Direction) -> str:
     """Return a glob for the topics of a filter, as the mirror reads or writes them."""
     glob = glob_of(entry.pattern)
     return entry.add + glob if direction == "writes" else glob
-
-
-def _overlap(pattern: str, glob: str) -> str | None:
-    """Return `pattern`, a literal or prefixed ACL, if it matches some name that `glob` matches."""
-    if not pattern.endswith("*"):
-        return pattern if covers(glob, pattern) else None
-    head, star, _ = glob.partition("*")
-    fits = all(sign in ("?", other) for sign, other in zip(head, pattern[:-1], strict=False))
-    return pattern if fits and (star or len(head) >= len(pattern) - 1) else None

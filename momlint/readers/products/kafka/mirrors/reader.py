@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import partial
 from itertools import permutations
 from typing import Final
 
@@ -16,6 +17,7 @@ from momlint.model.network.hop_facts import SizeLimit
 from momlint.model.network.locations import TOP, At, Token
 from momlint.model.network.model import Node
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.certificates import name_in
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.java_placeholders import fill
 from momlint.readers.products.kafka import is_connector
@@ -278,15 +280,12 @@ class _Reader(FlowReader):
         """Return the clients of a flow. MirrorMaker copies the settings of a cluster to each of its clients."""
         flow = f"{source}->{target}."
 
-        def settings(*prefixes: str) -> ClientSettings:
-            return ClientSettings(self.written, prefixes, is_complete=not self.partial)
-
         def client(end: str, alias: str, role: str) -> ClientSession | None:
             copied = (f"{alias}.{role}.", f"{alias}.", "")
             prefixes = (f"{flow}{end}.{role}.", *copied, f"{flow}{role}.", f"{flow}{end}.cluster.")
-            return session_of(settings(*prefixes), self.namespace)
+            return session_of(self.client_settings(*prefixes), self.namespace)
 
-        producer = settings(f"{flow}producer.override.", f"{target}.producer.", f"{target}.", "")
+        producer = self.client_settings(f"{flow}producer.override.", f"{target}.producer.", f"{target}.", "")
         if worker := self.worker_session(target):
             worker = worker._replace(uses=self.worker_needs(source, target, worker.at))
         return FlowClients(
@@ -299,8 +298,11 @@ class _Reader(FlowReader):
 
     def worker_session(self, target: str) -> ClientSession | None:
         """Return the session of any worker at a cluster."""
-        settings = ClientSettings(self.written, (f"{target}.", ""), is_complete=not self.partial)
-        return session_of(settings, self.namespace)
+        return session_of(self.client_settings(f"{target}.", ""), self.namespace)
+
+    def client_settings(self, *prefixes: str) -> ClientSettings:
+        """Return the settings of a client that takes each from the first prefix that has it."""
+        return ClientSettings(self.written, prefixes, not self.partial, partial(name_in, self.context))
 
     def worker_needs(self, source: str, target: str, at: At) -> tuple[ApplicationUse, ...]:
         """Return the group and the topics that the worker of a flow uses."""

@@ -19,6 +19,7 @@ from momlint.model.network.applications import ApplicationUse, ClientSession, Se
 from momlint.model.network.hop_facts import ANY_MECHANISM, Connection
 from momlint.model.network.locations import At, Token
 from momlint.model.network.users import UNKNOWN_CREDENTIALS, Credentials
+from momlint.readers.products.certificates import CertificateName
 from momlint.readers.products.java_security import USES_TLS, login_in_entry
 
 SERVERS: Final = "bootstrap.servers"
@@ -63,6 +64,8 @@ class ClientSettings(NamedTuple):
     prefixes: Sequence[str]
     #: Whether the files show all settings, so that a missing one has its default.
     is_complete: bool = True
+    #: Returns the names of the certificate at a path.
+    certificate_at: Callable[[str], CertificateName | None] | None = None
 
     def get(self, key: str) -> Setting | None:
         """Return the value in effect."""
@@ -86,11 +89,17 @@ def session_of(client: ClientSettings, namespace: str, servers: Setting | None =
     if protocol in USES_TLS:
         connection = _secured(connection, client, protocol, None if stated is None else stated.at)
     secret = client.get(CERTIFICATE_SECRET) if protocol == "SSL" else None
+    key_store = client.get("ssl.keystore.location") if protocol == "SSL" else None
+    name = client.certificate_at(key_store.text.strip()) if key_store and client.certificate_at else None
+    if key_store and name:
+        connection = connection._replace(login_at=key_store.at)
     return ClientSession(
         "kafka",
         servers.at,
         connections=tuple(connection._replace(address=address) for address in addresses),
         user=connection.logins[0].user,
+        subject=name.subject if name else "",
+        is_subject_assumed=name is not None and name.is_assumed,
         secrets=() if secret is None else (secret.text,),
         namespace=namespace,
         is_final=True,

@@ -7,10 +7,11 @@ from collections.abc import Iterable, Sequence
 from momlint.base.phrasing import phrase, reason_of
 from momlint.base.regex import ALPHABET
 from momlint.base.regex.automata import automaton_of
+from momlint.base.regex.globs import enclosing_glob
 from momlint.base.regex.syntax import Malformed, Unsupported, parse
 from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.kafka.mirrors.globs import enclosing_glob, globs_of
+from momlint.readers.products.kafka.mirrors.globs import globs_of
 from momlint.readers.products.kafka.mirrors.typed_values import AS_TYPED
 from momlint.source.gaps import Effect
 

@@ -37,6 +37,15 @@ class Authoriser(NamedTuple):
     allows_unlisted: bool | None = None
     #: False if unread input may change the stated settings.
     is_exact: bool = True
+    #: Whether the user of a certificate is its common name, and not its whole subject.
+    takes_common_name: bool = False
+
+    def principal_of(self, subject: str, known: Iterable[str]) -> str:
+        """Return the user of a certificate. A subject of only a common name stands for a `known` one that has more."""
+        if self.takes_common_name:
+            return common_name(subject)
+        longer = [principal for principal in known if subject in principal.split(",")]
+        return longer[0] if len(longer) == 1 else subject
 
     def may_exempt(self, principal: str) -> bool:
         """Return whether a user may be a super user. The list may name it with or without its certificate's fields."""

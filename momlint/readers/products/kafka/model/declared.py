@@ -24,8 +24,11 @@ BROKERS: Final = "brokers"
 USERS: Final = "users"
 #: Some ``acls`` of the principal in the second segment.
 ACLS: Final = "acls"
-#: The same from a ``kafka-acls`` command. Only ``diff`` reads these, because a script rarely has all ACLs of a user.
+#: The same from a ``kafka-acls`` command. A script rarely has all ACLs of a user with a password, so ``check`` reads
+#: these only for certificates.
 ACL_COMMANDS: Final = "acl-commands"
+#: The second segment is the path of the key store with which a command logs in.
+KEY_STORES: Final = "key-stores"
 #: The second segment is a Secret, which has the login of the body's ``user`` and lies in its ``namespace``.
 SECRETS: Final = "secrets"
 #: A resource that no operator applies. The body has its ``kind``, and any misspelt ``label`` with its ``cluster``.

@@ -14,6 +14,7 @@ from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.broker import BrokerView, Settings
 from momlint.model.network.locations import TOP, At
 from momlint.readers.formats.containers import ApiRequest
+from momlint.readers.products.certificates import CertificateName
 from momlint.readers.products.kafka.model.acls import Authoriser
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
@@ -210,6 +211,12 @@ class KafkaServer(Settings):
     authoriser: Authoriser = field(default_factory=Authoriser)
     #: How clients log in on each port. See `DeclaredListener.authentication`.
     logins: Mapping[int, str | None] = field(default_factory=dict)
+    #: The ports on which the certificate of a client is its login.
+    certificate_ports: frozenset[int] = frozenset()
+    #: The name in its own certificate, if all its listeners have one key store.
+    certificate: CertificateName | None = None
+    #: Whether its settings have a user of that name, even in a value that a variable replaces.
+    names_own_certificate: bool = False
     #: As in `DeclaredCluster`.
     secret_prefix: str | None = ""
     possible: frozenset[tuple[str, str]] = frozenset()

@@ -43,6 +43,10 @@ _ACL_AUTHORISERS: Final = (
     "kafka.security.authorizer.AclAuthorizer",
     "kafka.security.auth.SimpleAclAuthorizer",
 )
+#: The usual rules that turn every subject into its common name, such as ``RULE:^CN=([^,]*).*$/$1/,DEFAULT``.
+_COMMON_NAME_RULE: Final = re.compile(
+    r"RULE:\^?(?:\.\*|\(\?:\.\*,\)\?)?CN=\(\[\^,\][*+]\)\.\*\$?/\$1/(?:\s*,\s*DEFAULT)?"
+)
 _NO_LAYOUT: Final = FolderLayout()
 
 
@@ -147,6 +151,8 @@ def _add_listeners(broker: BrokerBuilder, server: KafkaServer, container: Contai
             listener = listener._replace(services=frozenset({"controller"}))
         else:
             logins[address.port] = login
+            if protocol == "SSL" and listener.requires_certificate:
+                server.certificate_ports |= {address.port}
         broker.listeners.append(listener)
     server.logins = logins
     server.has_random_host_name = container is not None and container.has_stable_host_name is False
@@ -176,7 +182,9 @@ def _authoriser(server: KafkaServer) -> Authoriser:
     name, super_users = server.get("authorizer.class.name").text, server.get("super.users").text
     if name == "":
         return Authoriser("none")
-    maps_principals = any(key in server.values for key in ("principal.builder.class", "ssl.principal.mapping.rules"))
+    rules = server.values.get("ssl.principal.mapping.rules")
+    takes_common_name = rules is not None and _COMMON_NAME_RULE.fullmatch(rules.text or "") is not None
+    maps_principals = "principal.builder.class" in server.values or (rules is not None and not takes_common_name)
     if name is not None and (name not in _ACL_AUTHORISERS or maps_principals):
         return Authoriser("other")
     allows = server.get("allow.everyone.if.no.acl.found").text
@@ -186,6 +194,7 @@ def _authoriser(server: KafkaServer) -> Authoriser:
         frozenset(entry.removeprefix("User:") for entry in entries if entry.startswith("User:")),
         None if allows is None else allows.lower() == "true",
         is_exact=name is not None and super_users is not None and server.defaults is not None,
+        takes_common_name=takes_common_name,
     )
 
 

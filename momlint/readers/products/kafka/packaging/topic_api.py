@@ -13,7 +13,7 @@ from momlint.model.network.addresses import read_address
 from momlint.model.network.locations import TOP
 from momlint.readers.formats.containers import ApiRequest, Container
 from momlint.readers.formats.setups import Api, Setup
-from momlint.readers.products.kafka.model.declared import SECRETS, DeclaredTopic, topic_request
+from momlint.readers.products.kafka.model.declared import KEY_STORES, SECRETS, DeclaredTopic, topic_request
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Scalar
 
@@ -32,7 +32,7 @@ class _TopicApi(Api):
     may_link = defines_links = routes
 
     def is_auxiliary(self, request: ApiRequest) -> bool:
-        return request.path[0].value == SECRETS
+        return request.path[0].value in (SECRETS, KEY_STORES)
 
     def doubts(self, requests: Sequence[ApiRequest]) -> list[ApiRequest]:
         return [request._replace(is_certain=False) for request in requests if request.method != "DELETE"]

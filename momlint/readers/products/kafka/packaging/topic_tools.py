@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from typing import Final
+from typing import Final, TypeAlias
 
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.formats.kubernetes.model.mappings import build
 from momlint.readers.formats.setups import Setup
-from momlint.readers.products.kafka.model.declared import DeclaredTopic, topic_request
+from momlint.readers.products.kafka.model.declared import KEY_STORES, DeclaredTopic, topic_request
 from momlint.readers.products.kafka.model.servers import RETENTION_MS
 from momlint.readers.products.kafka.packaging.acl_options import ACL_SWITCHES, ACL_VALUED, acl_requests
 from momlint.readers.products.kafka.packaging.topic_api import setup_for
@@ -31,6 +31,9 @@ _SWITCHES: Final = (
 _MIN_IN_SYNC: Final = "min.insync.replicas"
 #: One entry of ``--add-config``. Brackets enclose a value that has commas.
 _ENTRY: Final = re.compile(r"(?:\[[^\]]*\]|[^,])+")
+_TLS_SETTING: Final = re.compile(r"(?m)^[ \t]*(security\.protocol|ssl\.keystore\.location)[ \t]*=[ \t]*(\S+)")
+#: Returns the content of a file, or None if it is unknown.
+_Read: TypeAlias = Callable[[Scalar], Scalar | None]
 
 
 class _Command:
@@ -60,7 +63,7 @@ class _Command:
         values = self.options.get(name)
         return values[-1] if values and values[-1].value else None
 
-    def setup(self, *requests: ApiRequest) -> Setup | None:
+    def setup(self, read: _Read, *requests: ApiRequest) -> Setup | None:
         """Return the set-up with some requests, or None if the command only prints text."""
         if not {"help", "version"}.isdisjoint(self.options):
             return None
@@ -78,7 +81,23 @@ class _Command:
             if self.get("command-config") or self.unread:
                 setup.client_settings["security.protocol"] = bootstrap.with_value("${command_config}")
         setup.requests.extend(requests)
+        path = self.get("command-config")
+        if bootstrap and path and not self.unread and (content := read(path)):
+            _add_certificate_login(setup, content)
         return setup
+
+
+def _add_certificate_login(setup: Setup, content: Scalar) -> None:
+    """Add the TLS settings in the file of ``--command-config``, unless it logs in with SASL or is a template."""
+    slicer = Slicer(content)
+    settings = {match[1]: slicer.cut(*match.span(2)) for match in _TLS_SETTING.finditer(content.value)}
+    protocol = settings["security.protocol"].value.upper() if "security.protocol" in settings else ""
+    if protocol in ("SSL", "PLAINTEXT"):
+        setup.client_settings |= settings
+    elif "security.protocol" not in content.value and not unknown_names(content.value):
+        del setup.client_settings["security.protocol"]
+    if protocol == "SSL" and (key_store := settings.get("ssl.keystore.location")):
+        setup.requests.append(ApiRequest("GET", (setup.at.with_value(KEY_STORES), key_store), None, setup.at))
 
 
 def _full_name(option: str, names: Sequence[str]) -> str:
@@ -89,7 +108,7 @@ def _full_name(option: str, names: Sequence[str]) -> str:
     return matching[0] if len(matching) == 1 else option
 
 
-def translate_topics(words: Sequence[Scalar], _read: Callable[[Scalar], Scalar | None]) -> Setup | None:
+def translate_topics(words: Sequence[Scalar], read: _Read) -> Setup | None:
     """Return the request of a ``kafka-topics`` command, or None if it changes no topic."""
     command = _Command(words)
     methods = {"create": "POST", "alter": "PATCH", "delete": "DELETE"}
@@ -110,10 +129,10 @@ def translate_topics(words: Sequence[Scalar], _read: Callable[[Scalar], Scalar |
         topic = topic._replace(ignores_racks=command.get("zookeeper"))
     if method == "PATCH" and not configs:
         return None  # Further partitions have as many replicas as the others.
-    return command.setup(topic_request(topic, method))
+    return command.setup(read, topic_request(topic, method))
 
 
-def translate_configs(words: Sequence[Scalar], read: Callable[[Scalar], Scalar | None]) -> Setup | None:
+def translate_configs(words: Sequence[Scalar], read: _Read) -> Setup | None:
     """Return the request of a ``kafka-configs`` command, or None unless it changes a topic or the brokers."""
     command = _Command(words)
     if "alter" not in command.options:
@@ -126,16 +145,16 @@ def translate_configs(words: Sequence[Scalar], read: Callable[[Scalar], Scalar |
     types = [value.value for value in command.options.get("entity-type", ())]
     entity = command.get("entity-name")
     if name := command.get("topic") or (entity if types == ["topics"] else None):
-        return command.setup(topic_request(DeclaredTopic(name, configs=configs), "PATCH"))
+        return command.setup(read, topic_request(DeclaredTopic(name, configs=configs), "PATCH"))
     is_modelled = _MIN_IN_SYNC in configs or RETENTION_MS in configs
     if is_modelled and (types == ["brokers"] or {"broker", "broker-defaults"} & command.options.keys()):
         path_ = command.at.with_value("brokers"), command.get("broker") or entity or command.at.with_value("")
         body: Table = build(command.at, configs=table_of(**configs))
-        return command.setup(ApiRequest("PATCH", path_, body, command.at))
+        return command.setup(read, ApiRequest("PATCH", path_, body, command.at))
     return None
 
 
-def translate_acls(words: Sequence[Scalar], _read: Callable[[Scalar], Scalar | None]) -> Setup | None:
+def translate_acls(words: Sequence[Scalar], read: _Read) -> Setup | None:
     """Return the requests of a ``kafka-acls`` command, or None if it changes no ACL."""
     command = _Command(words, ACL_VALUED, ACL_SWITCHES)
     for entry in command.options.get("authorizer-properties", ()):
@@ -143,7 +162,7 @@ def translate_acls(words: Sequence[Scalar], _read: Callable[[Scalar], Scalar | N
         if key == "zookeeper.connect":
             command.options["zookeeper"] = [entry.with_value(value)]
     requests = [*acl_requests(command.at, command.options, command.unread)]
-    setup = command.setup(*requests) if requests else None
+    setup = command.setup(read, *requests) if requests else None
     if setup is not None:
         setup.client_settings.clear()  # `check` ignores these commands.
     return setup

@@ -58,6 +58,11 @@ def certificate_features(broker: BrokerBuilder, config: NodeConfig, plugins: Plu
     return {_FEATURE: Feature(is_offered if is_offered or is_shown else None, broker.at(cause) if cause else None)}
 
 
+def takes_certificates(broker: BrokerView) -> bool:
+    """Return whether a node certainly accepts logins by certificate."""
+    return _FEATURE in broker.features and broker.features[_FEATURE].is_offered is True
+
+
 def name_source(config: NodeConfig) -> str:
     """Return the part of a certificate that a node takes as the user, or an empty string if that is unknown."""
     if config.erlang_sets(_NAME_KEY):

@@ -1,0 +1,138 @@
+"""Tests the ACLs in the files of Kafka designs, and what `check` makes of a missing one."""
+
+import re
+import shlex
+from pathlib import Path
+
+import pytest
+from cryptography.hazmat.primitives.serialization import pkcs12
+
+from tests.deployments.designs.round_trip import check, round_trip
+from tests.tools.compose.designs import contents
+from tests.tools.compose.test_kafka import FLOW, ORDERS, SAFE, TWO_CLUSTERS, design, written
+
+LINK = "link-east-to-west"
+CARDS = "cards: {publishers: [east], subscribers: [east], never: [west]}"
+
+
+def confirmed(text):
+    trip = round_trip(text, Path.cwd())
+    assert (trip.outcome, trip.details) == ("confirmed", ())
+
+
+def commands(cluster):
+    script = Path("deploy", cluster, "create-topics.sh").read_text()
+    return re.findall(r"(?m)^acl (?:.*\\\n)*.*\n", script)
+
+
+def may(cluster, user, operation, topic):
+    """Decide as Kafka's authoriser does: some ACL must allow the operation, and none may deny it."""
+    effects = set()
+    for command in commands(cluster):
+        words = shlex.split(command.replace("\\\n", ""))[1:]
+        options = [*zip(words[::2], words[1::2], strict=True)]
+        names = [value for option, value in options if option == "--topic"]
+        is_prefixed = ("--resource-pattern-type", "prefixed") in options
+        matches = any(topic.startswith(name) if is_prefixed else name in (topic, "*") for name in names)
+        if matches and {("--operation", operation), ("--operation", "All")}.intersection(options):
+            effects.update(option for option, value in options if value == f"User:{user}")
+    return effects == {"--allow-principal"}
+
+
+def errors():
+    report = check(Path.cwd())
+    assert report.verdict.status == "failed"
+    return [finding for finding in report.findings if finding.severity == "error"]
+
+
+def replace(file, old, new):
+    path = Path("deploy", file)
+    assert old in path.read_text()
+    path.write_text(path.read_text().replace(old, new))
+
+
+@pytest.mark.parametrize(
+    ("topics", "readable"),
+    [
+        ("[orders]", {"orders"}),
+        ('["or*"]', {"orders", "ore"}),
+        ('["/(orders|ore)/"]', {"orders", "ore"}),
+        ('["*ers"]', {"orders", "ore", "other"}),
+        ('["/[a-z]+ers/"]', {"orders", "ore", "other"}),
+        ('[{filter: "car*", deny: true}, {filter: ore, deny: true}, "*"]', {"orders", "other"}),
+    ],
+)
+def test_a_flow_reads_no_more_than_prefixes_require(topics, readable):
+    confirmed(design(ORDERS, CARDS, links=[f"{FLOW}, topics: {topics}"]))
+    names = ("orders", "ore", "other", "cards", "__consumer_offsets")
+    assert {name for name in names if may("east", LINK, "Read", name)} == readable
+
+
+def test_applications_cannot_change_what_the_plan_has():
+    wildcard = '"log-?": {publishers: [west], subscribers: [west]}'
+    confirmed(design(ORDERS, wildcard, links=[f"{FLOW}, topics: [orders]"]))
+    operations = ("Read", "Write", "Delete", "AlterConfigs")
+    names = ("east.orders", "log-1", "mm2-configs.east.internal", "__consumer_offsets", "replies")
+    allowed = [[operation for operation in operations if may("west", "app-west", operation, name)] for name in names]
+    assert allowed == [["Read", "Write"], ["Read", "Write"], [], [], [*operations]]
+
+
+def test_a_flow_that_keeps_all_names_cannot_use_the_state_of_another():
+    links = ["from: east, to: hub, kind: identity", "from: west, to: hub, topics: [stock]"]
+    confirmed(design("orders: {publishers: [east], subscribers: [hub]}", links=links, brokers="[east, west, hub]"))
+    writable = [
+        may("hub", "link-east-to-hub", "Write", f"mm2-offsets.{source}.internal") for source in ("east", "west")
+    ]
+    assert writable == [True, False]
+
+
+@pytest.mark.parametrize(
+    ("cluster", "grant", "lacking"),
+    [
+        ("east", "--operation Read", "read the topic `orders`"),
+        ("west", "--resource-pattern-type prefixed", "write to the topic `east.orders`"),
+        ("west", "--group east-mm2", "read the group `east-mm2`"),
+        ("east", "", "read the topic `orders`"),
+    ],
+)
+def test_a_flow_without_a_grant_fails(cluster, grant, lacking):
+    confirmed(design(ORDERS, links=[f"{FLOW}, topics: [orders]"]))
+    for command in commands(cluster):
+        if LINK in command and grant in command:
+            replace(f"{cluster}/create-topics.sh", command, "")
+    assert any(finding.code == "MOM808" and lacking in finding.message for finding in errors())
+
+
+@pytest.mark.parametrize(
+    ("file", "old", "new", "reason", "at"),
+    [
+        ("east/east.properties", "User:operator;", "", "create no topic", "operator.properties"),
+        ("east/east.properties", ";User:server-east", "", "authoris", "east.properties"),
+        ("operator.properties", "security.protocol=SSL", "security.protocol=PLAINTEXT", "TLS", ""),
+        ("overrides/brokers.env", "# KAFKA_LOG4J_ROOT_LOGLEVEL=WARN", "KAFKA_SUPER_USERS=User:me", "", "brokers.env"),
+    ],
+)
+def test_a_job_or_a_server_that_cannot_log_in_fails(file, old, new, reason, at):
+    confirmed(design(ORDERS, links=[f"{FLOW}, topics: [orders]"]))
+    replace(file, old, new)
+    assert any(reason in finding.message and finding.file.endswith(at) for finding in errors())
+
+
+def test_applications_without_their_grant_fail():
+    confirmed(design(ORDERS, links=[f"{FLOW}, topics: [orders]"]))
+    replace("west/create-topics.sh", commands("west")[-1], "")
+    assert [finding.code for finding in errors()] == ["MOM803"]
+
+
+def test_two_workers_share_a_key_store_that_a_later_run_keeps(run):
+    failures = "failures: {tolerate: {brokers: 1}}\n"
+    text = design(ORDERS.replace("}", f", {SAFE}}}"), links=[FLOW], brokers=TWO_CLUSTERS, more=failures)
+    written(run, text)
+    first, certificates = contents(), set()
+    for worker in ("mirror-east-to-west-1", "mirror-east-to-west-2"):
+        password = re.search(rb"KEY_STORE_PASSWORD=(.*)", first[f"secrets/variables/{worker}.env"])[1]
+        store = first[f"secrets/services/{worker}/server-mirror-east-to-west.p12"]
+        certificates.add(pkcs12.load_key_and_certificates(store, password)[1])
+    assert len(certificates) == 1
+    written(run, text)
+    assert contents() == first
