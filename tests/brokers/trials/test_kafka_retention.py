@@ -1,7 +1,6 @@
 """A real MirrorMaker gives each mirror the retention that `readers.products.kafka.clustering.copied_retention` says."""
 
 import re
-import subprocess
 from contextlib import ExitStack
 
 import pytest
@@ -39,8 +38,9 @@ def append(path, text):
 
 def own_retentions(project, cluster):
     """Return the days of each topic that has its own `retention.ms`, and None for the others."""
-    command = ["/opt/kafka/bin/kafka-topics.sh", "--bootstrap-server", f"{cluster}:9092", "--describe"]
-    output, _ = project.run(cluster, command, stdout=subprocess.PIPE).communicate()
+    (port,) = (port for port, (service, _) in project.published_ports().items() if service == cluster)
+    login = "--command-config secrets/clients/operator/client.properties"
+    output = project.run_on_host(f"kafka-topics.sh --bootstrap-server 127.0.0.1:{port} {login} --describe").stdout
     days = {}
     for name, configs in re.findall(r"(?m)^Topic: (\S+).*Configs:(.*)$", output):
         stated = re.search(r"\bretention\.ms=(\d+)", configs)

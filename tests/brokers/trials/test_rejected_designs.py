@@ -93,6 +93,8 @@ topics:
   "orders.#": {publishers: [hub], subscribers: [hub], replicas: 3, tolerate: none}
 failures: {tolerate: {brokers: 1}}
 """
+#: Matches the ACL with which a Kafka flow reads, up to the name of its topic.
+READ_GRANT = r"--operation Read --operation DescribeConfigs \\\n  --topic "
 
 
 class Rejected(NamedTuple):
@@ -265,7 +267,10 @@ DESIGNS = {
         "topics: [orders]",
         "topics: [refunds]",
         "MOM820",
-        [Edit("mirrors/*", "topics = orders", "topics = refunds")],
+        [
+            Edit("mirrors/*", "topics = orders", "topics = refunds"),
+            Edit("east/*.sh", f"({READ_GRANT})orders", r"\1refunds"),
+        ],
         ("standby for east-1", "undelivered"),
     ),
     "kafka-no-deny-filter": Rejected(
@@ -273,7 +278,10 @@ DESIGNS = {
         '{filter: "*-pii", deny: true}, ',
         "",
         "MOM819",
-        [Edit("mirrors/*", "shop->lake.topics.exclude.*", "")],
+        [
+            Edit("mirrors/*", "shop->lake.topics.exclude.*", ""),
+            Edit("shop/*.sh", "acl --deny-principal User:link-.*\n.*cards-pii", ""),
+        ],
         ("", "leaked"),
     ),
     "kafka-second-path": Rejected(
@@ -281,7 +289,10 @@ DESIGNS = {
         "topics: [stock]",
         "topics: [stock, orders]",
         "MOM804",
-        [Edit("mirrors/*", "topics = stock", "topics = stock, orders")],
+        [
+            Edit("mirrors/*", "topics = stock", "topics = stock, orders"),
+            Edit("shop/*.sh", f"{READ_GRANT}stock", r"\g<0> --topic orders"),
+        ],
         ("", "duplicated"),
     ),
     "kafka-short-retention": Rejected(

@@ -1,13 +1,17 @@
 """Tests the ACLs in the files of Kafka designs, and what `check` makes of a missing one."""
 
+import os
 import re
 import shlex
+import signal
+import subprocess
 from pathlib import Path
 
 import pytest
 from cryptography.hazmat.primitives.serialization import pkcs12
 
 from tests.deployments.designs.round_trip import check, round_trip
+from tests.support.timing import HANG_SECONDS
 from tests.tools.compose.designs import contents
 from tests.tools.compose.test_kafka import FLOW, ORDERS, SAFE, TWO_CLUSTERS, design, written
 
@@ -136,3 +140,16 @@ def test_two_workers_share_a_key_store_that_a_later_run_keeps(run):
     assert len(certificates) == 1
     written(run, text)
     assert contents() == first
+
+
+def test_a_worker_ends_if_it_finds_no_name_of_its_source(tmp_path):
+    confirmed(design(ORDERS, links=[f"{FLOW}, topics: [orders]"]))
+    script = Path("deploy/run-worker.sh").read_text().replace("/tmp/", f"{tmp_path}/")
+    worker = "echo 'ConfigException: No resolvable bootstrap urls given'; exec sleep 3600"
+    command = ["sh", "-c", script, "run-worker.sh", "sh", "-c", worker]
+    environment = {**os.environ, "SOURCE_HOSTS": "localhost"}
+    ended = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=HANG_SECONDS, check=False)
+    assert (ended.returncode, ended.stdout) == (
+        -signal.SIGTERM,
+        "ConfigException: No resolvable bootstrap urls given\n",
+    )
