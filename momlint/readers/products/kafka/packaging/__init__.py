@@ -90,7 +90,7 @@ PACKAGING = Packaging(
         servers={program + suffix: server for program, server in _SERVERS.items() for suffix in ("", ".sh")},
         launchers="connect-(?:mirror|distributed).*",
         # Each ``run-worker.sh`` that ``render`` has written.
-        supervisors=("f3ff542873be61a59c8a143e3d7f494121e2538f26010dc3edbaddc8aa659c38",),
+        supervisors=("2280e3e48483d6cc0172087c12a031a26e29d300fbbc34db4c098a78de652bac",),
         queries=r"curl\b.*/connectors|.*\bkafka-topics\b.* --(?:list|describe)\b",
         succeeding=r"nc .*\b8083\b|(?:curl|wget) .*(?::8083|/connectors|/connector-plugins)/?(?!\S)"
         r"|.*\b(?:cub (?:kafka|zk)-ready|kafka-broker-api-versions|kafka-topics\b.* --create)\b",
