@@ -113,6 +113,8 @@ class ClusterAccounts:
         """Return the rights of a session to read and write, as globs. Return None unless the ACLs alone decide."""
         users, user, doubt = self._users, self._principal(session), self.doubt
         by_certificate = bool(session.subject) and any(session.port in each.certificate_ports for each in self._servers)
+        if by_certificate and not any(server.requests for server in self._servers):
+            return None  # Whatever creates the cluster's topics may create its ACLs too.
         if by_certificate:
             users = self._certificates.principals
             user = self._certificates.user(session.subject, is_assumed=session.is_subject_assumed)
