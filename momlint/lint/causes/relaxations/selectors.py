@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.base.name_patterns import VARIABLE
 from momlint.lint.causes.editing import Act, as_yaml, in_flow, scalars_in
+from momlint.lint.causes.reach import route_of
 from momlint.lint.causes.relaxations.form import Rated, Relaxation, Tier
 from momlint.lint.causes.relaxations.links import ends_of
 from momlint.lint.causes.relaxations.slots import Slot, Slots
@@ -49,9 +50,23 @@ def relaxations(symptoms: Symptoms) -> Iterator[Relaxation]:
     if has_failed_broker or any(sample.code == "MOM409" for sample in symptoms.samples):
         for takeover in written_values(estate.loaded, "failures", "takeover"):
             if isinstance(takeover.node, MappingNode):
-                for _, targets in takeover.node.pairs():
+                for targets in _targets_in_question(takeover.node, symptoms):
                     for relaxation in variants.of(Rated(estate.files, takeover, 0.5), targets, are_targets=True):
                         yield relaxation._replace(changes_requirement=True)
+
+
+def _targets_in_question(takeover: MappingNode, symptoms: Symptoms) -> list[Node]:
+    """Return the targets of ``takeover``. In a long one, skip each broker whose clients stay in all samples."""
+    if len(takeover.entries) <= _FEW_ENTRIES:
+        return [targets for _, targets in takeover.pairs()]
+    numbers = symptoms.estate.graph.numbers
+    moved: set[int] = set()
+    for sample, failure in zip(symptoms.samples, symptoms.failures, strict=True):
+        ends = {numbers[name] for name in route_of(sample) if name in numbers}
+        moved |= failure.brokers & ends if len(ends) == 2 else failure.brokers
+        if sample.data.get("broker") in numbers:
+            moved.add(numbers[str(sample.data["broker"])])
+    return [targets for key, targets in takeover.pairs() if key.text not in numbers or numbers[key.text] in moved]
 
 
 def _untied(rated: Rated, symptoms: Symptoms) -> Iterator[Relaxation]:
