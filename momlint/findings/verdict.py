@@ -223,7 +223,7 @@ class RequirementState(NamedTuple):
     clients: tuple[RequiredClient, ...] = ()
     #: The number of requirements that it stands for, which is more than 1 for a class of topics. The counts cover all.
     alike: int = 1
-    #: Whether it fails only because a subscriber gets a second copy.
+    #: Whether it would hold, except that a subscriber gets or may get a second copy.
     has_only_duplicates: bool = False
 
     def apart_from_duplicates(self) -> RequirementState:

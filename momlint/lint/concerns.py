@@ -53,6 +53,7 @@ def with_concerns(
     has_subscriptions = bool(loaded.topology and loaded.topology.links and loaded.topology.subscriptions)
     concerned = [_with_named(finding, by_topic, has_subscriptions=has_subscriptions) for finding in findings]
     concerned = _with_refusals(_with_unnamed(concerned, requirements))
+    concerned = [_with_looping(finding, by_topic, loaded) for finding in concerned]
     if loaded.topology is not None and any(map(_is_duplicate_of_reader, concerned)):
         concerned = _with_duplicates_of_readers(concerned, requirements, loaded, selection)
     about_links = [index for index, finding in enumerate(concerned) if finding.meaning.link is not None]
@@ -111,6 +112,24 @@ def _with_named(finding: Finding, by_topic: Mapping[str, CheckedRequirement], *,
     impact = finding.affected or Affected()
     is_about_subscriptions = has_subscriptions and impact.pairs > 0 and not impact.topics
     return replace(finding, concerns=_ids(affected)) if affected or is_about_subscriptions else finding
+
+
+def _with_looping(finding: Finding, by_topic: Mapping[str, CheckedRequirement], loaded: LoadedTopology) -> Finding:
+    """Relate a loop over a standby address to the entries whose messages enter it. Other such loops are errors."""
+    if finding.reason != "after-failover" or Property.LOOP_FREEDOM not in finding.meaning.refutes:
+        return finding
+    from momlint.model.topology.covering import covers
+
+    assert loaded.topology is not None
+    keys = {fault.topic for fault in finding.faults if not fault.subscriber}
+    if isinstance(example := finding.data.get("topic"), str):
+        syntax, ends = loaded.topology.syntax, finding.witness.walk if finding.witness else ()
+        for topic in loaded.topology.topics:
+            names = (loaded.topology.brokers[publisher].id for publisher in topic.publishers)
+            if any(name in ends for name in names) and covers(topic.filter, example, syntax):
+                keys.add(topic.name)
+    entries = [by_topic[key] for key in keys if key in by_topic and by_topic[key].routes]
+    return replace(finding, concerns=_ids(entries)) if entries else finding
 
 
 def _is_duplicate_of_reader(finding: Finding) -> bool:

@@ -175,7 +175,7 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
         is_cut = is_known and any(finding.meaning.fails_unless_accepted for finding in own)
         if (entry.undecided or entry.unchecked or depends_on_gap) and not is_cut:
             doubting = [finding for finding in doubting if not finding.meaning.is_acceptable]
-        duplicates = [finding for finding in own if Property.DUPLICATE_FREEDOM in finding.meaning.refutes]
+        duplicates = [finding for finding in own if finding.meaning.is_about_repeats and finding.meaning.refutes]
         if is_violated and not refuting and entry.unchecked:
             is_violated = False  # The finding was withdrawn, because the unread part may repair the route.
         if refuting and all(finding.doubts for finding in refuting):
@@ -196,7 +196,7 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
             state, reason, evidence = State.HOLDS, "", ()
         has_only_duplicates = bool(duplicates) and state is State.HOLDS
         if has_only_duplicates:
-            state = State.DOUBTED if all(finding.doubts for finding in duplicates) else State.FAILS
+            state = State.FAILS if any(map(_is_certain_duplicate, duplicates)) else State.DOUBTED
             reason, evidence = _reason(duplicates, by_code), _evidence(duplicates)
         yield RequirementState(
             topic=entry.topic,
@@ -214,6 +214,11 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
         )
 
 
+def _is_certain_duplicate(finding: Finding) -> bool:
+    """Return whether a subscriber gets a second copy. A loop over a standby address may never arise."""
+    return Property.DUPLICATE_FREEDOM in finding.meaning.refutes and not finding.doubts
+
+
 def _may_affect(finding: Finding, entry: CheckedRequirement) -> bool:
     """Return whether a finding doubts something that an entry requires."""
     doubts = finding.meaning.doubts & REQUIRED
@@ -227,7 +232,7 @@ def against_requirements(proof: Proof, findings: Iterable[Finding]) -> Iterator[
     unchecked = {entry.id for entry in proof.requirements if entry.unchecked and entry.input_error is None}
     for finding in findings:
         meaning = finding.meaning
-        is_required_duplicate = Property.DUPLICATE_FREEDOM in meaning.refutes and finding.concerns is not None
+        is_required_duplicate = meaning.is_about_repeats and finding.concerns is not None and bool(meaning.refutes)
         is_at_unchecked = (finding.file, finding.span, finding.data.get("topic")) in unchecked
         doubts = meaning.doubts if meaning.doubts >= STATED else _doubted(finding, proof)
         if is_required_duplicate or is_at_unchecked or not STATED.isdisjoint(meaning.refutes | doubts):

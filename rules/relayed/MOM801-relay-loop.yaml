@@ -26,8 +26,8 @@ why: >-
   A single message floods every broker in the loop and all their subscribers. A bridge only avoids sending a message
   back over the connection on which it arrived. That does not stop a loop over two connections, or through three or more
   brokers. A loop that arises only when a link moves to its standby address is a warning, unless a failure scenario or
-  `tolerate` covers that failure. So is a loop that no declared message enters, and a suppression accepts that one as an
-  assumption. On AWS, dead-letter queues, buses and function destinations can form a loop.
+  `tolerate` covers that failure, or a required message enters the loop. A loop that no declared message enters is a
+  warning too, and a suppression accepts that one as an assumption. On AWS, dead-letter queues, buses and function destinations can form a loop.
   A loop through an EMQX rule with a `WHERE` clause is only a warning, because momlint assumes that the clause is true.
 remedy: >-
   Remove one connection or direction from the loop, or narrow a filter so that returning messages no longer match.

@@ -40,12 +40,24 @@ links: [{from: ward, to: hub, alternatives: {hub: [cloud]}}]
 topics:
   records: {publishers: [ward], subscribers: [hub], never: [cloud]}
 """
+STANDBY_LOOP = """\
+momlint: 1
+routing: {product: mosquitto}
+brokers: [a, b, c, spare]
+links:
+  - {from: a, to: b}
+  - {from: b, to: c}
+  - {from: c, to: spare, alternatives: {spare: [a]}}
+topics:
+  prices: {publishers: [a], subscribers: [c]}
+"""
 #: A topology file, the rule that stops its proof, and the exit code.
 UNPROVED = {
     "duplicate": (TWICE, "MOM804", 1),
     "subscription": (DIAMOND + "subscriptions: [{at: shop, filter: prices}]\n", "MOM804", 1),
     "tie": (SLOW_TIE, "MOM604", 1),
     "leak": (STANDBY_LEAK, "MOM819", 1),
+    "loop": (STANDBY_LOOP, "MOM801", 1),
     "gap": (UNKNOWN_DURABILITY, "MOM816", 3),
 }
 REQUIREMENT = 'momlint: 1\ndeployment: .\ntopics:\n  "t/#": {publishers: [edge], subscribers: [hub]}\n'

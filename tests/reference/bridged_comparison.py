@@ -194,9 +194,8 @@ def disagreements(document, report):
     # MOM503 reports a colour that cuts every route, and only puts the entries in doubt.
     cuts_all = any(finding.code == "MOM503" and kinds_of(finding) for finding in report.findings)
     warnings = WARNINGS | {"cut"} if cuts_all else WARNINGS
-    if "duplicate" not in expected and any(
-        requirement.has_only_duplicates for requirement in report.verdict.requirements
-    ):
+    failing = (entry for entry in report.verdict.requirements if entry.state == "fails")
+    if "duplicate" not in expected and any(entry.has_only_duplicates for entry in failing):
         lines.append("an entry fails without a duplicate")
     for key, states in entry_states(document, report).items():
         kinds = {fault.kind for fault in faults if fault.entry == key}
