@@ -41,11 +41,14 @@ def repaired(finding: Finding, topology_file: str, options: Options, contents: M
     before = checker.current(topology_file, contents)
     # The fixer skips each finding for which it has a reason, and records one if a repair fails.
     reasons: dict[tuple[object, ...], str] = {key_of(other): "" for other in before.findings}
-    reasons.pop(key_of(finding), None)
+    # A finding that stands for all those of one root cause may have moved to the line of that cause.
+    grouped = finding.repeats if cause is not None else ()
+    key = key_of(next((own for own in grouped if own.repair == finding.repair), finding))
+    reasons.pop(key, None)
     after = apply_repairs(FixTrials(checker, topology_file, safe=False), before, reasons)
     edited = {file: content for file, content in after.contents.items() if content != contents.get(file)}
     if not edited:
-        raise Unpatchable(reasons.get(key_of(finding)) or "the repair changes nothing")
+        raise Unpatchable(reasons.get(key) or "the repair changes nothing")
     if others := sorted(edited.keys() - contents.keys()):
         raise Unpatchable(f"it would change {joined(others)}; run `momlint fix`")
     return edited
