@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.phrasing import reason_of
+from momlint.base.rule_files import traits_of
 from momlint.findings import Severity
 from momlint.model.facts.syntaxes import SYNTAXES, Syntax, misplaced_wildcard
 from momlint.model.topology.covering import is_impossible
@@ -23,8 +24,6 @@ if TYPE_CHECKING:
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topology
 
-#: The rules about an invalid value, an unknown broker and an unknown link.
-_CODES: Final = frozenset({"MOM102", "MOM104", "MOM108"})
 #: The reasons of errors that a later edit of another entry resolves. Refusing them would dictate the order of edits.
 _UNFINISHED: Final = frozenset(
     {"idle-key", "tolerate-no-sites", "member-lacks-label", "members-differ", "cluster-lacks-role"}
@@ -41,7 +40,9 @@ def require_valid_values(
     documents = {source.file: document for source, document in after.documents}
     for problem in after.problems:
         file = problem.file or after.source.file
-        is_error = problem.code in _CODES and problem.severity in (None, Severity.ERROR)
+        traits = traits_of(problem.code)
+        is_about_value = traits.leaves_setting_unread or traits.reports_undeclared_name
+        is_error = is_about_value and problem.severity in (None, Severity.ERROR)
         if not is_error or reason_of(problem.message) in _UNFINISHED:
             continue
         if (problem.code, problem.message) in known or file not in new:

@@ -97,19 +97,19 @@ def _collide(base: Sequence[bytes], first: Hunk[bytes], second: Hunk[bytes]) -> 
     return follows_removal and _indent(second.lines[0]) > min(map(_indent, base[first.start : first.end]))
 
 
-def _both(one: tuple[bytes, ...], other: tuple[bytes, ...]) -> tuple[bytes, ...]:
+def _both(first: tuple[bytes, ...], second: tuple[bytes, ...]) -> tuple[bytes, ...]:
     """Return two insertions at one place. The more indented one continues the entry above, so it comes first."""
-    shared = _common_length(one, other)
-    rests = [rest for rest in (one[shared:], other[shared:]) if rest]
+    shared = _common_length(first, second)
+    rests = [rest for rest in (first[shared:], second[shared:]) if rest]
     rests.sort(key=lambda rest: (-_indent(rest[0]), rest))
-    return (*one[:shared], *(line for rest in rests for line in rest))
+    return (*first[:shared], *(line for rest in rests for line in rest))
 
 
 def _indent(line: bytes) -> int:
     return len(line) - len(line.lstrip(b" "))
 
 
-def _common_length(one: Sequence[AnyStr], other: Sequence[AnyStr]) -> int:
+def _common_length(first: Sequence[AnyStr], second: Sequence[AnyStr]) -> int:
     """Count the lines at the start of two texts that are equal."""
-    differing = (index for index, (left, right) in enumerate(zip(one, other, strict=False)) if left != right)
-    return next(differing, min(len(one), len(other)))
+    differing = (index for index, (left, right) in enumerate(zip(first, second, strict=False)) if left != right)
+    return next(differing, min(len(first), len(second)))

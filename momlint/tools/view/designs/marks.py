@@ -40,7 +40,7 @@ def marks_of(picture: Picture, scenario: DrawnScenario) -> DesignMarks:
         return DesignMarks()
     stopped = {(store.broker, store.name) for store in scenario.damage.stopped_stores}
     parts = []
-    for number, keys in picture.store_keys.items() if stopped else ():
+    for number, keys in picture.store_keys.items():
         part = picture.parts[number]
         if any((part.broker, name) in stopped for name in (part.id, *keys)):
             parts.append(number)
