@@ -61,21 +61,21 @@ def test_each_login_has_only_the_permissions_that_it_needs():
 
 
 @pytest.mark.parametrize(
-    ("user", "action", "pattern", "lacking"),
+    ("user", "action", "pattern", "advice"),
     [
-        (SHOVEL, "write", "^lab$", "write to the exchange `scans`"),
-        (FEDERATION, "read", "^federation: ", "read the exchange `rota-to-north`"),
-        (FEDERATION, "write", "^$", "write to the queue"),
-        (FEDERATION, "configure", "^$", "configure the queue"),
+        (SHOVEL, "write", "^lab$", "`^scans$` to the user's `write`"),
+        (FEDERATION, "read", "^federation: ", "`^rota-to-north$` to the user's `read`"),
+        (FEDERATION, "write", "^$", "to the user's `write`"),
+        (FEDERATION, "configure", "^$", "to the user's `configure`"),
     ],
 )
-def test_a_link_without_a_permission_fails(user, action, pattern, lacking):
+def test_a_link_without_a_permission_fails(user, action, pattern, advice):
     confirmed(CLINIC)
     change(
         "centre",
         lambda own: next(each for each in own["permissions"] if each["user"] == user).update({action: pattern}),
     )
-    assert any(finding.code == "MOM808" and lacking in finding.message for finding in errors())
+    assert any(finding.file.endswith("north/definitions.json") and advice in finding.help for finding in errors())
 
 
 @pytest.mark.parametrize("user", [SHOVEL, FEDERATION])
