@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import cache
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.bridged.plan.logins import OPERATOR
 from momlint.base.loading import load
@@ -26,6 +26,9 @@ if TYPE_CHECKING:
     from momlint.model.network.rights import ClientRights
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topic, Topology
+
+#: A product names the user of a certificate after its common name, or after its whole subject.
+_OPERATORS: Final = frozenset((OPERATOR.name, f"CN={OPERATOR.name}"))
 
 
 def add_closed_topics(part: TopologyFindings, loaded: LoadedTopology, network: Network, options: Options) -> None:
@@ -56,9 +59,9 @@ def _refusals(topology: Topology, network: Network, *, is_design: bool) -> Itera
     def rights_at(name: str) -> ClientRights | None:
         broker, key = nodes[name]
         rights = reader(broker.family.client_rights)(broker, key)
-        if rights is None or not (is_design and OPERATOR.name in rights.logins):
+        if rights is None or not is_design or _OPERATORS.isdisjoint(rights.logins):
             return rights
-        others = (login for login in rights.logins if login != OPERATOR.name and login not in rights.of_links)
+        others = (login for login in rights.logins if login not in _OPERATORS and login not in rights.of_links)
         return rights._replace(logins=[*others])
 
     for topic, number, direction, filter_ in _uses(topology) if nodes else ():

@@ -13,6 +13,7 @@ from momlint.base.phrasing import phrase, reason_of
 from momlint.deployments.designs.context import DIFFERS, UNCONFIRMED, Difference, Sides
 from momlint.findings import Draft
 from momlint.model.network.clusters import location_of
+from momlint.readers.formats.filesystem import below
 from momlint.source.values import Scalar
 
 if TYPE_CHECKING:
@@ -99,12 +100,14 @@ def unmounted_scripts(sides: Sides) -> Iterator[Difference]:
     for job in sides.services:
         container = job.container
         folders = _PROGRAM_FOLDERS.get(container.repository)
-        if folders is None or container.is_built or container.opaque or container.entrypoint or not container.command:
+        if folders is None or container.is_built or container.entrypoint or not container.command:
             continue
         program = container.command[0]
         if os.path.basename(program.value) not in script_names or not program.value.startswith("/"):
             continue
-        if program.value.startswith(folders) or program.value in container.paths:
+        # A mount that was not read, such as the secrets in a fresh clone, matters only if it covers the path.
+        is_unread = any(below(program.value, mount.value) is not None for mount in container.opaque)
+        if program.value.startswith(folders) or program.value in container.paths or is_unread:
             continue
         draft = Draft(
             DIFFERS,

@@ -26,10 +26,14 @@ MAX_NAMED_REPLICAS = 1_000
 
 
 class ClientCall(NamedTuple):
-    """How a tool connects as an ordinary client, if it has only one address."""
+    """How a tool connects as an ordinary client. `port` is that of its first address."""
 
     port: int
     has_login: bool
+    #: The path of its certificate. It is empty if it has none.
+    certificate: str = ""
+    #: The hosts and ports of its further addresses.
+    others: tuple[tuple[str, int], ...] = ()
 
 
 class ApiRequest(NamedTuple):

@@ -1,33 +1,48 @@
-"""Prints the plan of a NATS design: a configuration file for each server, and a script that creates the streams."""
+"""Prints the plan of a NATS design: a configuration file for each server, the streams, and the jobs of the start."""
 
 from __future__ import annotations
 
 import json
 import math
+import shlex
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.plan.design import Design
+from momlint.analysers.bridged.plan.logins import OPERATOR, Login, application_login, link_login, server_login
+from momlint.analysers.bridged.plan.nats.applications import application_denials
 from momlint.analysers.bridged.plan.nats.connections import Connection, Direction
 from momlint.analysers.bridged.plan.nats.permissions import Grant, deliver_prefix
 from momlint.analysers.bridged.plan.nats.plan import Cluster, NatsPlan, Supercluster, rack_tag
 from momlint.analysers.bridged.plan.nats.refusals import left_out_connections, nats_refusals
 from momlint.analysers.bridged.plan.servers import Server, is_host_name, servers_of
-from momlint.analysers.bridged.storage.stream_layout import Stream
+from momlint.analysers.bridged.storage.stream_layout import Source, Stream
 from momlint.base.phrasing import counted, joined, listed
 from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
+from momlint.tools.compose.nats_jobs import Awaited, Creation, add_jobs
 from momlint.tools.compose.numbers import Numbers
-from momlint.tools.compose.project import PLACEHOLDER_PASSWORD, Mount, Port, Project, Refused, Service
+from momlint.tools.compose.project import (
+    AUTHORITY_PATH,
+    PLACEHOLDER_PASSWORD,
+    Certificate,
+    Client,
+    Mount,
+    Port,
+    Project,
+    Refused,
+    Service,
+)
+from momlint.tools.compose.start_order import start_order
 from momlint.tools.compose.text import rendered
 
 RELEASE: Final = "2.15.3"
-#: It has the ``nats`` command, and its entry point runs its arguments.
-TOOLS_IMAGE: Final = "natsio/nats-box:0.19.5"
 CLIENT_PORT, ROUTE_PORT, GATEWAY_PORT, LEAF_PORT = 4222, 6222, 7222, 7422
 _CONFIGURATION: Final = "/etc/nats/nats-server.conf"
-_SCRIPT: Final = "create-streams.sh"
+_OWNER_FILE: Final = Mount("overrides/nats.conf", "/etc/nats/overrides.conf")
+_OWNER_VARIABLES: Final = "overrides/brokers.env"
+_CONTEXT_FILE: Final = "context.json"
 _NANOSECONDS: Final = 10**9
 #: The seconds for which a stream drops a repeated ``Nats-Msg-Id``. This is the default of a stream without sources.
 _DUPLICATE_WINDOW: Final = 120
@@ -43,25 +58,22 @@ class _Right(NamedTuple):
 
 
 class _User(NamedTuple):
-    """The login of a leaf connection at its hubs. `variable` holds the password."""
+    """The login of a leaf connection at its hubs."""
 
     link: str
-    name: str
-    variable: str
+    login: Login
     rights: Sequence[_Right]
     is_narrowed: bool
 
-    @property
-    def password(self) -> str:
-        """Return the password as Compose reads it."""
-        return f"${{{self.variable}:-{PLACEHOLDER_PASSWORD}}}"
-
 
 class _Remote(NamedTuple):
-    """A leaf connection at its leaf node. nats-server expands no variable inside a URL, so each has a variable."""
+    """A leaf connection at its leaf node. It has either a `certificate`, or the URLs of an external hub."""
 
     name: str
-    urls: Mapping[str, str]
+    urls: Sequence[str]
+    certificate: Certificate | None
+    #: The URLs by variable. Each holds a password, and nats-server expands no variable inside a URL.
+    variables: Mapping[str, str]
     is_ordered: bool
     between_origins: Sequence[str]
     deny_exports: Sequence[str]
@@ -70,16 +82,13 @@ class _Remote(NamedTuple):
 
 class _ServerFile(NamedTuple):
     name: str
+    host: str
+    published_port: int
+    certificate: Certificate
     tag: str
     routes: Sequence[str]
     users: Sequence[_User]
     remotes: Sequence[_Remote]
-
-
-class _Command(NamedTuple):
-    purpose: str
-    urls: Sequence[str]
-    file: str
 
 
 def project(design: Design, numbers: Numbers) -> Project:
@@ -100,62 +109,104 @@ class _Printer:
         self._remotes: dict[str, list[_Remote]] = defaultdict(list)
         #: The clusters that an external leaf node dials.
         self._dialled_from_outside: set[str] = set()
+        #: The external hubs that a leaf node dials with TLS, because it also dials one of the project.
+        self._tls_peers: set[str] = set()
+        #: The hosts of each leaf node with standbys, and of the hub that it tries first.
+        self._first_hubs: list[tuple[str, str]] = []
+        self._streams: dict[str, list[Stream]] = defaultdict(list)
+        for stream in plan.layout.streams:
+            self._streams[plan.domains[stream.broker]].append(stream)
+        self._awaited = Awaited([], [])
         self._logins = UniqueNames()
-        left_out = set(left_out_connections(plan))
+        self._left_out = set(left_out_connections(plan))
         for connection in plan.connections:
-            if connection in left_out:
+            if connection in self._left_out:
                 self.project.notes.append(f"The files leave out the link `{connection.name}`. Another party makes it.")
             else:
                 self._add_connection(connection)
+        self._started_after = start_order(self._first_hubs)
         for supercluster in plan.superclusters:
             for cluster in supercluster.clusters:
                 self._add_cluster(supercluster, cluster)
+            self._await_servers(supercluster)
         parts = [counted(len(self.project.services), "NATS server")]
-        self._add_streams()
-        if leaves := len(plan.connections) - len(left_out):
+        creations = [*self._add_streams()]
+        if self.project.services:
+            self._add_operator_and_owner()
+            add_jobs(self.project, creations, self._awaited)
+        if leaves := len(plan.connections) - len(self._left_out):
             parts.append(counted(leaves, "leaf connection"))
         if self.project.stored:
             parts.append(counted(len(self.project.stored), "stream"))
         self.project.summary = joined(parts)
 
+    def _add_operator_and_owner(self) -> None:
+        self.project.clients.append(_client(Certificate(OPERATOR)))
+        self.project.publish_command = self._publish_command()
+        self.project.settings_file = _OWNER_FILE.path
+        self.project.owner_files[_OWNER_FILE.path] = rendered("nats/overrides.conf.j2")
+        self.project.owner_files[_OWNER_VARIABLES] = rendered("nats/brokers.env.j2")
+
+    def _publish_command(self) -> str:
+        """Return a command that publishes to the first required topic, or else to a subject of its own."""
+        topology = self._plan.design.topology
+        uses = [(broker, topic.filter) for topic in topology.topics for broker in topic.publishers]
+        uses += ((broker, ">") for broker in range(len(topology.brokers)))
+        clusters = ((self._plan.cluster_of[broker], filter_) for broker, filter_ in uses)
+        cluster, filter_ = next(pair for pair in clusters if _own(pair[0].servers))
+        context = f"{Client(Certificate(application_login(cluster.name))).folder}/{_CONTEXT_FILE}"
+        subject = ".".join("test" if token in ("*", ">") else token for token in filter_.split("."))
+        return shlex.join(["nats", "--context", context, "publish", subject, "hello"])
+
     # Leaf connections
 
     def _add_connection(self, connection: Connection) -> None:
         plan = self._plan
-        name = token_of(connection.name)
-        stem = self._logins.take("LEAF_" + token_of(name.replace("-", " ")).upper())
-        user = _User(
-            link=connection.name,
-            name=stem.removeprefix("LEAF_").lower().replace("_", "-"),
-            variable=f"{stem}_PASSWORD",
-            rights=[*self._rights(connection)],
-            is_narrowed=any(plan.design.topology.links[number].is_narrowed for number in connection.links),
-        )
+        stem = self._logins.take("LEAF_" + token_of(token_of(connection.name).replace("-", " ")).upper())
+        name = stem.removeprefix("LEAF_").lower().replace("_", "-")
         hubs = {plan.cluster_of[hub].name: plan.cluster_of[hub] for hub in connection.hubs}
-        for hub in hubs:
-            self._users[hub].append(user)
         ordered = [server for hub in connection.hubs for server in servers_of(plan.design, hub)]
         ordered += (server for cluster in hubs.values() for server in cluster.servers)
         addresses = dict.fromkeys(address for server in ordered for address in server.addresses(LEAF_PORT))
-        urls = [f"nats-leaf://{user.name}:{user.password}@{address}" for address in addresses]
         between_origins = plan.denials.get(connection, [])
         # An external hub has its own users, so the leaf node must enforce the link's denials.
         has_external_hub = any(server.is_external for server in ordered)
         remote = _Remote(
             name=connection.name,
-            urls={f"{stem}_URL_{number}": url for number, url in enumerate(urls, 1)},
+            urls=[f"nats-leaf://{address}" for address in addresses],
+            certificate=Certificate(link_login(name)),
+            variables={},
             is_ordered=len(hubs) > 1,
             between_origins=between_origins,
             deny_exports=[*between_origins, *(connection.up.denied if has_external_hub else ())],
             deny_imports=[*between_origins, *(connection.down.denied if has_external_hub else ())],
         )
-        for server in servers_of(plan.design, connection.leaf):
-            self._remotes[server.name].append(remote)
-            if server.is_external:
+        leaves = servers_of(plan.design, connection.leaf)
+        if _own(ordered):
+            is_narrowed = any(plan.design.topology.links[number].is_narrowed for number in connection.links)
+            for hub in hubs:
+                self._users[hub].append(
+                    _User(connection.name, link_login(name), [*self._rights(connection)], is_narrowed)
+                )
+            if any(server.is_external for server in leaves):
                 self._dialled_from_outside.update(hubs)
-        if has_external_hub or plan.design.topology.brokers[connection.leaf].external:
-            login = f"the user `{user.name}` with the password in `{user.variable}`"
-            self.project.notes.append(f"The external end of the link `{connection.name}` needs {login}.")
+                self._hand_over(Certificate(link_login(name)), f"The external end of the link `{connection.name}`")
+        else:
+            login = f"{name}:${{{stem}_PASSWORD:-{PLACEHOLDER_PASSWORD}}}"
+            urls = {f"{stem}_URL_{number}": f"nats-leaf://{login}@{each}" for number, each in enumerate(addresses, 1)}
+            remote = remote._replace(urls=(), certificate=None, variables=urls)
+            needs = f"the user `{name}` with the password in `{stem}_PASSWORD`"
+            self.project.notes.append(f"The external end of the link `{connection.name}` needs {needs}.")
+        for server in _own(leaves):
+            self._remotes[server.name].append(remote)
+            if remote.is_ordered and not ordered[0].is_external:
+                self._first_hubs.append((server.host, ordered[0].host))
+        if remote.certificate is not None:
+            self._tls_peers.update(server.name for server in ordered if server.is_external)
+
+    def _hand_over(self, certificate: Certificate, receiver: str) -> None:
+        self.project.clients.append(client := Client(certificate))
+        self.project.notes.append(f"{receiver} needs the certificate in `{client.folder}`.")
 
     def _rights(self, connection: Connection) -> Iterator[_Right]:
         for name, direction in (("publish", connection.up), ("subscribe", connection.down)):
@@ -173,14 +224,21 @@ class _Printer:
     def _add_cluster(self, supercluster: Supercluster, cluster: Cluster) -> None:
         others = (other for other in supercluster.clusters if other is not cluster)
         gateways = {other.name: _urls("nats", other.servers, GATEWAY_PORT) for other in others}
+        application = Certificate(application_login(cluster.name))
+        denials = [*application_denials(supercluster, self._streams[supercluster.domain])]
         for server in cluster.servers:
             if server.is_external:
+                if server.name in self._tls_peers or _own_in(supercluster):
+                    self._hand_over(_certificate_of(server), f"The external server `{server.name}`")
                 continue
             peers = [peer for peer in cluster.servers if peer is not server]
             if not peers and gateways and supercluster.has_jetstream:
                 peers = [server]
             file = _ServerFile(
                 name=server.name,
+                host=server.host,
+                published_port=self._numbers.port(server.host),
+                certificate=_certificate_of(server),
                 tag=rack_tag(server) if supercluster.has_racks else "",
                 routes=_urls("nats-route", peers, ROUTE_PORT),
                 users=self._users.get(cluster.name, ()),
@@ -194,8 +252,13 @@ class _Printer:
                 supercluster=supercluster,
                 gateways=gateways,
                 system_account=SYSTEM_ACCOUNT_NAME,
+                authority=AUTHORITY_PATH,
+                operator=OPERATOR,
+                application=application.login,
+                denials=denials,
+                owner_file=_OWNER_FILE.path,
             )
-            ports = [Port(self._numbers.port(server.host), CLIENT_PORT)]
+            ports = [Port(file.published_port, CLIENT_PORT)]
             if cluster.name in self._dialled_from_outside:
                 ports.append(Port(self._numbers.port(f"{server.host}/leafnodes"), LEAF_PORT))
             service = Service(
@@ -203,46 +266,49 @@ class _Printer:
                 image=f"nats:{server.version or RELEASE}",
                 aliases=[host for host, _ in server.stated_hosts() if host != server.host and is_host_name(host)],
                 command=["--config", _CONFIGURATION],
-                environment=_environment(file),
+                # nats-server parses each value.
+                environment={name: f'"{url}"' for remote in file.remotes for name, url in remote.variables.items()},
+                env_files=[_OWNER_VARIABLES],
+                secrets=[file.certificate, *(remote.certificate for remote in file.remotes if remote.certificate)],
                 ports=ports,
-                mounts=[Mount(path, _CONFIGURATION)],
+                mounts=[Mount(path, _CONFIGURATION), _OWNER_FILE],
                 data_folder="/data" if supercluster.has_jetstream else None,
+                depends_on=self._started_after.get(server.host, {}),
             )
             self.project.services.append(service)
+        if published := [self._numbers.port(server.host) for server in _own(cluster.servers)]:
+            inboxes = filter(None, map(self._plan.permissions.inboxes.get, cluster.brokers))
+            self.project.clients.append(_client(application, published, next(inboxes, "")))
+
+    def _await_servers(self, supercluster: Supercluster) -> None:
+        servers = _own_in(supercluster)
+        leaves = sum(remote.certificate is not None for each in servers for remote in self._remotes.get(each.name, ()))
+        self._awaited.servers.extend((server.host, len(servers), leaves) for server in servers)
 
     # Streams
 
-    def _add_streams(self) -> None:
-        commands = []
-        holders: dict[str, None] = {}
+    def _add_streams(self) -> Iterator[Creation]:
+        """Add the file of each stream, and yield the command that creates it."""
         for stream in self._plan.layout.streams:
             path, definition = f"streams/{stream.name}.json", self._definition(stream)
-            servers = [server for server in servers_of(self._plan.design, stream.broker) if not server.is_external]
+            servers = _own(servers_of(self._plan.design, stream.broker))
             if not servers:
                 broker = self._plan.names[stream.broker]
                 self.project.notes.append(f"The external `{broker}` needs the stream `{json.dumps(definition)}`.")
                 continue
             self.project.files[path] = json.dumps(definition, indent=2, ensure_ascii=False) + "\n"
-            holders.update(dict.fromkeys(server.host for server in servers))
-            commands.append(_Command(self._purpose(stream), _urls("nats", servers, CLIENT_PORT), path))
             self.project.stored.append(json.dumps(definition))
-        if not commands:
-            return
-        self.project.files[_SCRIPT] = rendered("nats/create-streams.sh.j2", commands=commands)
-        names = UniqueNames()
-        for service in self.project.services:
-            names.take(service.name)
-        service = Service(
-            name=names.take("create-streams"),
-            image=TOOLS_IMAGE,
-            comment="Creates the streams, and ends. Start the clients after that.",
-            working_dir="/setup",
-            command=["sh", f"/setup/{_SCRIPT}"],
-            mounts=[Mount(_SCRIPT, f"/setup/{_SCRIPT}"), Mount("streams", "/setup/streams")],
-            depends_on=dict.fromkeys(holders, "service_started"),
-            runs_once=True,
-        )
-        self.project.services.append(service)
+            urls = _urls("nats", servers, CLIENT_PORT)
+            if stream.sources and all(map(self._starts_with_project, stream.sources)):
+                self._awaited.sources.append((",".join(urls), stream.name))
+            yield Creation(self._purpose(stream), urls, path)
+
+    def _starts_with_project(self, source: Source) -> bool:
+        """Return whether a source copies in normal operation, without an external broker or an omitted link."""
+        brokers = self._plan.design.topology.brokers
+        ends = (source.stream.broker, *(end for hop in source.hops for end in (hop.tail, hop.head)))
+        is_omitted = any(hop.link in connection.links for connection in self._left_out for hop in source.hops)
+        return source.is_usual and not is_omitted and not any(brokers[end].external for end in ends)
 
     def _purpose(self, stream: Stream) -> str:
         names = self._plan.names
@@ -285,9 +351,28 @@ def _urls(scheme: str, servers: Sequence[Server], port: int) -> list[str]:
     return [f"{scheme}://{address}" for server in servers for address in server.addresses(port)]
 
 
-def _environment(file: _ServerFile) -> dict[str, str]:
-    """Return the variables of a server. nats-server parses each value, and would refuse a password of only digits."""
-    values = {user.variable: user.password for user in file.users}
-    for remote in file.remotes:
-        values.update(remote.urls)
-    return {variable: f'"{value}"' for variable, value in values.items()}
+def _own(servers: Sequence[Server]) -> list[Server]:
+    return [server for server in servers if not server.is_external]
+
+
+def _own_in(supercluster: Supercluster) -> list[Server]:
+    return [server for cluster in supercluster.clusters for server in _own(cluster.servers)]
+
+
+def _certificate_of(server: Server) -> Certificate:
+    hosts = dict.fromkeys((server.host, *(host for host, _ in server.stated_hosts())))
+    return Certificate(server_login(server.host), tuple(hosts))
+
+
+def _client(certificate: Certificate, ports: Sequence[int] = (), inbox_prefix: str = "") -> Client:
+    """Return a login with a context of the ``nats`` command. Its paths start at the project's folder."""
+    client = Client(certificate)
+    context = {
+        "url": ",".join(f"tls://127.0.0.1:{port}" for port in ports),
+        "ca": client.authority_file,
+        "cert": client.certificate_file,
+        "key": client.certificate_file,
+        "inbox_prefix": inbox_prefix,
+    }
+    text = json.dumps({key: value for key, value in context.items() if value}, indent=2)
+    return Client(certificate, {_CONTEXT_FILE: text + "\n"})

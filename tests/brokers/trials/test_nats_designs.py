@@ -83,15 +83,17 @@ def without(files, pattern):
     return Edit(files, pattern, "")
 
 
+#: The start would otherwise wait for a source that cannot copy.
+UNAWAITED = without("links.txt", "source .*")
 #: A design without one listed setting, and the kind of its fault.
 OMISSIONS = {
     "subjects": (Case(BOTH_SIDES, without("streams/*", r'"subjects": [^]]*],')), "undelivered"),
-    "sources": (Case(BOTH_SIDES, without("streams/*", r'"sources": [^]]*],')), "undelivered"),
+    "sources": (Case(BOTH_SIDES, [without("streams/*", r'"sources": [^]]*],'), UNAWAITED]), "undelivered"),
     "num_replicas": (
         Case(BOTH_SIDES, Edit("streams/SHOP_*_*", '"num_replicas": 3', '"num_replicas": 1'), every=True),
         "undelivered",
     ),
-    "external.api": (Case(BOTH_SIDES, without("streams/*", r',\s*"external": [^}]*}')), "undelivered"),
+    "external.api": (Case(BOTH_SIDES, [without("streams/*", r',\s*"external": [^}]*}'), UNAWAITED]), "undelivered"),
     "deny_exports": (Case(BOTH_SIDES, without("servers/*", "deny_exports.*")), "duplicated"),
     "deny_imports": (Case(BOTH_SIDES, without("servers/*", "deny_imports.*")), "duplicated"),
     "consumer-stream": (Case(BOTH_SIDES, client_kind=omitting("stream")), "undelivered"),

@@ -157,7 +157,7 @@ DESIGNS = {
         "alternatives: {hub: [spare]}, ",
         "",
         "MOM502",
-        [Edit("servers/shop.conf", r", \$LEAF_SHOP_HUB_URL_2", "")],
+        [Edit("servers/shop.conf", ', "nats-leaf://spare:7422"', "")],
         ("without hub", "undelivered"),
     ),
     "nats-narrow-filter": Rejected(

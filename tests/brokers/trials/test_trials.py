@@ -66,6 +66,11 @@ PLANTED = {
         Case(STREAM, Edit("streams/*.json", '"num_replicas": 3', '"num_replicas": 1'), every=True),
         ("without hub-", "undelivered"),
     ),
+    "deletable-stream": (
+        Case(STREAM, Edit("servers/*.conf", r".*STREAM\.DELETE.*", "")),
+        ("refusals", "admitted"),
+    ),
+    "any-route": (Case(STREAM, Edit("servers/*.conf", "verify_cert_and_check.*", "")), ("refusals", "admitted")),
     "wrong-filter": (Case(SHOP, Edit("shop/*.conf", "topic sales/#", "topic sale/#")), ("start", "undelivered")),
     "wide-filter": (Case(SHOP, [Edit("shop/*.conf", "topic sales/#", "topic #"), OPEN_LISTS]), ("", "leaked")),
     "second-path": (Case(SHOP, [Edit("shop/*.conf", r"\Z", SECOND_BRIDGE), OPEN_LISTS]), ("", "duplicated")),

@@ -61,16 +61,14 @@ def rename_rabbitmq(files):
     return _edited(files, ".json", r'"destination": "(\w+)"', r'"destination": "billing.\1.v2"')
 
 
-def secure_nats(files):
-    tls = 'tls {cert_file: "/certs/server.pem", key_file: "/certs/server.key", ca_file: "/certs/ca.pem"}'
-    files = _edited(files, ".conf", r"^( *)port: \d+\n", rf"\g<0>\1{tls}\n")
-    files = _edited(files, ".conf", r"^( *)urls: .*\n", r'\g<0>\1tls {ca_file: "/certs/ca.pem"}\n')
-    files = _edited(files, ".conf", r"^no_auth_user: .*\n", "")
-    files = _edited(files, ".conf", r"\{user: client,", f'{{user: client, password: "{PASSWORD}",')
-    files = _edited(
-        files, ".sh", "nats --server ", f"nats --user client --password {PASSWORD} --tlsca /certs/ca.pem --server "
-    )
-    return _with_certificates(_edited(files, "compose.yaml", ":-change-me", ":?set it"))
+def nats_passwords(files):
+    """Let clients and leaf nodes log in with a password in place of their certificates."""
+    files = _edited(files, ".conf", r"^ *verify_and_map: true\n", "")
+    files = _edited(files, ".conf", r'user: "CN=([^"]+)"', rf'user: "\1", password: "{PASSWORD}"')
+    remote = re.compile(r'urls: \[.*\]\n *tls \{\n *cert_file: "/run/secrets/(.*)\.pem"')
+    for name in [name for name in files if name.endswith(".conf")]:
+        files[name] = remote.sub(lambda match: match[0].replace("://", f"://{match[1]}:{PASSWORD}@"), files[name])
+    return _edited(files, ".sh", "nats --server ", f"nats --user operator --password {PASSWORD} --server ")
 
 
 def rename_nats(files):
@@ -87,5 +85,5 @@ EDITS = {
     "mosquitto": (rename_mosquitto, mosquitto_passwords, moved),
     "kafka": (rename_kafka, moved),
     "rabbitmq": (rename_rabbitmq, moved),
-    "nats": (rename_nats, secure_nats, moved),
+    "nats": (rename_nats, nats_passwords, moved),
 }

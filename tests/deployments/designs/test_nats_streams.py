@@ -19,7 +19,7 @@ links:
   - {{between: [shop-2, hub], kind: leaf, topics: ["orders.2.>", "returns.>"]}}
 topics:
   "orders.>": {{publishers: [hub], subscribers: [hub], replicas: 1}}
-  "orders.1.>": {{publishers: [hub], subscribers: [shop-1], never: [shop-2], durable: true}}
+  "orders.1.>": {{publishers: [hub], subscribers: [shop-1], never: [shop-2], durable: true, max_outage: 1h}}
   "orders.2.>": {{publishers: [hub], subscribers: [shop-2], never: [shop-1]}}
   "sales.>": {{publishers: [shop-1], subscribers: [hub], replicas: 1, durable: true, max_outage: 1h}}
   "returns.>": {{publishers: [shop-2], subscribers: [hub], replicas: 1}}
@@ -36,6 +36,11 @@ links:
   - {{id: lower, between: [cell, plant], kind: leaf, latency_ms: 5}}
 topics:
   "job.>": {{publishers: [hub], subscribers: [cell], replicas: 1, max_hops: 2, max_latency_ms: 25}}
+"""
+PLACED = f"""{HEAD}brokers: {{hub-1: {{cluster: hub}}, shop: }}
+links: [{{between: [shop, hub], kind: leaf}}]
+topics:
+  "log.>": {{publishers: [shop], subscribers: [hub], replicas: 1, placement: hub}}
 """
 STANDBY = f"""{HEAD}brokers: {{main-1: {{cluster: main, site: a}}, dr-1: {{cluster: dr, site: b}}, van: }}
 links: [{{between: [van, main], kind: leaf, durable: true, alternatives: {{main: [dr]}}, returns: true}}]
@@ -92,23 +97,16 @@ def edited(files, file, pattern, replacement):
 
 
 def for_production(files):
-    """Add TLS and a real login, rename the streams, domains and inboxes, and move the files."""
-    tls = 'tls {cert_file: "/certs/server.pem", key_file: "/certs/server.key", ca_file: "/certs/ca.pem"}'
+    """Rename the streams, domains, inboxes and logins, and move the files."""
     streams = sorted((Path(name).stem for name in files if name.endswith(".json")), key=len, reverse=True)
-    result = dict.fromkeys(("certs/server.pem", "certs/server.key", "certs/ca.pem"), "A certificate\n")
+    result = {}
     for name, original in files.items():
         path, text = name, original
         for number, stream in enumerate(streams):
             path, text = (part.replace(stream, f"prod{number}") for part in (path, text))
-        text = text.replace("_COPY.", "deliveries.").replace("_INBOX_", "_INBOX_prod_").replace("change-me", "f3rn")
+        text = text.replace("_COPY.", "deliveries.").replace("_INBOX_", "_INBOX_prod_").replace("link-", "wan-")
         text = re.sub(r'(domain: "|\$JS\.(?:FC\.|ACK\.)?)(?=[a-z][\w-]*[".])(?!prod\d)', r"\1js-", text)
-        text = text.replace("no_auth_user: client\n", "").replace("{user: client,", "{user: admin, password: f3rn,")
-        text = text.replace("nats --server nats://", "nats --user admin --password f3rn --server tls://")
-        if path.endswith(".conf"):
-            text = text.replace("port: 7422", f"port: 7422\n  {tls}").replace("port: 6222", f"port: 6222\n  {tls}")
-            text = text.replace("      urls: [", '      tls {ca_file: "/certs/ca.pem"}\n      urls: [') + tls + "\n"
         text = text.replace("./servers/", "./etc/nats/").replace("./streams:", "./etc/jetstream:")
-        text = re.sub(r"( +- )(?=\./etc/nats/)", r"\1./certs:/certs:ro\n\1", text)
         result[path.replace("servers/", "etc/nats/").replace("streams/", "etc/jetstream/")] = text
     return result
 
@@ -173,31 +171,31 @@ MISTAKES = {
     ),
     "missing origin": (
         SHOPS,
-        (SCRIPT, r"nats .*RETURNS_hub.json\n", ""),
+        (SCRIPT, r"until nats .*RETURNS_hub.json.*\n", ""),
         ("MOM855", "topology.yaml"),
         "create a stream that listens to `returns.>`, with 1 replica at `hub`",
     ),
     "missing origin of a source": (
         SHOPS,
-        (SCRIPT, r"nats .*SALES_shop-1.json\n", ""),
+        (SCRIPT, r"until nats .*SALES_shop-1.json.*\n", ""),
         ("MOM855", "topology.yaml"),
         "create a stream that listens to `sales.>`, with 1 replica at `shop-1`",
     ),
     "missing source": (
         BOTH_PUBLISH,
-        (SCRIPT, r"nats .*LOG_shop_hub.json\n", ""),
+        (SCRIPT, r"until nats .*LOG_shop_hub.json.*\n", ""),
         ("MOM855", "topology.yaml"),
         "create a stream that copies `log.>` from `LOG_shop`, with 3 replicas at `hub`",
     ),
     "missing standby source": (
         STANDBY,
-        (SCRIPT, r"nats .*TRIP_van_dr.json\n", ""),
+        (SCRIPT, r"until nats .*TRIP_van_dr.json.*\n", ""),
         ("MOM855", "topology.yaml"),
         "copies `trip.>` from `TRIP_van`, with 1 replica at `dr`",
     ),
     "missing source across an assumed link": (
         ASSUMED,
-        (SCRIPT, r"nats .*SALES_shop-1_hub.json\n", ""),
+        (SCRIPT, r"until nats .*SALES_shop-1_hub.json.*\n", ""),
         ("MOM855", "topology.yaml"),
         "copies `sales.>` from `SALES_shop-1`",
     ),
@@ -209,14 +207,31 @@ MISTAKES = {
     ),
     "one of two standby sources": (
         LINKED_STANDBY,
-        (SCRIPT, r"nats .*TRIP_van_dr.json\n", ""),
+        (SCRIPT, r"until nats .*TRIP_van_dr.json.*\n", ""),
         ("MOM855", "topology.yaml"),
         "copies `trip.>` from `TRIP_van_main`, with 1 replica at `dr`",
     ),
     "unpublished port": (TWO_LINKS, ("servers/plant.conf", "4222", "4223"), ("MOM855", "plant.conf"), "`port: 4222`"),
     "one fixed reply": (SHOPS, (HUB, r"JSC\.R\.>", "JSC.R.x"), ("MOM803", "hub-1.conf"), "add `$JSC.R.>`"),
-    "no default user": (SHOPS, (HUB, r"no_auth_user.*\n", ""), ("MOM813", SCRIPT), "set `no_auth_user`"),
-    "no password": (SHOPS, (HUB, r" *password.*\n", ""), ("MOM808", "shop-1.conf"), "use the password"),
+    "job without a certificate": (SHOPS, ("compose.yaml", r" *NATS_CERT.*\n", ""), ("MOM813", SCRIPT), "`--tlscert`"),
+    "no user of the job": (
+        SHOPS,
+        ("servers/shop-1.conf", r".*CN=operator.*\n", ""),
+        ("MOM813", SCRIPT),
+        "give the server the user `CN=operator`",
+    ),
+    "no user of a link": (
+        PLACED,
+        (HUB, "CN=link-", "CN=old-"),
+        ("MOM808", "shop.conf"),
+        "the certificate's subject",
+    ),
+    "applications without a subject": (
+        SHOPS,
+        ("servers/shop-1.conf", r'"_COPY\.>"', '"sales.>"'),
+        ("MOM803", "shop-1.conf"),
+        "allow `sales.",
+    ),
     "no server name": (BOTH_PUBLISH, (HUB, r"server_name.*\n", ""), ("MOM835", "hub-1.conf"), "set `server_name`"),
     "no command": (
         SHOPS,

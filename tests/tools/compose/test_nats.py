@@ -17,6 +17,7 @@ from momlint.analysers.bridged.plan.design import design_of
 from momlint.model.topology.load import load_source
 from momlint.readers.interface import link_design
 from momlint.source import read_source
+from momlint.tools.compose.certificates import new_authority
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.printing import printed
 from momlint.tools.compose.project import Refused
@@ -53,6 +54,10 @@ def listed(configuration, right, key):
     found = re.search(rf"{key}: \[(.*?)\]$", block, re.DOTALL | re.MULTILINE)
     lines = [line for line in found[1].splitlines() if not line.strip().startswith("#")] if found else []
     return [json.loads(text) for text in re.findall(r'"(?:[^"\\]|\\.)*"', "\n".join(lines))]
+
+
+def dialled_hosts(project, server):
+    return re.findall(r"nats-leaf://([\w-]+):7422", project.files[f"servers/{server}.conf"])
 
 
 def client_settings(text, broker):
@@ -131,8 +136,11 @@ def test_a_standby_is_dialled_last_and_read_through_its_own_source():
         more="failures: {tolerate: {sites: 1}, takeover: {main: [dr]}}",
     )
     project = project_of(text)
+    assert dialled_hosts(project, "van") == ["main-1", "dr-1"]
     (van,) = (service for service in project.services if service.name == "van")
-    assert [url.rpartition("@")[2] for url in van.environment.values()] == ['main-1:7422"', 'dr-1:7422"']
+    assert van.depends_on == {"main-1": "service_started"}
+    # The standby's source can copy only after a failover.
+    assert re.findall(r"source \S+ (.*)", project.files["links.txt"]) == ["TRIP_van_main"]
     assert "no_randomize: true" in project.files["servers/van.conf"]
     assert client_settings(text, "dr") == {("stream", "TRIP_van_dr", "")}
     limits = {limit.name for limit in momlint.check_text(text).verdict.limits}
@@ -165,8 +173,8 @@ def test_links_without_a_kind_dial_the_centre_of_their_tree():
     text = design(
         "[hub, a], [hub, b], [b, c], [hub, d]", "x: {publishers: [a], subscribers: [c]}", brokers="[a, b, c, d, hub]"
     )
-    services = project_of(text).services
-    dialled = {each.name: re.findall(r"@(\w+):", " ".join(each.environment.values())) for each in services}
+    project = project_of(text)
+    dialled = {name: dialled_hosts(project, name) for name in ("a", "b", "c", "d", "hub")}
     assert dialled == {"a": ["hub"], "b": ["hub"], "c": ["b"], "d": ["hub"], "hub": []}
 
 
@@ -179,7 +187,7 @@ def test_an_added_shop_changes_no_file_of_another():
 
     before, after = files(2), files(3)
     changed = {path for path in before if before[path] != after[path]}
-    assert changed == {"compose.yaml", "create-streams.sh", "servers/hub-1.conf"}
+    assert changed == {"compose.yaml", "create-streams.sh", "links.txt", "servers/hub-1.conf"}
 
 
 PLAIN = "x.a: {publishers: [shop], subscribers: [hub]}"
@@ -220,17 +228,42 @@ def test_an_external_hub_gets_no_service_and_its_leaf_node_denies():
     link = '{between: [shop, hub], kind: leaf, topics: [{filter: "y.>", deny: true}, ">"]}'
     brokers = '{hub: {external: true, hosts: ["nats.example.net:7000"]}, shop: }'
     project = project_of(design(link, PLAIN, brokers=brokers))
-    (shop,) = project.services
+    shop = project.services[0]
     assert [url.rpartition("@")[2] for url in shop.environment.values()] == ['nats.example.net:7000"']
     assert 'deny_exports: ["y.>"]' in project.files["servers/shop.conf"]
+    assert [certificate.login.name for certificate in shop.secrets] == ["server-shop"]
+    assert project.files["links.txt"] == "server shop 1 0\n"
+
+
+def test_an_external_leaf_node_gets_a_certificate_to_hand_over():
+    brokers = "{hub: , shop: {external: true}}"
+    project = project_of(design("{between: [shop, hub], kind: leaf}", PLAIN, brokers=brokers))
+    assert "link-shop-hub" in {client.certificate.login.name for client in project.clients}
+    assert "`secrets/clients/link-shop-hub`" in project.notes[0]
+    assert project.files["links.txt"] == "server hub 1 0\n"
+
+
+def test_the_context_of_an_application_has_its_servers_and_its_inbox():
+    text = design(
+        '{between: [shop, hub], kind: leaf, topics: ["prices.>"]}',
+        '"prices.>": {publishers: [hub], subscribers: [shop], replicas: 1}',
+        '"sales.>": {publishers: [hub], subscribers: [hub], never: [shop], replicas: 1}',
+        brokers="{hub-1: {cluster: hub}, hub-2: {cluster: hub}, hub-3: {cluster: hub}, shop: }",
+    )
+    contexts = {each.certificate.login.name: json.loads(*each.settings.values()) for each in project_of(text).clients}
+    assert contexts["app-shop"]["inbox_prefix"] == "_INBOX_shop"
+    assert len(set(contexts["app-hub"]["url"].split(","))) == 3
 
 
 def assert_accepted(project, folder):
     """Let a real server test each configuration file, with the variables that Compose gives it."""
+    pem = folder / "any.pem"
+    pem.write_bytes(new_authority())
+    (folder / "overrides.conf").write_text(project.owner_files["overrides/nats.conf"])
     for service in project.services:
         path = f"servers/{service.name}.conf"
         if path in project.files:
-            (folder / "nats.conf").write_text(project.files[path])
+            (folder / "nats.conf").write_text(re.sub(r'/run/secrets/[^"]+', str(pem), project.files[path]))
             variables = {name: re.sub(r"\$\{\w+:-(.*?)\}", r"\1", text) for name, text in service.environment.items()}
             command = [SERVER, "-t", "-c", folder / "nats.conf"]
             tested = subprocess.run(command, env=variables, capture_output=True, timeout=HANG_SECONDS, check=False)
@@ -271,7 +304,7 @@ def test_an_odd_name_is_refused_or_stays_text(broker, word, tmp_path, run):
         assert " " in broker + word or ".." in subject + ".", reasons
         return
     hub, shop = (project.files[f"servers/{service.name}.conf"] for service in project.services[:2])
-    assert json.loads(re.match(r"server_name: (.*)", shop)[1]) == broker
+    assert json.loads(re.search(r"(?m)^server_name: (.*)", shop)[1]) == broker
     assert listed(hub, "publish", "allow")[0] == subject
     origin, source = (json.loads(content) for path, content in project.files.items() if path.startswith("streams/"))
     assert origin["subjects"] == [subject] == [item["filter_subject"] for item in source["sources"]]

@@ -10,7 +10,7 @@ import pytest
 from tests.brokers.processes import program
 from tests.tools.compose.designs import contents, render
 
-pytestmark = [pytest.mark.every_case, pytest.mark.parametrize("product", ["kafka", "mosquitto", "rabbitmq"])]
+pytestmark = [pytest.mark.every_case, pytest.mark.parametrize("product", ["kafka", "mosquitto", "nats", "rabbitmq"])]
 
 
 def git(*words):

@@ -70,6 +70,8 @@ class Source(NamedTuple):
     stream: Stream
     filter: str
     hops: Collection[Hop]
+    #: Whether it can copy in normal operation, and not only after a link has moved to its standby.
+    is_usual: bool
 
 
 class Reading(NamedTuple):
@@ -101,6 +103,7 @@ class _Copy:
 
     held: HeldStream
     upstream: _Copy | None
+    is_usual: bool = True
     filters: dict[str, None] = field(default_factory=dict)
     hops: dict[Hop, None] = field(default_factory=dict)
     streams: list[Stream] = field(default_factory=list)
@@ -262,7 +265,8 @@ class StreamLayout:
                 wanted = subscription if passes else topics
                 copy = origin = self._origins[stored, chain[0].origin]
                 for held, leg in zip(chain[1:], legs, strict=False):
-                    copy = self._copies.setdefault((copy, held.broker, held.entry.name), _Copy(held, copy))
+                    new = _Copy(held, copy, is_usual=not only_with)
+                    copy = self._copies.setdefault((copy, held.broker, held.entry.name), new)
                     copy.filters[wanted] = None
                     copy.hops.update(self._with_detours(leg or (), wanted, routes))
                 offer = self._offers[subscriber, subscription, origin].setdefault(copy, _Offer(only_with))
@@ -320,7 +324,8 @@ class StreamLayout:
         for filters in _disjoint_groups(widest(copy.filters)):
             first = copy.upstream.streams[0]
             stream = self._add_stream(copy, first.stored, first.home)
-            stream.sources += (Source(copy.upstream.stream_with(text), text, copy.hops) for text in filters)
+            for text in filters:
+                stream.sources.append(Source(copy.upstream.stream_with(text), text, copy.hops, copy.is_usual))
 
     def _readings(self, broker: int, subscription: str, origin: _Copy) -> Iterator[Reading]:
         """Yield the consumers for the messages of one origin.

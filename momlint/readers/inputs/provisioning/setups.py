@@ -16,7 +16,7 @@ from momlint.base.phrasing import listed, phrase
 from momlint.findings import Problem
 from momlint.model.units import Package, SetupAttachment
 from momlint.readers.formats.containers import ApiRequest, Container
-from momlint.readers.formats.filesystem import ContainerFiles
+from momlint.readers.formats.filesystem import ContainerFiles, below
 from momlint.readers.formats.model import Project, Service
 from momlint.readers.formats.setups import Setup
 from momlint.source.values import Scalar
@@ -68,9 +68,14 @@ def _with_client(setup: Setup, caller: Service | None) -> Sequence[ApiRequest]:
         return setup.requests
     container = caller.container
     # A tool may keep its login in a saved context.
-    if container.is_built or container.opaque or any("context" in path for path in container.paths):
+    if container.is_built or _may_hide_settings(container) or any("context" in path for path in container.paths):
         return setup.requests
     return [request._replace(client=setup.client) for request in setup.requests]
+
+
+def _may_hide_settings(container: Container) -> bool:
+    """Return whether a container has an unread mount, other than secrets. No tool looks for its settings there."""
+    return any(below(mount.value, "/run/secrets") is None for mount in container.opaque)
 
 
 def _as_guesses(setup: Setup, container: Container) -> Iterator[ApiRequest]:

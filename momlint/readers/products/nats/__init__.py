@@ -73,6 +73,7 @@ _FAMILY = Family(
     link=f"{__name__}.leaves:link",
     clusters=f"{__name__}.jetstream.clusters:describe",
     accounts=f"{__name__}.applications:accounts",
+    client_rights=f"{__name__}.client_rights:client_rights",
     facts=f"{__name__}.facts:facts",
     client_protocols=("nats", "mqtt"),
     has_queues=True,

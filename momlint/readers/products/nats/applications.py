@@ -37,10 +37,14 @@ _UNLISTED: Final = " "
 
 def accounts(network: Network) -> Callable[[Broker, ClientSession], Account | None]:
     """Return the function that describes the account of a session."""
-    servers = [server_of(broker) for broker in network.brokers.values() if broker.kind == "nats"]
-    may_have_streams = any(server.has_jetstream or server.settings.partial for server in servers)
-    listeners = cache(partial(_Listener, network, may_have_streams=may_have_streams))
+    listeners = cache(partial(_Listener, network, may_have_streams=may_have_streams(network)))
     return lambda broker, session: listeners(broker, session.protocol).account(session)
+
+
+def may_have_streams(network: Network) -> bool:
+    """Return whether some server may have JetStream."""
+    servers = (server_of(broker) for broker in network.brokers.values() if broker.kind == "nats")
+    return any(server.has_jetstream or server.settings.partial for server in servers)
 
 
 class _Rights(NamedTuple):
@@ -151,7 +155,7 @@ class _Listener:
         publish, subscribe, syntax = permissions.publish, permissions.subscribe, self._peers.syntax
         writing = publish.grants("publish")
         certain, possible = subscribe_grants(subscribe, groups)
-        if self._may_use_streams and _may_fetch(writing):
+        if self._may_use_streams and may_fetch(writing):
             possible = SubjectRule().grants("subscribe")  # A consumer delivers any stored subject to an inbox.
         if publish == SubjectRule():
             mappings = None
@@ -174,7 +178,7 @@ class _Listener:
                     yield ClientGrant("topic", direction, subject.text, location_of(self._broker, subject.at), denies)
 
 
-def _may_fetch(writing: tuple[Grant, ...]) -> bool:
+def may_fetch(writing: tuple[Grant, ...]) -> bool:
     """Return whether a user may send a JetStream request that reads a stream."""
     denied = [grant.pattern or "" for grant in writing if not grant.allows]
     allowed = [grant.pattern or "" for grant in writing if grant.allows]

@@ -27,6 +27,7 @@ def read_authorization(accounts: Accounts, root: Map, context: ReaderContext) ->
     server.open_users |= bool(clients.get("auth_callout", "auth_hook", "token") or leaves.partial)
     server.open_users |= websocket.get("no_auth_user", "authorization", "authentication") is not None
     server.maps_certificates = is_on(block_of(leaves, "tls").get("verify_and_map"))
+    server.maps_client_certificates = is_on(block_of(root, "tls").get("verify_and_map"))
     if user := text_of(root.get("no_auth_user")):
         server.default_user = user.text
     _check_default_user(accounts, root)

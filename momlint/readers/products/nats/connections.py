@@ -166,6 +166,8 @@ class Connections:
         if hub is not None and hub.operator:
             claims = leaf and (leaf.credentials or hub.user_claims.get(leaf.nsc_name))
             return self._jwt_login(url, claims) if claims else UNKNOWN_CREDENTIALS
+        if hub is not None and hub.maps_certificates and not url.address.text.startswith(("ws://", "wss://")):
+            return Credentials(leaf.login_at(hub) if leaf else None, "")
         if url.block.partial or url.block.get("credentials", "creds", "nkey", "seed", "proxy"):
             return UNKNOWN_CREDENTIALS
         # A URL without a login uses the first login of its remote.
@@ -238,6 +240,12 @@ def _leaf_wording(address: str, hub: NatsServer, *, is_websocket: bool) -> Mappi
             phrase("credentials-refused"), "use the password that the hub declares for this user"
         ),
     }
+    if not is_websocket and hub.maps_certificates:
+        message, advice = (
+            phrase("hub-refuses", why=phrase("no-such-user")),
+            "add the certificate's subject to its users",
+        )
+        wording[Mismatch.UNKNOWN_USER] = RefusalWording(message, advice, is_message=True, about=address)
     if not is_websocket:
         wording[Mismatch.USER_OF_OTHER_SERVICE] = refusal(phrase("not-a-leaf-user"))
     return wording

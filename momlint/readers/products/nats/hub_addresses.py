@@ -75,9 +75,10 @@ def hub_order(
 def user_at(leaf: LeafRemote, hub: BrokerBuilder) -> NatsUser | None:
     """Return the user that a hub gives a remote, or None if that is unknown or if it may refuse the remote."""
     server = server_of(hub)
-    if server.operator or leaf.user is None:
+    name = leaf.login_at(server)
+    if server.operator or name is None:
         return None
-    user = server.users.get(leaf.user or server.default_user)
+    user = server.users.get(name or server.default_user)
     # A hub that has other users, or may have some, may refuse an unlisted user.
     if user is None and (server.users or server.open_users or server.open_accounts):
         return None
@@ -88,10 +89,10 @@ def user_at(leaf: LeafRemote, hub: BrokerBuilder) -> NatsUser | None:
 def _lacks_user(leaf: LeafRemote, hub: BrokerBuilder) -> bool:
     """Return whether a hub certainly does not know the user of a remote."""
     server = server_of(hub)
-    if not (leaf.user and server.users) or server.operator or server.open_users or server.open_accounts:
+    name = leaf.login_at(server)
+    if not (name and server.users) or server.operator or server.open_users or server.open_accounts:
         return False
-    is_known = not (server.maps_certificates or any(map(unknown_names, (leaf.user, *server.users))))
-    return is_known and leaf.user not in server.users
+    return name not in server.users and not any(map(unknown_names, (name, *server.users)))
 
 
 def hub_cluster(meshes: Meshes, hub: BrokerBuilder, account: str) -> HubCluster:

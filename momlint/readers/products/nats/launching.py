@@ -132,7 +132,7 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
         broker.prerequisites += command_faults(broker, startup.arguments)
     server_of(broker).hosting = hosting_of(startup, container, flags, outside)
     if container.requests:
-        server_of(broker).streams = read_streams(container.requests, broker.problems)
+        server_of(broker).streams = read_streams(container.requests, broker)
     return broker
 
 

@@ -416,8 +416,9 @@ class _Leaves:
 def shown_user(hub: BrokerBuilder, leaf: LeafRemote) -> str:
     """Return the user of a remote for advice. A name without a password may be a token, so it stays hidden."""
     server = server_of(hub)
-    name = leaf.user or server.default_user
-    return f"the user `{name}`" if name in server.user_places and name not in server.bare_users else "the remote's user"
+    name = leaf.login_at(server) or server.default_user
+    is_public = server.maps_certificates or name not in server.bare_users
+    return f"the user `{name}`" if name in server.user_places and is_public else "the remote's user"
 
 
 def _rights(user: NatsUser) -> object:

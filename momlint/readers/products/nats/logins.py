@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from momlint.base.phrasing import phrase
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.certificates import rely_on
 from momlint.readers.products.nats.meshes import Meshes
 from momlint.readers.products.nats.permissions import UNKNOWN, UNRESTRICTED
 from momlint.readers.products.nats.server import (
@@ -19,6 +22,8 @@ from momlint.readers.products.settings import NOT_MODELLED
 from momlint.source.gaps import Effect
 from momlint.source.template_variables import unknown_names
 
+_NAME_CERTIFICATE: Final = "commit the remote's certificate without its key, or name that file after the hub's user"
+
 
 def log_in(broker: BrokerBuilder, leaf: LeafRemote, hub: BrokerBuilder, meshes: Meshes) -> NatsUser | None:
     """Return the hub's user for a remote, and add its account to the hub's mesh. Report an unknown account."""
@@ -32,7 +37,9 @@ def log_in(broker: BrokerBuilder, leaf: LeafRemote, hub: BrokerBuilder, meshes: 
         return None
     if not user.permissions.is_known:
         message = phrase("leaf-permissions")
-        broker.incomplete(leaf.at, message, NOT_MODELLED, effect=Effect.FILTER)
+        is_unnamed = server.maps_certificates and leaf.login_at(server) is None
+        help_ = _NAME_CERTIFICATE if is_unnamed else NOT_MODELLED
+        broker.incomplete(leaf.at, message, help_, effect=Effect.FILTER)
     if server.operator or not user.account:
         for member in meshes.meshes.around(hub):
             if all(node.key != user.account for node in member.nodes):
@@ -65,11 +72,11 @@ def _signed_user(broker: BrokerBuilder, leaf: LeafRemote, hub: NatsServer, claim
 
 def _configured_user(broker: BrokerBuilder, leaf: LeafRemote, hub: NatsServer) -> NatsUser | None:
     """Return the user that a hub without an operator gives a remote, or None if its account is unknown."""
-    name = leaf.user
-    if hub.maps_certificates:
-        name = None
-    elif name == "":
+    name = leaf.login_at(hub)
+    if name == "":
         name = hub.default_user
+    elif name is not None and hub.maps_certificates:
+        rely_on(broker, leaf.certificate)
     if name is not None and name in hub.users:
         return hub.users[name]
 

@@ -14,6 +14,7 @@ from momlint.model.network.addresses import Address, read_address, read_port
 from momlint.model.network.locations import TOP, Token
 from momlint.model.network.model import Listener, Node
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.certificates import name_in
 from momlint.readers.products.config_tree import ConfigEntry, Map
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.executable_launch import Startup
@@ -80,7 +81,7 @@ def read(file: File, context: ReaderContext) -> BrokerBuilder:
     if context.requests:
         from momlint.readers.products.nats.streams import read_streams
 
-        server_of(broker).streams = read_streams(context.requests, broker.problems)
+        server_of(broker).streams = read_streams(context.requests, broker)
     return broker
 
 
@@ -254,6 +255,7 @@ class _Reader:
         path = text_of(block.get("credentials", "creds"))
         claims = read_claims(self.broker, path, self.context) if path else None
         user = next(filter(None, (user_information(url.text) for url in urls)), "").partition(":")[0]
+        certificate = text_of(block_of(block, "tls").get("cert_file"))
         self.server.leaves.append(
             LeafRemote(
                 addresses,
@@ -263,6 +265,7 @@ class _Reader:
                 denied_in=self.denied(block.get("deny_imports", "deny_import")),
                 at=urls[0].at,
                 tls=block.get("tls") is not None,
+                certificate=name_in(self.context, certificate.text) if certificate else None,
                 credentials=user_of(claims) if claims else None,
                 nsc_name="/".join(path.text.split("/")[-3:]) if path else "",
                 is_hub=is_on(block.get("hub")),

@@ -16,7 +16,9 @@ from momlint.model.network.broker import BrokerView, Settings
 from momlint.model.network.locations import TOP, At, Token
 from momlint.model.network.model import Filter, Listener
 from momlint.readers.products.builder import BrokerBuilder
+from momlint.readers.products.certificates import CertificateName
 from momlint.readers.products.config_tree import ConfigEntry, Map
+from momlint.readers.products.nats.certificate_users import mapped_user
 from momlint.readers.products.nats.permissions import UNRESTRICTED, Permissions
 from momlint.readers.products.nats.values import block_of
 
@@ -69,6 +71,7 @@ class LeafRemote:
     denied_in: list[Token]
     at: At
     tls: bool = False
+    certificate: CertificateName | None = None
     #: The user in the remote's credentials file, if that was read.
     credentials: UserClaims | None = None
     #: The end of that file's path. nsc uses ``OPERATOR/ACCOUNT/USER.creds``.
@@ -78,6 +81,10 @@ class LeafRemote:
     #: Whether the server tries `addresses` in a random order, and whether it adds those of the hub's cluster.
     is_shuffled: bool = True
     learns_addresses: bool = True
+
+    def login_at(self, hub: NatsServer) -> str | None:
+        """Return its `user` at a hub, which may take it from the certificate."""
+        return mapped_user(self.certificate, hub.users) if hub.maps_certificates else self.user
 
 
 @dataclass(slots=True)
@@ -174,6 +181,8 @@ class NatsServer(Settings):
     open_users: bool = False
     #: Whether a leaf node's certificate selects its user.
     maps_certificates: bool = False
+    #: Whether a client's certificate does.
+    maps_client_certificates: bool = False
     #: Identifies the trusted operator. It is empty outside operator mode.
     operator: str = ""
     #: The account JWTs by public key, and the users of the operator's store by `LeafRemote.nsc_name`.

@@ -57,9 +57,12 @@ class UserLists:
         """Return the logins of leaf nodes. Without any of their own, they use those of clients."""
         block = block_of(self._root, "leafnodes", "leaf")
         entry, leaf_login = block.get("authorization"), block_of(block, "authorization")
-        # A certificate, a trusted proxy or an unread setting may decide who logs in.
-        if _maps_certificates(block) or self._root.get("proxies") or block.partial or leaf_login.partial:
+        # A trusted proxy or an unread setting may decide who logs in.
+        if self._root.get("proxies") or block.partial or leaf_login.partial:
             return None
+        if _maps_certificates(block):
+            is_plain = self._server.maps_certificates and not (over_websocket or entry)
+            return self.of_certificates() if is_plain else None
         if self._server.operator:
             return self._signers()
         if entry is not None and not isinstance(entry.value, Map):
@@ -94,6 +97,14 @@ class UserLists:
         if users is None and (token := login.get("token")):
             return UserList(token.key_at, is_complete=False, has_unread_users=True)
         return users
+
+    def of_certificates(self) -> UserList | None:
+        """Return the users to which a listener maps certificates. It checks no password."""
+        users = self._shared(self._authorization, None) if self._declared_users() else None
+        if users is None:
+            return None
+        passed = {name: user._replace(password=PlainPassword("")) for name, user in users.users.items()}
+        return users._replace(users=passed, admits_anonymous=False)
 
     def _shared(self, login: Map, default: ConfigEntry | None) -> UserList | None:
         """Return the users of the accounts and of ``authorization``, or else the single login in `login`."""

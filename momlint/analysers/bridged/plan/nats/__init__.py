@@ -12,6 +12,7 @@ The plan of this design has:
 | `storage.stream_layout` | The origin ``SALES_shop``, and the source ``SALES_shop_hub``, which the subscribers read |
 | `connections` | The connection ``shop--hub``, which ``shop`` dials. It allows ``sales.>`` in both directions |
 | `permissions` | It also allows the source to create its consumer at ``shop``, and the deliveries of that consumer |
+| `applications` | The applications at ``shop`` and ``hub`` may change neither stream |
 | `limits` | No limit for either stream, because the link has no ``backlog`` |
 | `plan` | The clusters ``hub`` and ``shop``, each with JetStream and a domain of its name |
 

@@ -23,12 +23,15 @@ from momlint.model.topology.covering import covers, overlap
 from momlint.model.topology.nats_paths import Hop, forwards_all
 
 DEFAULT_INBOX: Final = "_INBOX"
+_DELIVER_PREFIX: Final = "_COPY"
+#: The subjects on which all sources get their messages.
+DELIVERIES: Final = f"{_DELIVER_PREFIX}.>"
 #: A source gets the answer to the creation of its consumer on this subject.
 _SOURCE_REPLIES: Final = "$JSC.R.>"
 
 
 class Grant(NamedTuple):
-    """Some subjects that cross a connection, and a phrase that says what needs them."""
+    """Some subjects of a permission, and a phrase that says what needs them."""
 
     purpose: str
     subjects: list[str]
@@ -36,7 +39,7 @@ class Grant(NamedTuple):
 
 def deliver_prefix(stream: Stream) -> str:
     """Return the ``external.deliver`` of a stream's sources."""
-    return f"_COPY.{stream.name}"
+    return f"{_DELIVER_PREFIX}.{stream.name}"
 
 
 class Permissions:

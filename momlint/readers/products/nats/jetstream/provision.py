@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.containers import ClientCall
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.config_tree import Map
 from momlint.readers.products.nats.clients import allows
@@ -13,11 +12,8 @@ from momlint.readers.products.nats.jetstream.accepted import AcceptedStreams, re
 from momlint.readers.products.nats.jetstream.placement import Homes, PlacedStream
 from momlint.readers.products.nats.jetstream.quantities import bytes_of, count_of
 from momlint.readers.products.nats.server import NatsServer, server_of
-from momlint.readers.products.nats.stated_values import StatedValues
 from momlint.readers.products.nats.streams import Refusal, Stream
-from momlint.readers.products.nats.user_lists import UserLists
 from momlint.readers.products.nats.values import block_of, enables_jetstream, known_text
-from momlint.source.values import Scalar
 
 #: The names of the limit on each kind of storage, in a server's ``jetstream`` block and in an account's.
 _SERVER_LIMITS = {
@@ -51,35 +47,6 @@ def shortages(placed: PlacedStream, earlier: AcceptedStreams, homes: Homes) -> I
     refusals = [[*_limits(stream, earlier, server_of(broker), account)] for broker in servers]
     if all(refusals):
         yield from refusals[0]
-
-
-def report_refused_commands(broker: BrokerBuilder) -> None:
-    """Report the first command that cannot connect to a server to create its stream. The others have that fault too."""
-    server = server_of(broker)
-    first_streams: dict[ClientCall, tuple[Scalar, Stream]] = {}
-    for stream in server.streams:
-        if stream.creation is not None:
-            command, client = stream.creation
-            first_streams.setdefault(client, (command, stream))
-    if not first_streams or not (values := StatedValues(broker)).is_whole or not broker.ports_known:
-        return
-    users = UserLists(server, values).of_clients(server.settings)
-    needs_login = users is not None and users.admits_anonymous is False
-    for client, (command, stream) in first_streams.items():
-        if refusal := _connection_refusal(client, server, needs_login=needs_login):
-            why, help_ = refusal
-            message = phrase("stream-refused", stream=stream.name.value, why=why)
-            broker.report("MOM813", broker.at(command.sourced()), message, help_)
-
-
-def _connection_refusal(client: ClientCall, server: NatsServer, *, needs_login: bool) -> tuple[str, str] | None:
-    """Return why a server refuses the connection of a command, with advice."""
-    port = server.ports.get("client")
-    if port and client.port not in server.ports.values():
-        return phrase("stream-port-closed", port=client.port), f"connect to port {port}"
-    if needs_login and not client.has_login:
-        return phrase("stream-needs-login"), "give the command a login, or set `no_auth_user` on the server"
-    return None
 
 
 def _is_isolated(server: NatsServer) -> bool:

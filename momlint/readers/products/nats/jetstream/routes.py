@@ -28,9 +28,9 @@ from momlint.readers.products.nats.jetstream.domains import report_mixed_domains
 from momlint.readers.products.nats.jetstream.limits import expiry_of
 from momlint.readers.products.nats.jetstream.passages import Gates
 from momlint.readers.products.nats.jetstream.placement import Homes, Origin, PlacedStream
-from momlint.readers.products.nats.jetstream.provision import report_refused_commands
 from momlint.readers.products.nats.jetstream.readers import NOT_EDITED, StreamReaders, stopped
 from momlint.readers.products.nats.jetstream.refusals import is_refused, republishing
+from momlint.readers.products.nats.jetstream.refused_commands import report_refused_commands
 from momlint.readers.products.nats.jetstream.subject_index import SubjectIndex
 from momlint.readers.products.nats.mappings import chain, renamed
 from momlint.readers.products.nats.meshes import Meshes, RouteHandle
@@ -67,8 +67,7 @@ def link_streams(meshes: Meshes, gates: Gates) -> LinkedStreams:
     report_mixed_domains(meshes)
     homes = Homes(meshes, gates)
     streams = _Streams(meshes, homes)
-    for broker in meshes.brokers:
-        report_refused_commands(broker)
+    report_refused_commands(meshes)
     meshes.linker.attachments.update((request, streams.inlet(request)) for request in requests)
     readers = StreamReaders(meshes.linker, homes, streams.placed, streams.copies)
     return LinkedStreams(streams.placed, streams.routes, readers.facts(), readers.consumers)

@@ -12,7 +12,7 @@ from urllib.parse import unquote
 
 from momlint.base.phrasing import phrase
 from momlint.findings import Problem
-from momlint.model.network.addresses import read_address
+from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.locations import TOP
 from momlint.readers.formats.allow_lists import AllowList, not_read, resource_lists
 from momlint.readers.formats.containers import ApiRequest
@@ -36,10 +36,20 @@ class _StreamApi(Api):
 API = _StreamApi()
 
 
+def split_urls(urls: str) -> list[str]:
+    """Split a list of URLs at the commas that are no part of a password."""
+    return [url.strip() for url in re.split(r",(?![^,/@]*@)", urls)]
+
+
+def address_of(url: str) -> Address:
+    """Return the address in a URL, which may lack its scheme."""
+    return read_address(url if "://" in url else f"nats://{url}", TOP)
+
+
 def setup_for(at: Scalar, urls: str, login: str) -> tuple[Setup, Scalar]:
     """Return an empty set-up for the first of the comma-separated `urls`, and the login. A URL may hold the login."""
-    url = re.split(r",(?![^,/@]*@)", urls)[0].strip()
-    address = read_address(url if "://" in url else f"nats://{url}", TOP)
+    url = split_urls(urls)[0]
+    address = address_of(url)
     user = unquote(url.rpartition("://")[2].rpartition("@")[0].partition(":")[0])
     return Setup(API, at, host=address.host, port=address.port), at.with_value(user or login)
 

@@ -12,7 +12,7 @@ from momlint.readers.formats.allow_lists import not_read
 from momlint.readers.formats.containers import ApiRequest, ClientCall
 from momlint.readers.formats.kubernetes.model.mappings import build
 from momlint.readers.formats.setups import Setup
-from momlint.readers.products.nats.packaging.api import API, allowed, body_of, setup_for
+from momlint.readers.products.nats.packaging.api import API, address_of, allowed, body_of, setup_for, split_urls
 from momlint.source.json_values import parse_json
 from momlint.source.slicing import Slicer
 from momlint.source.template_variables import unknown_names
@@ -150,13 +150,14 @@ def translate(words: Sequence[Scalar], read: Callable[[Scalar], Scalar | None]) 
 
 
 def _client(command: _Command, setup: Setup) -> ClientCall | None:
-    """Return how a command connects, unless it may use another address or a value is unknown."""
+    """Return how a command connects, unless a value is unknown."""
     urls = command.text("server")
     values = (word.value for words in (command.arguments, *command.options.values()) for word in words)
-    if not urls or "," in urls or command.unlisted or any(map(unknown_names, values)):
+    if not urls or command.unlisted or any(map(unknown_names, values)):
         return None
     has_login = "@" in urls or not command.options.keys().isdisjoint(_LOGINS)
-    return ClientCall(setup.port or API.port, has_login)
+    others = tuple((address.host, address.port or API.port) for address in map(address_of, split_urls(urls)[1:]))
+    return ClientCall(setup.port or API.port, has_login, command.text("tlscert"), others)
 
 
 def _configuration(command: _Command, read: Callable[[Scalar], Scalar | None]) -> Table:

@@ -1,0 +1,73 @@
+"""Prints the two jobs of a NATS project. The first creates the streams, and the second waits for the links."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from momlint.analysers.bridged.plan.logins import OPERATOR
+from momlint.model.facts.nats_names import UniqueNames
+from momlint.tools.compose.project import AUTHORITY_PATH, Certificate, Mount, Project, Service
+from momlint.tools.compose.text import rendered
+
+#: It has the ``nats`` command, and its entry point runs its arguments.
+TOOLS_IMAGE: Final = "natsio/nats-box:0.19.5"
+_CREATION_SCRIPT, _WAITING_SCRIPT, _LINK_LIST = "create-streams.sh", "wait-for-links.sh", "links.txt"
+
+
+class Creation(NamedTuple):
+    """The command that creates a stream from a `file`."""
+
+    purpose: str
+    urls: Sequence[str]
+    file: str
+
+
+class Awaited(NamedTuple):
+    """What must work before the clients start."""
+
+    #: Each host, with the numbers of the servers in its supercluster and of the leaf connections that those open.
+    servers: list[tuple[str, int, int]]
+    #: The URLs and the name of each stream whose sources must be active.
+    sources: list[tuple[str, str]]
+
+
+def add_jobs(project: Project, creations: Sequence[Creation], awaited: Awaited) -> None:
+    """Add the jobs and their files to a project that has all its servers."""
+    names = UniqueNames()
+    for service in project.services:
+        names.take(service.name)
+    operator = Certificate(OPERATOR)
+    lines = [f"server {host} {servers} {leaves}\n" for host, servers, leaves in awaited.servers]
+    lines += (f"source {urls} {stream}\n" for urls, stream in awaited.sources)
+    project.files[_LINK_LIST] = "".join(lines)
+    project.files[_WAITING_SCRIPT] = rendered("nats/wait-for-links.sh.j2", links=_LINK_LIST)
+    waiting = Service(
+        name=names.take("wait-for-links"),
+        image=TOOLS_IMAGE,
+        comment="Ends once the servers and their links have connected, and the sources copy.",
+        working_dir="/setup",
+        command=["sh", f"/setup/{_WAITING_SCRIPT}"],
+        environment={"NATS_CA": AUTHORITY_PATH, "NATS_CERT": operator.path, "NATS_KEY": operator.path},
+        secrets=[operator],
+        mounts=_mounts(_WAITING_SCRIPT, _LINK_LIST),
+        depends_on=dict.fromkeys((service.name for service in project.services), "service_started"),
+        runs_once=True,
+    )
+    if creations:
+        project.files[_CREATION_SCRIPT] = rendered("nats/create-streams.sh.j2", commands=creations)
+        creating = replace(
+            waiting,
+            name=names.take("create-streams"),
+            comment="Creates the streams, and ends.",
+            command=["sh", f"/setup/{_CREATION_SCRIPT}"],
+            mounts=_mounts(_CREATION_SCRIPT, "streams"),
+        )
+        project.services.append(creating)
+        waiting = replace(waiting, depends_on={creating.name: "service_completed_successfully"})
+    project.services.append(waiting)
+
+
+def _mounts(*paths: str) -> list[Mount]:
+    return [Mount(path, f"/setup/{path}") for path in paths]
