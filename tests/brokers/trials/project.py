@@ -203,7 +203,8 @@ class Project:
 
     def run_on_host(self, line: str) -> subprocess.CompletedProcess[str]:
         """Run a line of a shell in the written folder, on a host with the usual clients. `stdout` has all output."""
-        folders = [folder for image in self._images for folder in (image.client_path, image.path) if folder]
+        folders = [image.client_path for image in self._images if image.client_path]
+        folders += (image.path for image in self._images)
         environment = {"PATH": ":".join(folders), "HOME": "/tmp", "USER": "root", "LANG": "C.UTF-8"}
         log = self.log_path("host")
         with log.open("w") as output:
