@@ -90,10 +90,11 @@ def _unresolved(peers: Peers, broker: Broker, address: Address) -> Iterator[Prob
     choose = f"in a topology file, add `hosts: [{json.dumps(address.text)}]` to the broker that this address reaches"
     if kind == "ambiguous":
         message = phrase("ambiguous-address", address=address.text, targets=listed(targets, 10))
-        if all("#" in id_ for id_ in targets) and (names := prefixed_by_project(targets)):
-            line = f"brokers: {{{json.dumps(names[0])}: {{hosts: [{json.dumps(address.text)}]}}}}"
-            choose = f"if it reaches `{names[0]}`, add `{line}` to a topology file with `deployment`"
-            choose += f"; the other {'name is' if len(names) == 2 else 'names are'} {listed(names[1:])}"
+        if all("#" in id_ for id_ in targets) and (prefixed := prefixed_by_project(targets)):
+            first, *others = prefixed
+            line = f"brokers: {{{json.dumps(first)}: {{hosts: [{json.dumps(address.text)}]}}}}"
+            choose = f"if it reaches `{first}`, add `{line}` to a topology file with `deployment`"
+            choose += f"; the other {'name is' if len(others) == 1 else 'names are'} {listed(others)}"
         yield replace(_gap(broker, address, message, choose), label="ambiguous address", severity=None)
     elif kind == "similar":
         is_single = len(present) == 1

@@ -262,15 +262,15 @@ def _joined_by_hosts(
         for name in (name for part in parts_of(deployment, workspace) for name in part.configured):
             owners[name].add(number)
     homes = {id_: number for number, deployment in enumerate(deployments) for id_ in container_ids(deployment)}
-    edges = []
+    edges: list[tuple[int, int]] = []
     for number, deployment in enumerate(deployments):
         # Brokers with the same name get their folders as a prefix only if one deployment has them all.
         for (_, host, port), resolution in (*deployment.peers, *deployment.cluster_peers):
-            name = declared_name(hosts, host, port)
-            if resolution.kind == "ambiguous" and name and len(owners.get(name, ())) != 1:
+            declared = declared_name(hosts, host, port)
+            if resolution.kind == "ambiguous" and declared and len(owners.get(declared, ())) != 1:
                 edges += ((number, homes[target]) for target in resolution.targets if target in homes)
-            elif resolution.kind == "ambiguous" and name:
-                edges.append((number, min(owners[name])))
+            elif resolution.kind == "ambiguous" and declared:
+                edges.append((number, min(owners[declared])))
         for (_, host, port), _ in deployment.peers:
             targets = owners.get(declared_name(hosts, host, port) or "", ())
             if len(targets) == 1:

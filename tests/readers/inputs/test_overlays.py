@@ -213,6 +213,56 @@ def test_hosts_settle_an_ambiguous_bridge():
     assert check().verdict.status == "proved"
 
 
+def nats(leaves):
+    return server("nats", "nats:2.11", "/etc/nats/nats-server.conf", f"leafnodes {{ {leaves} }}", 7422).replace(
+        "name: broker,", "name: broker, args: [-c, /etc/nats/nats-server.conf],"
+    )
+
+
+SHOVEL = """\
+apiVersion: rabbitmq.com/v1beta1
+kind: Shovel
+metadata: {name: up}
+spec: {name: up, uriSecret: {name: up}, srcQueue: sales, destQueue: sales, rabbitmqClusterReference: {name: mq}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: up}
+stringData: {srcUri: "amqp://", destUri: "amqp://link:made-up@mq.hub.svc:5672"}
+"""
+RABBITMQ = """\
+apiVersion: rabbitmq.com/v1beta1
+kind: RabbitmqCluster
+metadata: {name: mq}
+spec: {rabbitmq: {additionalPlugins: [rabbitmq_shovel]}}
+"""
+#: The name of both brokers, and the manifests of the hub and the shop.
+PRODUCTS = {
+    "leaf node": ("nats", nats("port: 7422"), nats("remotes: [{url: 'nats://nats.hub.svc:7422'}]")),
+    "shovel": ("mq", RABBITMQ, f"{RABBITMQ}---\n{SHOVEL}"),
+}
+
+
+@pytest.mark.parametrize("link", PRODUCTS)
+def test_other_links_join_the_overlay_that_they_dial(link):
+    name, hub, shop = PRODUCTS[link]
+    write(overlay("hub", hub, base="") | overlay("test", hub, base="") | overlay("shop", shop, base=""))
+    ends = {end.partition("/queue:")[0] for ends in links() for end in ends}
+    assert ends == {f"shop/{name}", f"hub/{name}"}
+
+
+def test_service_leads_to_each_workload_that_it_selects():
+    hubs = [bridging().replace("mqtt", name).replace("labels: {", "labels: {tier: hub, ") for name in ("blue", "green")]
+    service = (
+        "apiVersion: v1\nkind: Service\nmetadata: {name: hub}\nspec: {selector: {tier: hub}, ports: [{port: 1883}]}\n"
+    )
+    topology = "momlint: 1\ndeployment: .\ntopics: {t/a: {publishers: [mqtt], subscribers: [blue]}}\n"
+    write({"all.yaml": "---\n".join([*hubs, service, bridging("hub")]), "topology.yaml": topology})
+    assert "MOM803 error" in codes(check())
+    write({"all.yaml": "---\n".join([*hubs, service, bridging("blue")])})
+    assert check().verdict.status == "proved"
+
+
 @pytest.mark.parametrize("refused", ["mirror", "cluster"])
 def test_inspect_shows_that_a_link_cannot_start(refused):
     own, live = mirror(f"{SERVICE}.live.svc"), KAFKA

@@ -55,7 +55,7 @@ class Facts(NamedTuple):
 
     def applied_to_mirrors(self, peers: Sequence[tuple[PeerKey, Resolution]]) -> tuple[tuple[PeerKey, Resolution], ...]:
         """Settle the ambiguous addresses that ``hosts`` lists, and omit the faulty ones. Those are then assumed."""
-        kept = []
+        kept: list[tuple[PeerKey, Resolution]] = []
         for (caller, host, port), resolution in peers:
             is_declared = (host, port) in self.hosts or (host, None) in self.hosts
             is_faulty = resolution.kind == "closed" or misses_name(resolution)
