@@ -53,7 +53,8 @@ def _refusals(topology: Topology, network: Network, *, is_design: bool) -> Itera
 
     @cache
     def reader(name: str) -> Callable[[Broker, str], ClientRights | None]:
-        return load(name)(network)
+        rights_of: Callable[[Broker, str], ClientRights | None] = load(name)(network)
+        return rights_of
 
     @cache
     def rights_at(name: str) -> ClientRights | None:

@@ -169,7 +169,7 @@ def _stops_hop(finding: Finding) -> bool:
 def _rank(finding: Finding) -> tuple[object, ...]:
     """Put the most severe finding first, so that the exit code stays. Then prefer the fault, and normal operation."""
     kind = not _stops_hop(finding), not finding.is_at_cause, "colour" in finding.data, "client" in finding.data
-    return _SEVERITIES.index(finding.severity), kind, finding.stable_location, finding.sort_key
+    return _SEVERITIES.index(finding.severity), finding.is_enforced, kind, finding.stable_location, finding.sort_key
 
 
 def _merged(first: Finding, others: Sequence[Finding]) -> Finding:

@@ -9,6 +9,8 @@ from typing import Final, NamedTuple
 
 COMPOSE_FILE: Final = "compose.yaml"
 LIST_FILE: Final = "momlint-files.json"
+#: The script of the job that waits for the links of Mosquitto and NATS.
+WAITING_SCRIPT: Final = "wait-for-links.sh"
 LIST_VERSION: Final = 1
 
 

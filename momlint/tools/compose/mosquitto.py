@@ -20,6 +20,7 @@ from momlint.base.progress import counting_in_step
 from momlint.base.versions import parse_version
 from momlint.model.facts.nats_names import UniqueNames
 from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
+from momlint.model.written_files import WAITING_SCRIPT
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
@@ -45,7 +46,7 @@ _CONFIG_FOLDER: Final = "/mosquitto/config"
 _DATA_FOLDER: Final = "/mosquitto/data"
 _OWNER_FOLDER: Final = Mount("overrides/mosquitto", "/mosquitto/overrides")
 _OWNER_FILE: Final = f"{_OWNER_FOLDER.path}/settings.conf"
-_SCRIPT, _BRIDGE_LIST = "wait-for-links.sh", "bridges.txt"
+_BRIDGE_LIST: Final = "bridges.txt"
 _OPERATOR: Final = Certificate(OPERATOR, is_self_signed=True)
 
 
@@ -172,7 +173,7 @@ def _publish_command(design: Design, plan: MosquittoPlan, numbers: Numbers) -> s
 
 
 def _add_waiting_job(project: Project, brokers: Sequence[PlannedBroker]) -> None:
-    project.files[_SCRIPT] = rendered(
+    project.files[WAITING_SCRIPT] = rendered(
         "mosquitto/wait-for-links.sh.j2", certificate=_OPERATOR.path, authority=AUTHORITY_PATH, bridges=_BRIDGE_LIST
     )
     project.files[_BRIDGE_LIST] = "".join(
@@ -187,8 +188,8 @@ def _add_waiting_job(project: Project, brokers: Sequence[PlannedBroker]) -> None
         image=f"eclipse-mosquitto:{DEFAULT_TAG}",
         comment="Ends once the brokers answer and their bridges have connected.",
         working_dir="/setup",
-        command=["sh", f"/setup/{_SCRIPT}"],
-        mounts=[Mount(path, f"/setup/{path}") for path in (_SCRIPT, _BRIDGE_LIST)],
+        command=["sh", f"/setup/{WAITING_SCRIPT}"],
+        mounts=[Mount(path, f"/setup/{path}") for path in (WAITING_SCRIPT, _BRIDGE_LIST)],
         secrets=[_OPERATOR],
         depends_on=dict.fromkeys((broker.server.host for broker in brokers), "service_started"),
         runs_once=True,

@@ -8,12 +8,13 @@ from typing import Final, NamedTuple
 
 from momlint.analysers.bridged.plan.logins import OPERATOR
 from momlint.model.facts.nats_names import UniqueNames
+from momlint.model.written_files import WAITING_SCRIPT
 from momlint.tools.compose.project import AUTHORITY_PATH, Certificate, Mount, Project, Service
 from momlint.tools.compose.text import rendered
 
 #: It has the ``nats`` command, and its entry point runs its arguments.
 TOOLS_IMAGE: Final = "natsio/nats-box:0.19.5"
-_CREATION_SCRIPT, _WAITING_SCRIPT, _LINK_LIST = "create-streams.sh", "wait-for-links.sh", "links.txt"
+_CREATION_SCRIPT, _LINK_LIST = "create-streams.sh", "links.txt"
 
 
 class Creation(NamedTuple):
@@ -42,16 +43,16 @@ def add_jobs(project: Project, creations: Sequence[Creation], awaited: Awaited) 
     lines = [f"server {host} {servers} {leaves}\n" for host, servers, leaves in awaited.servers]
     lines += (f"source {urls} {stream}\n" for urls, stream in awaited.sources)
     project.files[_LINK_LIST] = "".join(lines)
-    project.files[_WAITING_SCRIPT] = rendered("nats/wait-for-links.sh.j2", links=_LINK_LIST)
+    project.files[WAITING_SCRIPT] = rendered("nats/wait-for-links.sh.j2", links=_LINK_LIST)
     waiting = Service(
         name=names.take("wait-for-links"),
         image=TOOLS_IMAGE,
         comment="Ends once the servers and their links have connected, and the sources copy.",
         working_dir="/setup",
-        command=["sh", f"/setup/{_WAITING_SCRIPT}"],
+        command=["sh", f"/setup/{WAITING_SCRIPT}"],
         environment={"NATS_CA": AUTHORITY_PATH, "NATS_CERT": operator.path, "NATS_KEY": operator.path},
         secrets=[operator],
-        mounts=_mounts(_WAITING_SCRIPT, _LINK_LIST),
+        mounts=_mounts(WAITING_SCRIPT, _LINK_LIST),
         depends_on=dict.fromkeys((service.name for service in project.services), "service_started"),
         runs_once=True,
     )

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from momlint.cli.drafting.starters import starter
-from tests.deployments.designs.edits import blocks, checked_after, commit, edits_of, is_one_block_at, reaction
+from tests.deployments.designs.edits import Edit, blocks, checked_after, commit, edits_of, is_one_block_at, reaction
 from tests.deployments.designs.round_trip import check, round_trip
 from tests.support.repositories import write
 
@@ -217,3 +217,42 @@ def test_the_verdict_assumes_that_no_early_client_creates_a_topic(tmp_path):
     before, after = check(tmp_path), checked_after(edit, files, tmp_path)
     assert "topics-before-clients" not in {entry.condition for entry in before.verdict.assumptions}
     assert "topics-before-clients" in {entry.condition for entry in after.verdict.assumptions}
+
+
+ONE_BRIDGE = """\
+momlint: 1
+routing: {product: mosquitto}
+brokers: [shop, hub]
+links: [{from: shop, to: hub, topics: ["sales/#"]}]
+topics:
+  "sales/#": {publishers: [shop], subscribers: [hub]}
+"""
+ACL_LINE = "acl_file /mosquitto/config/acl"
+
+
+@pytest.mark.parametrize(
+    ("file", "user", "grant", "block"),
+    [
+        ("hub/acl", "shop-to-hub", "topic write sales/#", ("MOM855", "shop/mosquitto.conf", "topic sales/# out 0")),
+        ("hub/acl", "app-hub", "topic readwrite #", ("MOM803", "hub/mosquitto.conf", ACL_LINE)),
+        (
+            "shop/acl",
+            "app-shop",
+            "topic readwrite #",
+            ("MOM803", "shop/mosquitto.conf", ACL_LINE),
+        ),
+        (
+            "shop/acl",
+            "operator",
+            "topic read $SYS/#",
+            ("MOM855", "shop/mosquitto.conf", ACL_LINE),
+        ),
+    ],
+)
+def test_a_deleted_mosquitto_grant_is_one_block(file, user, grant, block, tmp_path):
+    files = round_trip(ONE_BRIDGE, tmp_path).files
+    lines = files[file].split("\n")
+    edit = Edit(file, lines.index(grant, lines.index(f"user {user}")) + 1, grant, None)
+    (finding,) = blocks(checked_after(edit, files, tmp_path))
+    name = finding.file.partition("/deploy/")[2] or finding.file.removeprefix("deploy/")
+    assert (finding.code, name, files[name].split("\n")[finding.span.start.line - 1]) == block

@@ -220,6 +220,12 @@ MISTAKES = {
         ("MOM813", SCRIPT),
         "give the server the user `CN=operator`",
     ),
+    "no user of the waiting job": (
+        PLACED,
+        ("servers/shop.conf", r".*CN=operator.*\n", ""),
+        ("MOM855", "shop.conf"),
+        "to the user `CN=operator`",
+    ),
     "no user of a link": (
         PLACED,
         (HUB, "CN=link-", "CN=old-"),

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 
+from momlint.analysers.bridged.plan.logins import OPERATOR
 from momlint.analysers.bridged.storage.backlog_settings import CONDITION as BACKLOG_LIMITS
 from momlint.base.phrasing import phrase
 from momlint.deployments.designs.compose import unserved_ports
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.deployments.designs.contradicted import FindStated, StatedValue
 from momlint.deployments.designs.listed import DeployedLinks, without_shown
+from momlint.deployments.designs.waiting_job import refused_waiting_job
 from momlint.findings import Draft
 from momlint.findings.settings import Setting
 from momlint.model.facts import product_settings as facts
@@ -20,7 +22,7 @@ from momlint.model.network.clusters import location_of
 
 
 def differences(sides: Sides) -> Iterator[Difference]:
-    """Yield a difference for each broker that has designed clients, and that none of them can use."""
+    """Yield a difference for each broker that has designed clients, and that none of them or the job can use."""
     topology = sides.topology
     with_deployed_clients = {hop.node for hop in topology.client_hops}
     # A bridge or a deployed client that such a broker refuses has a finding of its own.
@@ -36,6 +38,12 @@ def differences(sides: Sides) -> Iterator[Difference]:
             yield from _refused_logins(sides, owner, name)
         if name not in with_deployed_clients:
             yield from unserved_ports(sides, owner, name, "listener")
+    states = "$SYS/broker/connection/+/state"
+    yield from refused_waiting_job(sides, OPERATOR.name, "reads", states, _has_bridge_with_certificate)
+
+
+def _has_bridge_with_certificate(broker: Broker) -> bool:
+    return any(connection.has_certificate for connection in broker.connections)
 
 
 def _refused_logins(sides: Sides, owner: Broker, name: str) -> Iterator[Difference]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
 
+from momlint.analysers.bridged.plan.logins import OPERATOR
 from momlint.analysers.bridged.plan.nats.plan import NatsPlan
 from momlint.base.errors import TooLarge
 from momlint.deployments.designs.compose import unserved_ports
@@ -13,9 +14,11 @@ from momlint.deployments.designs.contradicted import FindStated
 from momlint.deployments.designs.deployed_streams import DeployedStream
 from momlint.deployments.designs.listed import without_shown
 from momlint.deployments.designs.streams import StreamComparison
+from momlint.deployments.designs.waiting_job import refused_waiting_job
 from momlint.findings.settings import Setting
 from momlint.model.facts import nats_settings as facts
 from momlint.model.topology.covering import covers
+from momlint.readers.products.nats.client_rights import maps_client_certificates
 
 
 def differences(sides: Sides) -> Iterator[Difference]:
@@ -26,6 +29,8 @@ def differences(sides: Sides) -> Iterator[Difference]:
         is_known = broker in sides.design.brokers and owner.listeners and owner.ports_known
         if is_known and deployed_name not in with_deployed_clients:
             yield from unserved_ports(sides, owner, deployed_name, "port:")
+    request = "$SYS.REQ.ACCOUNT.PING.CONNZ"
+    yield from refused_waiting_job(sides, f"CN={OPERATOR.name}", "writes", request, maps_client_certificates)
     if (compared := _compared(sides)) is not None:
         yield from compared[1].differences()
 

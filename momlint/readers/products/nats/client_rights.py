@@ -56,3 +56,8 @@ def _rights(broker: Broker, account: str, *, has_streams: bool) -> ClientRights 
         return tuple(grant._replace(pattern=(grant.pattern or "").partition(" ")[0]) for grant in reading)
 
     return ClientRights(users.at, logins, grants, SYNTAX)
+
+
+def maps_client_certificates(broker: Broker) -> bool:
+    """Return whether a server takes the user of each client from its certificate."""
+    return broker.kind == "nats" and server_of(broker).maps_client_certificates
