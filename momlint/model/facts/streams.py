@@ -37,6 +37,8 @@ class Exposure(NamedTuple):
     subjects: tuple[str, ...]
     delivery: str
     nodes: tuple[tuple[str, _Location], ...]
+    #: Each node behind a link with unknown permissions, with the ids of that link's server and route.
+    doubts: tuple[tuple[str, str, str], ...] = ()
 
 
 class StreamFacts(NamedTuple):

@@ -364,3 +364,11 @@ topics:
     verdict = checked(design, files, tmp_path).verdict
     assert verdict.status == "proved"
     assert {setting.value for setting in verdict.settings if setting.name == "stream"} == {"ALL"}
+
+
+def test_a_certificate_without_a_known_name_is_no_leak(written, tmp_path):
+    design = PLACED.replace("kind: leaf", 'kind: leaf, topics: ["log.>"]')
+    design += '  "pay.>": {publishers: [hub], subscribers: [hub], replicas: 1, never: [shop]}\n'
+    report = checked(design, edited(written(design), "servers/shop.conf", "link-shop-hub.pem", "tls.crt"), tmp_path)
+    assert report.verdict.status == "incomplete"
+    assert "MOM819" not in {finding.code for finding in report.findings}

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from momlint.model.facts.stores import Cluster, ClusterMember, Location, Store, StoreSetting
+from momlint.model.facts.streams import Exposure
 from momlint.model.network.broker import Broker
 from momlint.model.network.clusters import link_id, location_of, node_names
 from momlint.model.network.network import Network
@@ -82,7 +83,9 @@ def _stores(clusters: Mapping[str, Servers], network: Network) -> dict[str, list
             holders = holders_of(stream, replicas_of(stream) or 1, own_cluster, systems[membership.system])
             node = network.peers.name(broker.id, key)
             store = store_of(stream, holders, network.peers)
-            store = store._replace(node=node, links=tuple(links[node]), stream=membership.stream_facts[key])
+            facts = membership.stream_facts[key]
+            facts = facts._replace(exposures=tuple(_over_present_links(each, network) for each in facts.exposures))
+            store = store._replace(node=node, links=tuple(links[node]), stream=facts)
             stores[server_of(holders.cluster[0] if holders else broker).membership.cluster].append(store)
         for key, consumer in membership.consumers.items():
             node, location = network.peers.name(broker.id, key), location_of(broker, broker.nodes[0].at)
@@ -90,6 +93,16 @@ def _stores(clusters: Mapping[str, Servers], network: Network) -> dict[str, list
             store = Store(consumer.filter, "consumer", location, node, copies=len(own_cluster), holds_nothing=True)
             stores[membership.cluster].append(store._replace(consumer=consumer))
     return stores
+
+
+def _over_present_links(exposure: Exposure, network: Network) -> Exposure:
+    """Drop the nodes behind a link that the network lacks. One check assumes that unknown permissions block all."""
+    blocked = {
+        node
+        for node, broker, route_id in exposure.doubts
+        if all(route.id != route_id for route in network.brokers[broker].routes)
+    }
+    return exposure._replace(nodes=tuple(entry for entry in exposure.nodes if entry[0] not in blocked))
 
 
 def _has_nodes(broker: Broker) -> bool:

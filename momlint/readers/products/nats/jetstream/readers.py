@@ -157,11 +157,14 @@ class StreamReaders:
         passages, holder = self._homes.passages, self._homes.holder(placed)
         for delivery, subjects in deliveries:
             nodes = []
+            doubts: list[tuple[str, str, str]] = []
             for node in filter(None, passages.reach(holder, delivery)):
                 if location := passages.admission(holder, node, delivery):
-                    nodes.append((self._linker.peers.name(*node), location))
+                    nodes.append((name := self._linker.peers.name(*node), location))
+                    steps = (step for step in passages.path(holder, node) or () if step.route.certain is not None)
+                    doubts += ((name, step.owner.id, step.route.id) for step in steps)
             if nodes:
-                yield Exposure(tuple(subjects), delivery, tuple(nodes))
+                yield Exposure(tuple(subjects), delivery, tuple(nodes), tuple(doubts))
 
     def _name(self, placed: PlacedStream) -> str:
         return self._linker.peers.name(placed.broker.id, placed.key)
