@@ -20,7 +20,7 @@ from momlint.cli.converting.references import pinned_deployment_key
 from momlint.findings.verdict import STATED, State
 from momlint.lint import report_on
 from momlint.model.network.export import design_lines
-from momlint.model.units import Deployment
+from momlint.model.units import Deployment, Unit
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.lookup import deployments_at, named_by
 from momlint.run.checking import Run
@@ -104,7 +104,7 @@ def _checked_text(design: _Design, run: Run, file: str) -> str:
     options = replace(run.options, engine="graph", finds_corrections=False)
     options = replace(options, piped={**options.piped, file: text.encode()})
     with caching():
-        units = named_by(file, options.workspace()) or [file]
+        units: Sequence[Unit] = named_by(file, options.workspace()) or (file,)
         reports = [report_on(open_unit(unit, options.workspace()), options) for unit in units]
     states = {entry.state for report in reports for entry in report.verdict.properties if entry.name in STATED}
     if states <= {State.HOLDS} and all(report.summary.complete for report in reports):

@@ -222,8 +222,9 @@ class AdditionChecker(DraftChecker):
             ((key, topics),) = added.value
             if own := _value_of("topics", root):
                 topics.value[:0] = own.value
-            root.value = [*(pair for pair in root.value if pair[0].value != "topics"), (key, topics)]
-            root.flow_style = False  # The line of an entry identifies it.
+            pairs = [*(pair for pair in root.value if pair[0].value != "topics"), (key, topics)]
+            # In block style, the line of an entry identifies it.
+            documents[self._document] = yaml.MappingNode(root.tag, pairs, flow_style=False)
         return str(yaml.serialize_all(documents, allow_unicode=True)).encode()
 
 

@@ -29,7 +29,7 @@ from momlint.revisions.edited_files import relative_name
 def obstacles_of(results: Iterable[FileResult], options: Options) -> list[Finding]:
     """Return the findings that keep the inputs with requirements from their proofs, even the hidden ones."""
     custom_rules = {policy.code for policy in options.policies}
-    obstacles = []
+    obstacles: list[Finding] = []
     for result in results:
         if result.proof.states_requirements:
             obstacles += (

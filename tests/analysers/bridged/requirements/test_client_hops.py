@@ -73,6 +73,7 @@ def compare(check: Check, series: Sequence[int], engine: str) -> Counter[State]:
         report = check(setup.text, *hops, engine=engine)
         violated = client_oracle.violated_rules(setup)
         (record,), (result,) = report.proof.requirements, report.verdict.requirements
+        result = result.apart_from_duplicates()  # The oracle counts no copies.
         assert record.violated == violated, seed
         assert {finding.code for finding in report.findings} & {"MOM803", "MOM819", "MOM901", "MOM902"} == violated, (
             seed

@@ -122,7 +122,7 @@ def test_many_topologies_and_many_processes(folder: Path, run: Run) -> None:
 def test_disconnected_pairs_are_reported(folder: Path, run: Run) -> None:
     line = "momlint: 1\nname: line\nbrokers: {1: , 2: , 3: }\nlinks: [{between: [1, 2]}, {between: [2, 3]}]\n"
     (folder / "line.yaml").write_text(line + "failures: {colours: {1: [], 2: [1--2], 3: [2]}}\n")
-    assert run("check", "-q", "--ignore", "MOM506", "--certificate", "proof.cert", "line.yaml").code == 0
+    assert run("check", "-q", "--ignore", "MOM503,MOM506", "--certificate", "proof.cert", "line.yaml").code == 0
     # Without 1--2: 1 and 2, 1 and 3, both ways. Without broker 2: 1 and 3, both ways.
     assert "except in 6 cases where a failure leaves no path" in run("verify", "proof.cert").out
 

@@ -162,7 +162,8 @@ def test_each_routing_feature(folder: Path, run: Run, name: str) -> None:
     case = CASES[name]
     topology, proof = folder / "square.yaml", folder / "proof.cert"
     topology.write_text(case.text)
-    done = run("check", "-q", "--certificate", "proof.cert", "square.yaml")
+    # A certificate says how ties are broken, so a loss on another tie does not contradict it.
+    done = run("check", "-q", "--ignore", "MOM307", "--certificate", "proof.cert", "square.yaml")
     assert (done.code, done.err) == (0, "")
     assert run("verify", "proof.cert") == (0, f"square.yaml: `square`: {case.expected}\nAccepted: 1 topology.\n", "")
 
