@@ -51,13 +51,15 @@ def fleet(brokers: int) -> str:
 
 
 def costs(text: str, runs: int) -> dict[str, Cost]:
-    """Return the cost of each command for a design. Each run writes to a new folder."""
+    """Return the cost of each command for a design. Only ``render again`` finds its files and keys in place."""
     with tempfile.TemporaryDirectory() as scratch:
         folder = Path(scratch)
         (folder / "topology.yaml").write_text(text, encoding="utf-8")
         (folder / "faulty.yaml").write_text(text.replace(_STANDBY, ""), encoding="utf-8")
         (folder / "compared.yaml").write_text(f"{text}deployment: deploy\ndesign: true\n", encoding="utf-8")
-        run(Command([*MOMLINT, "render", "topology.yaml", "--to", "compose", "-o", "deploy"], folder))
+        to_same_folder = Command([*MOMLINT, "render", "compared.yaml", "--to", "compose", "-o", "deploy"], folder)
+        run(to_same_folder)
+        keys = _keys(folder)
         commands = {
             "check": Command([*MOMLINT, "check", "topology.yaml", "--no-cache"], folder),
             "write": Command(
@@ -65,10 +67,18 @@ def costs(text: str, runs: int) -> dict[str, Cost]:
             ),
             "check files": Command([*MOMLINT, "check", "compared.yaml", "--no-cache"], folder),
             "render": Command([*_TO_NEW_FOLDER, *MOMLINT, "render", "topology.yaml"], folder),
+            "render again": to_same_folder,
             "check faulty": Command([*MOMLINT, "check", "faulty.yaml", "--no-cache"], folder, 1),
             "render faulty": Command([*_TO_NEW_FOLDER, *MOMLINT, "render", "faulty.yaml"], folder, 1),
         }
-        return dict(zip(commands, measure([*commands.values()], runs), strict=True))
+        measured = measure([*commands.values()], runs)
+        if not keys or _keys(folder) != keys:
+            raise SystemExit("the first run made no key, or a later run made one")
+        return dict(zip(commands, measured, strict=True))
+
+
+def _keys(folder: Path) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for path in folder.glob("deploy/secrets/**/*.pem")}
 
 
 def rabbitmq_cost(shops: int, runs: int) -> Cost:
@@ -80,7 +90,7 @@ def rabbitmq_cost(shops: int, runs: int) -> Cost:
 
 
 def main() -> None:
-    """Print three lines for each size of the estate, and one for each number of shops."""
+    """Print four lines for each size of the estate, and one for each number of shops."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--brokers", default="200,2107", help="the sizes of the fleets")
     parser.add_argument("--shops", default="100,1000", help="the numbers of RabbitMQ shops")
@@ -93,6 +103,7 @@ def main() -> None:
         for work, baseline in (("write", ("check", cost["check"])), ("render", ("write and check files", steps))):
             growth = [(name, small[work]) for name, small in smallest]
             show(f"{work}, {brokers:,} brokers", cost[work], baseline, *growth)
+        show(f"render again, {brokers:,} brokers", cost["render again"], ("render", cost["render"]))
         show(f"render with a mistake, {brokers:,} brokers", cost["render faulty"], ("check", cost["check faulty"]))
         smallest = smallest or [(f"{brokers:,} brokers", cost)]
     fewest: list[tuple[str, Cost]] = []

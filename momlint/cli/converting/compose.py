@@ -30,6 +30,7 @@ from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.run.checking import Run
 from momlint.run.reading import ReadingOptions
 from momlint.tools.compose import alone
+from momlint.tools.compose.blame import blamed_line
 from momlint.tools.compose.confirming import check_files
 from momlint.tools.compose.folder import Conflicts, Folder, digest
 from momlint.tools.compose.numbers import Numbers
@@ -98,6 +99,8 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
         if without_owner.has_failed:
             raise compose_output.own_fault(without_owner)
         write(confirmation.with_real_paths(render_report(confirmation.report, run.arguments, _STYLE).text))
+        if (line := blamed_line(unedited, future, confirmation, check)) is not None:
+            write(compose_output.blame_text(folder.located(line.path), future[line.path], line.index))
         write(compose_output.broken_by_owner(output))
         return exits.FINDINGS
 

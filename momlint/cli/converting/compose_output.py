@@ -11,7 +11,7 @@ from momlint.base.errors import UsageError
 from momlint.base.escaping import printable
 from momlint.base.phrasing import counted, joined, listed
 from momlint.cli.console import columns
-from momlint.findings import Finding, Report, Severity
+from momlint.findings import Finding, Position, Report, Severity, Span
 from momlint.findings.masking import mask, mask_lines
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.written_files import COMPOSE_FILE
@@ -143,6 +143,15 @@ def own_fault(confirmation: Confirmation) -> UsageError:
     )
 
 
+def blame_text(file: str, content: bytes, index: int) -> str:
+    """Return the error at the owner's line that breaks a promise."""
+    lines = content.decode(errors="replace").split("\n")
+    start = Position(index + 1, len(lines[index]) - len(lines[index].lstrip()) + 1)
+    span = Span(start, Position(index + 1, len(lines[index].rstrip()) + 1))
+    advice = "remove it, or change the design so that it allows this setting"
+    return _text(["", *_error_block(file, lines, span, "this setting breaks a promise of the design", advice), ""])
+
+
 def broken_by_owner(folder: str) -> str:
     """Return the line that follows the report about a folder whose own settings break a promise."""
     return _text([_shown(f"Nothing was written. The design is proved, but your settings in `{folder}` break it.")])
@@ -197,16 +206,20 @@ def refusal_text(loaded: LoadedTopology, refusals: Sequence[Refusal]) -> str:
 def _refusal_block(loaded: LoadedTopology, refusal: Refusal) -> Iterator[str]:
     file, span, _ = loaded.locate(refusal.place)
     source_lines = next((source.lines for source in loaded.sources if source.file == file), ())
+    return _error_block(file, source_lines, span, refusal.reason, refusal.advice)
+
+
+def _error_block(file: str, source_lines: Sequence[str], span: Span, reason: str, advice: str) -> Iterator[str]:
     rows = snippet.rows(mask_lines(source_lines), span, (columns() or WIDTH) - 10)
     margin = " " * len(str(span.end.line))
-    yield f"error: {_shown(refusal.reason)}"
+    yield f"error: {_shown(reason)}"
     yield f"{margin}--> {shown_path(file)}:{span.start.line}:{span.start.column}"
     for row in rows:
         yield f"{row.number:>{len(margin)}} | {row.text}"
         if row.mark is not None:
             yield f"{margin} | {row.mark}"
-    if refusal.advice:
-        yield f"{margin} = help: {_shown(refusal.advice)}"
+    if advice:
+        yield f"{margin} = help: {_shown(advice)}"
 
 
 def _shown(text: str) -> str:

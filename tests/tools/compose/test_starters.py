@@ -7,10 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from momlint.model.facts.forwarding import PLANNED_PRODUCTS
 from tests.brokers.processes import program
 from tests.tools.compose.designs import contents, render
 
-pytestmark = [pytest.mark.every_case, pytest.mark.parametrize("product", ["kafka", "mosquitto", "nats", "rabbitmq"])]
+pytestmark = [pytest.mark.every_case, pytest.mark.parametrize("product", PLANNED_PRODUCTS)]
 
 
 def git(*words):
