@@ -100,7 +100,7 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
             raise compose_output.own_fault(without_owner)
         write(confirmation.with_real_paths(render_report(confirmation.report, run.arguments, _STYLE).text))
         if (line := blamed_line(unedited, future, confirmation, check)) is not None:
-            write(compose_output.blame_text(folder.located(line.path), future[line.path], line.index))
+            write(compose_output.blame_text(folder.located(line.path), future[line.path], line.position))
         write(compose_output.broken_by_owner(output))
         return exits.FINDINGS
 

@@ -75,8 +75,9 @@ def summary(written: Written, report: Report, confirmation: Confirmation) -> str
 def _changes(written: Written, confirmation: Confirmation) -> Iterator[str]:
     """Yield what the run has done to the folder, and what that means for brokers that already run."""
     project, update, folder, earlier = written.project, written.update, written.folder, written.earlier
-    if earlier and not earlier.has_logins and project.clients:
+    if earlier and not earlier.has_logins:
         yield "The brokers now require TLS and a certificate. After their next start, no client connects without one."
+        yield "Let running brokers deliver their waiting messages first, because the old logins lose their access."
     checked = ", and checked them against the design" if confirmation.is_proved else ""
     yield f"Wrote {counted(len(project.files), 'file')} for {project.summary} to `{folder}`{checked}."
     if update.removed:
@@ -96,22 +97,19 @@ def _changes(written: Written, confirmation: Confirmation) -> Iterator[str]:
 
 def _next_steps(written: Written) -> Iterator[str]:
     project, folder = written.project, written.folder
-    if project.clients:
-        yield f"Start the brokers with `{_START_COMMAND}` in `{folder}`."
-    else:
-        yield f"The brokers have no TLS and only placeholder logins. Start them with `docker compose up` in `{folder}`."
+    if not project.services:
+        return
+    yield f"Start the brokers with `{_START_COMMAND}` in `{folder}`."
     tolerate = written.design.topology.tolerate
     if losses := [noun for key, noun in _LARGER_THAN_MACHINE.items() if tolerate and key in tolerate.key_places]:
         lost = joined(losses, "or")
         yield f"Compose runs them on one machine, so it cannot keep the promise to survive the loss of {lost}."
-    if project.clients:
-        secrets = f"{folder.rstrip('/')}/{SECRETS_FOLDER}"
-        sentence = f"Clients log in with the certificates in `{secrets}`, which Git ignores."
-        if project.publish_command:
-            yield f"{sentence} To try one, run this in `{folder}`:"
-            yield f"  {project.publish_command}"
-        else:
-            yield sentence
+    sentence = f"Clients log in with the certificates in `{folder.rstrip('/')}/{SECRETS_FOLDER}`, which Git ignores."
+    if project.publish_command:
+        yield f"{sentence} To try one, run this in `{folder}`:"
+        yield f"  {project.publish_command}"
+    else:
+        yield sentence
 
 
 def _unchecked_parts(confirmation: Confirmation) -> list[str]:

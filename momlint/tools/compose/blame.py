@@ -20,10 +20,10 @@ _LINES_OF_BLOCK: Final = 6
 
 
 class OwnLine(NamedTuple):
-    """A line that the unedited file lacks. `index` starts at 0."""
+    """A line that the unedited file lacks. `position` starts at 0."""
 
     path: str
-    index: int
+    position: int
 
 
 def blamed_line(
@@ -32,11 +32,16 @@ def blamed_line(
     failed: Confirmation,
     check: Callable[[Mapping[str, bytes]], Confirmation],
 ) -> OwnLine | None:
-    """Return the line without which the first error of `failed` goes. A removed line can leave none to blame."""
+    """Return the line without which the first error of `failed` goes, unless that error is there already.
+
+    There may be no such line, as when the owner has removed one.
+    """
     error = next((finding for finding in failed.report.findings if finding.severity is Severity.ERROR), None)
     if error is None:
         return None
     lines = [*_own_lines(unedited, future)]
+    if any(error.file.endswith(f"/{path}") and error.span.start.line == index + 1 for path, index in lines):
+        return None
 
     def has_error(confirmation: Confirmation) -> bool:
         return any((each.code, each.label) == (error.code, error.label) for each in confirmation.report.findings)

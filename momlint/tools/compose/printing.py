@@ -42,13 +42,12 @@ def printed(design: Design, numbers: Numbers, name: str) -> Project:
     project: Project = module.project(design, numbers)
     if refusals := _name_clashes(design, project) or [*_login_clashes(design, project)]:
         raise Refused(refusals)
-    if project.clients:
+    if project.services:
         project.services.append(_waiting_service(project.services))
     project.files[COMPOSE_FILE] = rendered(
         "compose.yaml.j2",
         name=name,
         services=project.services,
-        has_logins=bool(project.clients),
         owner_files=dict.fromkeys([OVERRIDE_FILE, project.settings_file]),
         mounted_secrets=MOUNTED_SECRETS,
         text=yaml_text,

@@ -11,7 +11,7 @@ from momlint.analysers.bridged.plan.logins import Login
 
 #: What a service waits for in another one.
 Condition: TypeAlias = Literal["service_started", "service_healthy", "service_completed_successfully"]
-#: The password of every written login, until the user replaces it.
+#: The password with which a link dials an ``external`` broker, until the owner replaces it.
 PLACEHOLDER_PASSWORD: Final = "change-me"
 #: The folder that Git ignores, and the folder of the files that the owner edits.
 SECRETS_FOLDER: Final = "secrets"

@@ -113,7 +113,7 @@ class _Maker:
         for service in project.services:
             self._add_service(service)
         self._add_settings(project)
-        if project.clients:
+        if project.services:
             self._put(SECRETS_MARK, b"# Compose starts no service without this file.\n")
         self.update.mountable += (
             path for path, content in self._contents.items() if content is not None and path.startswith(_MOUNTABLE)

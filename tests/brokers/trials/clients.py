@@ -309,8 +309,7 @@ class SocketClients(Clients):
         if not running:
             raise ConnectionRefusedError(f"no server of {broker} runs")
         self._attempts += 1
-        credentials = self.application(broker) if self.project.has_logins() else None
-        stream = self.dial(running[self._attempts % len(running)], credentials)
+        stream = self.dial(running[self._attempts % len(running)], self.application(broker))
         try:
             connection = self.log_in(stream, broker, settings, key if isinstance(key, Reader) else None)
         except OSError:

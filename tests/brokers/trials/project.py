@@ -129,7 +129,6 @@ class Project:
             for other, needs in keys.get("depends_on", {}).items()
             if needs["condition"] == "service_completed_successfully"
         }
-        awaited.update(name for name in self.jobs() if self._keys[name]["restart"] == "on-failure")
 
         def is_ready(name: str) -> bool:
             if name in awaited:
@@ -217,10 +216,6 @@ class Project:
         """Return the service and its port behind each port of the host."""
         ports = ((name, port) for name, keys in self._keys.items() for port in keys.get("ports", ()))
         return {int(port["published"]): (name, port["target"]) for name, port in ports}
-
-    def has_logins(self) -> bool:
-        """Return whether the folder has certificates."""
-        return (self._files / "secrets").is_dir()
 
     def credentials(self, login: str) -> Credentials:
         """Return the written files of the login of a client, a link or a server."""

@@ -109,10 +109,9 @@ class Trial:
         project = self._project
         if not project.up(2 * self._clients.patience_seconds):
             raise _BrokenPromiseError("no start", str(project.last_lines()))
-        if project.has_logins():
-            # The promises begin now, so no probe may come before these messages.
-            self._subscribe()
-            self._owed += self._publish(self._durable_routes(), _MESSAGES)
+        # The promises begin now, so no probe may come before these messages.
+        self._subscribe()
+        self._owed += self._publish(self._durable_routes(), _MESSAGES)
         self._try_routes()
         self._collect_owed()
         self._settle()
@@ -485,8 +484,7 @@ def run_trial(
         trial = Trial(promises, clients)
         try:
             trial.start()
-            if clients.project.has_logins():
-                trial.try_refusals()
+            trial.try_refusals()
             if command:
                 trial.try_command(command)
             for failure in failures[:most]:

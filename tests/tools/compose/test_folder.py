@@ -1,6 +1,7 @@
 """Tests that `render --to compose` loses no edit in its folder."""
 
 import errno
+import hashlib
 import itertools
 import json
 import os
@@ -292,3 +293,26 @@ def test_an_override_that_compose_refuses_stops_the_run(run, override, code, tex
     assert ran.code == code
     assert text in ran.out + ran.err
     assert SHOP.exists()
+
+
+def test_the_error_is_at_the_one_line_of_the_owner_that_breaks_a_promise(run):
+    render(run, shops())
+    Path("deploy/compose.override.yaml").write_text(
+        "services:\n  shop-1:\n    mem_limit: 1g\n  hub:\n    network_mode: none\n  shop-2:\n    mem_limit: 1g\n"
+    )
+    Path("deploy/overrides/mosquitto/log.conf").write_text("log_type warning\n")
+    code, output, _ = render(run)
+    assert code == 1
+    assert "--> deploy/compose.override.yaml:5:" in output
+
+
+def test_the_first_run_in_a_folder_without_logins_says_that_clients_need_certificates(run):
+    render(run, shops())
+    shutil.rmtree("deploy/secrets")
+    listed, services = json.loads(LIST.read_text()), b"services: {}\n"
+    Path("deploy/compose.yaml").write_bytes(services)
+    listed["files"]["compose.yaml"] = hashlib.sha256(services).hexdigest()
+    LIST.write_text(json.dumps(listed))
+    output = render(run).out
+    assert output.splitlines()[1].startswith("The brokers now require TLS and a certificate.")
+    assert "new certificate authority" not in output

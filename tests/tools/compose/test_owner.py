@@ -13,7 +13,6 @@ from tests.tools.compose.designs import contents, render
 class Owner(NamedTuple):
     """`settings` has a heap size and a log level by file, and `breaking` is a further line for the first file."""
 
-    broker: str
     service: str
     link: dict
     settings: dict
@@ -22,23 +21,26 @@ class Owner(NamedTuple):
 
 OWNERS = {
     "kafka": Owner(
-        "east",
         "east-a1",
-        {},
+        {"from": "lab", "to": "east"},
         {"brokers.env": ["KAFKA_HEAP_OPTS=-Xmx2g", "KAFKA_LOG4J_ROOT_LOGLEVEL=WARN"]},
         "KAFKA_BROKER_RACK=one",
     ),
     "mosquitto": Owner(
         "office",
-        "office",
-        {},
+        {"from": "lab", "to": "office"},
         {"mosquitto/settings.conf": ["memory_limit 500000000", "log_type warning"]},
         "max_queued_messages 10",
     ),
+    "nats": Owner(
+        "hub-a1",
+        {"between": ["lab", "hub"], "kind": "leaf"},
+        {"nats.conf": ["debug: true"], "brokers.env": ["GOMEMLIMIT=1GiB"]},
+        'server_tags: ["rack:one"]',
+    ),
     "rabbitmq": Owner(
-        "eu",
         "eu-a",
-        {"kind": "shovel"},
+        {"from": "lab", "to": "eu", "kind": "shovel"},
         {"rabbitmq.conf": ["vm_memory_high_watermark.absolute = 1GB", "log.console.level = warning"]},
         "listeners.ssl.default = 5999",
     ),
@@ -70,7 +72,7 @@ def five_changes(design, owner):
     design["brokers"]["lab"] = None
     design["topics"]["probes"] = {"publishers": ["lab"], "subscribers": ["lab"]}
     yield
-    design["links"].append({"from": "lab", "to": owner.broker, "topics": ["probes"], **owner.link})
+    design["links"].append({**owner.link, "topics": ["probes"]})
     yield
     design["name"] = "renamed"
     yield
@@ -102,4 +104,4 @@ def test_a_setting_that_breaks_a_promise_is_an_error_at_its_line(run, product):
     before = contents()
     code, output, _ = render(run)
     assert (code, contents()) == (1, before)
-    assert f"breaks a promise of the design\n --> {file}:{len(file.read_text().splitlines())}:1\n" in output
+    assert f"--> {file}:{len(file.read_text().splitlines())}:" in output
