@@ -96,7 +96,7 @@ class CutFinder:
         #: Whether that call has returned. A time limit may interrupt it.
         self.is_finished = True
         #: The most elements whose failure each route is known to survive.
-        self._survives = np.full(self._sources.size, -1, np.int16 if self._largest < 1 << 15 else np.int64)
+        self._survives = np.full(self._sources.size, -1, np.int32)
         #: The best cut that is known for some routes, and the routes for which it is the first.
         self._cuts: dict[int, FailedIndices] = {}
         self._settled: set[int] = set()

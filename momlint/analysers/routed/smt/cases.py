@@ -129,9 +129,10 @@ class CaseShapes:
 
         Without `needs_path`, any enclosure that separates the two ends settles a case. Otherwise it must exempt them.
         """
-        waiting, seen = [()], {()}
+        waiting: list[FailedIndices] = [()]
+        seen = set(waiting)
         while waiting:
-            failure: FailedIndices = waiting.pop()
+            failure = waiting.pop()
             case = cases.get(failure, Case())
             branches = set()
             for element in set(case.branches).difference(failure):
