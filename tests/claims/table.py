@@ -203,6 +203,7 @@ NO_ROWS = {
     "It is a name or a label, or concerns only the report": """
         file.momlint file.name file.ignore file.findings file.changes link.id link.availability broker.availability
         broker.address broker.tags topic.tags IgnoreEntry FindingEntry ChangesEntry""",
+    "Only the written files have it, and each claim holds for every partition alike": "topic.partitions",
     "It needs the files of a deployment, which the references do not read": """
         file.deployment file.design file.closed broker.config broker.kind broker.hosts broker.assumed link.assumed
         tolerate.machines tolerate.drains failures.domains DeploymentEntry DomainsEntry""",

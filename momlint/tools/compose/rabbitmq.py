@@ -8,7 +8,7 @@ from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.foreign_keys import is_left_out
-from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, server_login
+from momlint.analysers.bridged.plan.logins import OPERATOR, Login, application_login, server_login
 from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan
 from momlint.analysers.bridged.plan.rabbitmq.links import PlannedLink, planned_links
 from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Uris
@@ -159,7 +159,7 @@ def _services(
 
 def _link_certificates(design: Design, definitions: Definitions) -> list[Certificate]:
     """Return the certificates of a broker's links. A link that dials only external brokers has none."""
-    logins = {}
+    logins: dict[Login, None] = {}
     for parameter in (*definitions.upstreams.values(), *definitions.shovels.values()):
         dialled = (broker for item in parameter.value.values() if isinstance(item, Uris) for broker in item.brokers)
         if not all(design.topology.brokers[broker].external for broker in dialled):

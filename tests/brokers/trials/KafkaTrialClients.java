@@ -119,7 +119,7 @@ public class KafkaTrialClients {
 
     /** Passes a record on. A group reads some records again after a rebalance, and those are no second copies. */
     private static void report(String reader, ConsumerRecord<String, String> record) {
-        boolean isOurs = record.value() != null && record.value().matches("trial-\\d+");
+        boolean isOurs = record.value() != null && record.value().matches("trial-\\d+|hello");
         if (isOurs && seen.add(List.of(reader, record.topic(), record.partition(), record.offset()))) {
             arrived.add(String.join("\t", reader, record.topic(), record.value()));
         }

@@ -33,7 +33,7 @@ class _Globs:
 def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | None]:
     """Return the function that describes a cluster. Its result is None unless the known ACLs alone decide."""
     clusters: dict[str, list[Broker]] = defaultdict(list)
-    of_links = set()
+    of_links: set[str] = set()
     for broker in network.brokers.values():
         if is_server(broker):
             clusters[network.peers.name(broker.id)].append(broker)
@@ -53,7 +53,7 @@ def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | No
         of_servers = {server.certificate.common_name for server in servers if server.certificate}
         logins = dict.fromkeys([*sorted(authoriser.super_users), *users.by_principal, WILDCARD])
         at = setting_at(first, servers[0].get("authorizer.class.name"))
-        return ClientRights(at, logins, partial(_grants, users), _Globs, of_links | of_servers, first.file_of(at))
+        return ClientRights(at, logins, partial(_grants, users), _Globs(), of_links | of_servers, first.file_of(at))
 
     return lambda broker, key: rights(network.peers.name(broker.id, key))
 

@@ -13,7 +13,7 @@ from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Condition
-from momlint.model.network.broker import BrokerView
+from momlint.model.network.broker import Broker, BrokerView
 from momlint.model.network.hop_facts import Feature, FeatureNeed, RefusalWording
 from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
@@ -58,7 +58,7 @@ def certificate_features(broker: BrokerBuilder, config: NodeConfig, plugins: Plu
     return {_FEATURE: Feature(is_offered if is_offered or is_shown else None, broker.at(cause) if cause else None)}
 
 
-def takes_certificates(broker: BrokerView) -> bool:
+def takes_certificates(broker: Broker) -> bool:
     """Return whether a node certainly accepts logins by certificate."""
     return _FEATURE in broker.features and broker.features[_FEATURE].is_offered is True
 

@@ -64,6 +64,6 @@ def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | No
                 return [Grant(direction, None)]
             return [Grant(direction, pattern, not denies) for pattern, denies in filters]
 
-        return ClientRights(at, [*users.users], grants, _BindingKeys, of_links, leader.file_of(at))
+        return ClientRights(at, [*users.users], grants, _BindingKeys(), of_links, leader.file_of(at))
 
     return rights
