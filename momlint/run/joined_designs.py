@@ -117,12 +117,11 @@ def _designs_of(file: str, options: Options) -> Iterator[_Design]:
     """Yield the documents of a file that list their own brokers. A file with large tables is checked only by itself."""
     from momlint.base.table_limit import LARGE_ROWS, LargeTables, stopping_at
     from momlint.model.topology.load import load_alone
-    from momlint.readers.inputs.topology_files.description import documents_of
-    from momlint.readers.interface import link_design
+    from momlint.readers.interface import documents_in, link_design
 
     try:
         with stopping_at(LARGE_ROWS):
-            documents = [loader.loaded for loader in documents_of(file, options.workspace())]
+            documents = documents_in(file, options.workspace())
     except LargeTables:
         return
     for document in documents:
