@@ -1,6 +1,7 @@
 """What a check needs from the readers. Each function imports them only for an input with broker configuration.
 
 - `group` finds the deployments among the inputs, and `deployments_in` those of a single file.
+- `written_folders` finds the folders that ``render`` has written.
 - `open_deployment` reads one, and builds its topologies.
 - `Manifest` reads the configuration files that a topology file names.
 - `link_design` links a design whose links have a ``kind``, as the product does.
@@ -18,7 +19,7 @@ from typing import TYPE_CHECKING
 from momlint.base.read_cache import real_path
 from momlint.model.units import Deployment, Unit
 from momlint.readers.inputs.discovery.discover import STDIN
-from momlint.readers.inputs.discovery.written_folders import written_folders
+from momlint.readers.inputs.discovery.written_folders import written_folders as written_folders  # noqa: PLC0414
 from momlint.readers.inputs.kinds import IGNORED, TOPOLOGY, classify, has_topology_name, kind_of_named
 from momlint.source.collector import collector_paused
 from momlint.source.utf8 import as_utf8

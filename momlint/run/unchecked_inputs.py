@@ -14,8 +14,8 @@ from momlint.lint.options import Options
 from momlint.lint.results import FileResult, add_problem
 from momlint.model.units import Deployment, Unit
 from momlint.model.written_files import COMPOSE_FILE, WrittenFolder
-from momlint.readers.inputs.discovery.written_folders import written_folders
 from momlint.readers.inputs.kinds import TOPOLOGY
+from momlint.readers.interface import written_folders
 
 _START = Span(Position(1, 1), Position(1, 1))
 _RENDER = "`momlint render --to compose`"

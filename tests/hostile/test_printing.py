@@ -147,7 +147,7 @@ def test_includes_and_configuration_are_never_overwritten(tmp_path: Path, capsys
     (tmp_path / "momlint.toml").write_text("jobs = 1\n")
     for name in ("t.yaml", "momlint.toml"):
         before = (tmp_path / name).read_text()
-        assert main(["check", str(tmp_path / "x.mom.yaml"), "--output", str(tmp_path / name)]) == 2
+        assert main(["check", str(tmp_path / "x.mom.yaml"), "--output", str(tmp_path / name), "--force"]) == 2
         assert (tmp_path / name).read_text() == before
         assert "read by this run" in capsys.readouterr().err
 
