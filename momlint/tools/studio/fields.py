@@ -42,7 +42,7 @@ def offered_fields(product: str | None, *, is_bridged: bool, is_design: bool) ->
     ]
     kinds = {name: kind for name, kind in LINK_KINDS.items() if kind.product in products}
     omitted = [*inapplicable["links"], *([] if kinds else ["kind"])]
-    if product in QUEUE_RULES and QUEUE_RULES[product].max_messages is None:
+    if (rules := QUEUE_RULES.get(product or "")) and rules.max_messages is None:
         omitted.append("max_messages")
     link_kinds = {"": _link_keys(DEFAULT_KINDS.get(product or ""), [*omitted, *_lacking_link_keys(product)])}
     for name, kind in kinds.items():

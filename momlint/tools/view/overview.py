@@ -168,7 +168,7 @@ class Overview:
         own.difference_update(member for brokers in stacks for member in brokers.members)
         texts = [mask(picture.brokers[member].id) for member in sorted(own)]
         texts += (f"{brokers.name} ×{len(brokers.members):,}" for brokers in stacks)
-        return texts if len(texts) <= MAX_NAMED + 1 else [counted(len(members), *picture.noun[:2])]
+        return texts if len(texts) <= MAX_NAMED + 1 else [f"{len(members):,} {picture.noun.plural}"]
 
     def line_label(self, line: Sequence[int], *, is_brief: bool) -> Label:
         """Say how many of a line's links each broker has. Unless it `is_brief`, add their filters and latencies."""

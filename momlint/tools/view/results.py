@@ -8,7 +8,7 @@ if TYPE_CHECKING:
     from momlint.analysers.answers import Length
     from momlint.findings import Position
     from momlint.findings.verdict import RequirementState
-    from momlint.model.topology.resolved import ForbiddenBrokers
+    from momlint.model.topology.forbidden import ForbiddenBrokers
     from momlint.model.topology.takeover import Role
     from momlint.tools.view.spellings import Spelling
 

@@ -156,3 +156,11 @@ def test_a_routed_design_shows_its_sites_and_its_backbone(sites):
     assert captions >= set(names)
     lines = [connector.members for connector in picture.connectors if not connector.is_loop]
     assert {f"{one}--{other}" for one, other in backbone} <= {picture.links[line[0]].id for line in lines}
+
+
+def test_the_box_of_a_site_counts_brokers_that_it_cannot_list():
+    names, _, text = ring_of_sites(30)
+    others = "".join(f"  {role}-{name}: {{site: {name}}}\n" for role in ("dns", "ntp", "log") for name in names[:1])
+    links = "".join(f"  - [{role}-{names[0]}, core-{names[0]}]\n" for role in ("dns", "ntp", "log"))
+    boxes, _ = texts(text.replace("links:\n", f"{others}links:\n{links}"))
+    assert (boxes["site saa"], boxes["site sab"]) == ("9 brokers", "core-sab edge-sab-* ×5")
