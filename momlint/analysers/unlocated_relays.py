@@ -31,7 +31,8 @@ def unlocated_relays(topology: Topology, find_relays: FindRelays) -> Iterator[Dr
         if brokers := _without(topology, key) if levels else set():
             topics = [topic for level in levels for topic in level.topics]
             needed = [*find_relays(levels, brokers), *_standbys(topology, topics, brokers)]
-            yield from _drafts(topology, key, needed, topology.tolerate and topology.tolerate.place_of(f"{key}s"))
+            assert topology.tolerate is not None
+            yield from _drafts(topology, key, needed, topology.tolerate.place_of(f"{key}s"))
 
 
 def _loses(tolerate: Tolerate | None, key: str) -> bool:

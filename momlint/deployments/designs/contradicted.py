@@ -39,7 +39,8 @@ def judged(
     A line that is already the error of one of the `findings` gets no second one.
     """
     reported = {(finding.file, finding.span.start.line) for finding in findings if finding.severity is Severity.ERROR}
-    open_settings, differences = set(), {}
+    open_settings = set()
+    differences: dict[Location, Difference] = {}
     for setting in unconfirmed:
         names = []
         for name in setting.where.names:

@@ -189,6 +189,8 @@ BRIDGE = """<bridges><bridge name="up"><queue-name>q</queue-name>
 TTL = """<address-settings><address-setting match="#">
 <expiry-delay>10</expiry-delay>
 </address-setting></address-settings>"""
+WHEN_FULL = TTL.replace("<expiry-delay>10</expiry-delay>", "%s")
+DROP = "<address-full-policy>DROP</address-full-policy>"
 ATTEMPTS = "<reconnect-attempts>3</reconnect-attempts>"
 FEDERATION = """<federations><federation name="f"><upstream name="u">
 <static-connectors><connector-ref>peer</connector-ref></static-connectors><policy ref="p"/></upstream>
@@ -204,10 +206,13 @@ POLICY = '<address-policy name="p" max-hops="1"%s>'
         (artemis("b", BRIDGE % ATTEMPTS), artemis("a"), f"MOM820 {ATTEMPTS}"),
         (artemis("b", BRIDGE % "", "<durable>false</durable>"), artemis("a"), "MOM820 <durable>false</durable>"),
         (artemis("b", BRIDGE % "" + TTL), artemis("a"), "MOM820 <expiry-delay>10</expiry-delay>"),
+        (artemis("b", BRIDGE % "" + WHEN_FULL % DROP), artemis("a"), f"MOM820 {DROP}"),
+        (artemis("b", BRIDGE % "" + WHEN_FULL % DROP.replace("DROP", "BLOCK")), artemis("a"), KEPT),
+        (artemis("b", BRIDGE % "", "<ring-size>3</ring-size>"), artemis("a"), "MOM820 <ring-size>3</ring-size>"),
         (artemis("b"), artemis("a", FEDERATION % (POLICY % "")), f"MOM820 {POLICY % ''}"),
         (artemis("b"), artemis("a", FEDERATION % (POLICY % ' auto-delete="false"')), KEPT),
     ],
-    ids=["bridge", "attempts", "transient", "expiry", "federation", "federation-kept"],
+    ids=["bridge", "attempts", "transient", "expiry", "drop", "block", "ring", "federation", "federation-kept"],
 )
 def test_artemis(first: str, second: str, expected: str | None, tmp_path: Path) -> None:
     assert verdict(tmp_path, {"a.xml": first, "b.xml": second}, "t") == expected

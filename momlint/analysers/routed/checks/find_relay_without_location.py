@@ -9,7 +9,7 @@ from functools import partial
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.findings import Draft
-from momlint.model.topology.resolved import UNLISTED
+from momlint.model.topology.resolved import UNLISTED, Topic
 from momlint.model.topology.service_levels import ServiceLevel
 
 
@@ -36,7 +36,8 @@ def _relays(
     from momlint.analysers.routed.probes import NO_MARKS, marked_walks
 
     # Each hop into such a broker is marked. The last hop to a subscriber is allowed.
-    probes, names = [], {}
+    probes: list[Topic] = []
+    names = {}
     for topic in (topic.with_wildcard_subscribers() for level in levels for topic in level.topics):
         for allowed in (0, 1):
             subscribers = tuple(broker for broker in topic.subscribers if (broker in marked) == allowed)
