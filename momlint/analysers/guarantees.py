@@ -329,12 +329,11 @@ class _Collector:
     def _outlasts(self, tolerate: Tolerate | None, max_outage: str | None) -> str:
         length = f" for up to {max_outage}" if max_outage else ""
         of_subscriber = f"the outage of a subscriber{length}" if max_outage else ""
-        if Property.DURABILITY not in self._proof.checked:  # No durable route leaves its broker.
-            return of_subscriber
         has_restarts = tolerate is not None and tolerate.restarts
-        if self._topology.links and has_restarts:
-            return f"the restart of any one broker, also during the outage of a link{length}"
-        if self._topology.links:
+        # Without the property, no durable route leaves its broker.
+        if self._topology.links and Property.DURABILITY in self._proof.checked:
+            if has_restarts:
+                return f"the restart of any one broker, also during the outage of a link{length}"
             return f"the outage of any one link{length}"
         restart = "the restart of any one broker" if has_restarts else ""
         return ", and ".join(filter(None, (restart, of_subscriber)))

@@ -26,7 +26,7 @@ why: >-
   pass even if the property that you mean were broken, so momlint withholds the proof. A list of filters that only
   denies passes nothing, although the deny lists of products pass all other topics. An item of `unprotected` that
   exempts no route would hide a later loss of redundancy. `durable` checks nothing if its route crosses no link, and
-  the entry has neither `max_outage` nor a tolerated loss of a replica.
+  the entry has no `max_outage`, no tolerated restart and no tolerated loss of a replica.
 remedy: >-
   Correct the selectors, so that the entry has a route between two brokers, a forbidden broker, a failure or a
   failover target. Give each key a value, and end a list of denials with a filter for the other topics. Remove an entry

@@ -31,7 +31,7 @@ def idle(text):
         ("durable: true, max_outage: 1d", {}),
         ("durable: true, tolerate: {brokers: 1}", {}),
         ("tolerate: {links: 1, brokers: 1}", {"idle-tolerate": ("links",)}),
-        ("durable: true, max_outage: 1d, tolerate: {restarts: 1}", {"idle-tolerate": ("restarts",)}),
+        ("durable: true, tolerate: {restarts: 1}", {}),
     ],
 )
 def test_a_key_of_a_single_cluster(keys, expected):

@@ -70,7 +70,7 @@ RESULTS = {
     ),
     "restarts": (
         design(f"orders: {{{AT_US}, replicas: 3, durable: true}}", failures="tolerate: {restarts: 1}"),
-        "MOM205",
+        "proved",
     ),
     "an overlap within a depot needs its link": (
         with_depots(

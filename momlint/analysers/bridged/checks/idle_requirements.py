@@ -45,23 +45,22 @@ def _tolerate(context: BridgedContext) -> Iterator[str]:
     for tolerate, _, _ in service_levels(context.topology):
         if tolerate is not None and tolerate.links and not context.topology.links:
             yield "links"
-        if tolerate is not None and tolerate.restarts and not context.durable_routes:
+        if tolerate is not None and tolerate.restarts and not (context.durable_routes or context.restarting_keys):
             yield "restarts"
 
 
 def _durable(context: BridgedContext) -> Iterator[Topic]:
-    """Yield the durable entries that meet no link, no failure of a replica and no standby."""
+    """Yield the durable entries that meet no link, no restart, no failure of a replica and no standby."""
     topology = context.topology
-    used = {key for claim in context.acknowledgements for key in claim.topics}
+    used = {key for claim in context.acknowledgements for key in claim.topics}.union(context.restarting_keys)
     # `failure_premises` checks the replicas of these sessions.
     with_replicas = {
         node for cluster in topology.clusters if cluster.sessions == "replicated" for node in cluster.nodes
     }
     for topic in topology.topics:
         if topic.durable and not topic.max_outage and topic.name not in used and _stays_at_its_broker(topic):
-            is_restarted = context.durable_routes and topic.name in context.restarting_keys
             is_replicated = topology.may_lose_brokers and topology.brokers[topic.publishers[0]].id in with_replicas
-            if not (is_restarted or is_replicated or topic.publishers[0] in topology.takeover_places):
+            if not (is_replicated or topic.publishers[0] in topology.takeover_places):
                 yield topic
 
 

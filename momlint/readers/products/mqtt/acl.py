@@ -41,6 +41,8 @@ class AclFault(NamedTuple):
     text: Sourced
     why: str
     advice: str
+    #: False if Mosquitto may start instead, without the rules that follow.
+    exits: bool = True
 
 
 def read_acl(data: bytes) -> list[AclRule] | None:
@@ -101,7 +103,7 @@ def first_refused_rule(file: File, version: Version) -> AclFault | None:
         return None
     if joined := first_joined_line(text):
         first = Sourced(text.lines[joined.line], file.name, text, joined.span)
-        return AclFault(first, phrase("line-ends-with-carriage-return"), CONVERT)
+        return AclFault(first, phrase("line-ends-with-carriage-return"), CONVERT, exits=False)
     for number, line in enumerate(text.lines):
         if not unknown_names(line) and (fault := _line_fault(line.rstrip(), version)):
             (start, end), why, advice = fault

@@ -214,7 +214,7 @@ class Listeners:
                 self.broker.at(fault.text),
                 f"`{line.value}` is a valid ACL file",
                 is_met=False,
-                fault=phrase("acl-refused", why=fault.why),
+                fault=phrase("acl-refused", why=fault.why) if fault.exits else fault.why,
                 advice=fault.advice,
             )
         elif self.files is not None and (fault is not None or rules is None):
