@@ -175,7 +175,7 @@ def conflict_error(conflicts: Conflicts, folder: Folder, project: Project) -> Us
 def _edited_lines(present: bytes, edits: Edits) -> list[str]:
     """Return the lines that the owner has added, with their numbers, and those that the owner has removed."""
     masked = mask_lines([line.decode(errors="replace") for line in present.splitlines()])
-    rows = []
+    rows: list[str] = []
     for change in edits.changes:
         indices = range(change.start, change.start + len(change.edited))
         rows += (f"{index + 1:>6} + {masked[index]}" for index in indices)

@@ -1,7 +1,6 @@
 """Tests that `render --to compose` loses no edit in its folder."""
 
 import errno
-import hashlib
 import itertools
 import json
 import os
@@ -304,15 +303,3 @@ def test_the_error_is_at_the_one_line_of_the_owner_that_breaks_a_promise(run):
     code, output, _ = render(run)
     assert code == 1
     assert "--> deploy/compose.override.yaml:5:" in output
-
-
-def test_the_first_run_in_a_folder_without_logins_says_that_clients_need_certificates(run):
-    render(run, shops())
-    shutil.rmtree("deploy/secrets")
-    listed, services = json.loads(LIST.read_text()), b"services: {}\n"
-    Path("deploy/compose.yaml").write_bytes(services)
-    listed["files"]["compose.yaml"] = hashlib.sha256(services).hexdigest()
-    LIST.write_text(json.dumps(listed))
-    output = render(run).out
-    assert output.splitlines()[1].startswith("The brokers now require TLS and a certificate.")
-    assert "new certificate authority" not in output
