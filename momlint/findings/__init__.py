@@ -9,7 +9,7 @@ from __future__ import annotations
 import enum
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal, NamedTuple, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from momlint.base.causes import SharedCause
 from momlint.base.nouns import Noun
@@ -22,6 +22,9 @@ from momlint.findings.locations import Related as Related
 from momlint.findings.locations import Span as Span
 from momlint.findings.locations import span_object as span_object
 from momlint.findings.meaning import Meaning
+from momlint.findings.repairs import Fix as Fix
+from momlint.findings.repairs import Repair as Repair
+from momlint.findings.repairs import RepairEdit as RepairEdit
 from momlint.findings.root_causes import LostProof, RootCause
 from momlint.findings.routes import RoutePart, RouteSet
 from momlint.findings.settings import Acknowledgement, Setting
@@ -111,42 +114,6 @@ class RelatedDraft:
     place: Place
     message: str
     is_critical: bool = False
-
-
-class RepairEdit(NamedTuple):
-    """One edit to the link or filter at `place`. `text` describes it as an instruction.
-
-    `outward` restricts a removal to one direction. `hops` is a new hop limit. `into` is the bridge that takes the
-    address of a removed bridge as a standby.
-    """
-
-    act: Literal["disconnect", "remove_forwarding", "limit", "join"]
-    place: Place
-    text: str
-    outward: bool | None = None
-    hops: int | None = None
-    into: Place | None = None
-    #: The new hop counter to which `hops` applies, if any.
-    counter: str = ""
-
-
-class Repair(NamedTuple):
-    """The verified edits that fix a finding in the topology with this index. It has none if no fix is safe."""
-
-    topology: int
-    edits: tuple[RepairEdit, ...]
-
-
-class Fix(NamedTuple):
-    """A change that may fix a problem in a broker's configuration. `momlint.tools.fixing` writes and verifies it.
-
-    ``make_unique`` adds a number to one of `names` at a location of the finding, or without `names` to the name at the
-    primary location. ``make_equal`` replaces one of `names` with another. ``fan_out`` makes an exchange a fanout.
-    ``respell`` corrects a setting: `names` has the path of its parent, its written name, and each name that fits.
-    """
-
-    act: Literal["make_unique", "make_equal", "fan_out", "respell"]
-    names: tuple[str, ...] = ()
 
 
 #: The kind and identity of an object that a finding refers to, such as ``("row", 12)`` or ``("hop", 1, 2)``. Only

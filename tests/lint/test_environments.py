@@ -38,7 +38,7 @@ def closing(*arguments):
 def test_a_proof_fits_a_screen(journey):
     copy(journey)
     lines = closing()
-    assert lines[2].startswith("No faults found: ")
+    assert lines[2].startswith("Proved: " if check().verdict.requirements else "No faults found: ")
     assert len(lines) <= 40 + len(check().verdict.deployments)
     assert max(map(len, lines)) <= 100
     assert " ".join(lines).count("persistent") <= 1

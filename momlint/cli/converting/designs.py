@@ -17,7 +17,8 @@ from momlint.cli.console import complain, refuse_input, write
 from momlint.cli.converting.importing import document_name
 from momlint.cli.converting.link_kinds import kind_lines
 from momlint.cli.converting.references import pinned_deployment_key
-from momlint.findings.verdict import STATED, State
+from momlint.findings import Report
+from momlint.findings.verdict import Property, State
 from momlint.lint import report_on
 from momlint.model.network.export import design_lines
 from momlint.model.units import Deployment, Unit
@@ -98,6 +99,13 @@ def import_designs(
     return exits.OK
 
 
+def _is_matched(report: Report) -> bool:
+    """Return whether a design holds, and fails its check for nothing that the broker files alone would pass."""
+    states = {entry.state for entry in report.verdict.properties if entry.name is Property.DESIGN}
+    has_new_error = any(finding.is_enforced for finding in report.findings)
+    return states <= {State.HOLDS} and not (has_new_error or report.has_open_requirement)
+
+
 def _checked_text(design: _Design, run: Run, file: str) -> str:
     """Return the documents of one deployment. They are comments if a check does not prove that the files match them."""
     text = "---\n".join(design.documents)
@@ -106,8 +114,7 @@ def _checked_text(design: _Design, run: Run, file: str) -> str:
     with caching():
         units: Sequence[Unit] = named_by(file, options.workspace()) or (file,)
         reports = [report_on(open_unit(unit, options.workspace()), options) for unit in units]
-    states = {entry.state for report in reports for entry in report.verdict.properties if entry.name in STATED}
-    if states <= {State.HOLDS} and all(report.summary.complete for report in reports):
+    if all(map(_is_matched, reports)):
         return text
     complain(f"momlint: note: {_UNPROVED}")
     remark = commented("\n".join(textwrap.wrap(_UNPROVED[0].upper() + _UNPROVED[1:] + ".", 118)))

@@ -52,7 +52,7 @@ class LooserSettings:
         self._subjects = {(finding.file, (*selectors_of(finding),)) for finding in self._obstacles}
         for result in results:
             if result.proof.states_requirements and may_have_lost(verdict_alone(result, options)):
-                self._subjects.add((result.file or "", (PROOF_LOST,)))
+                self._subjects.update([(result.file or "", (PROOF_LOST,))])
 
     def found(self) -> Iterator[Weakening]:
         """Yield a weaker promise for each setting that hides an obstacle, and for each custom rule that is gone."""

@@ -13,6 +13,7 @@ from momlint.base.drives import relative_path
 from momlint.base.phrasing import listed, phrase
 from momlint.base.read_cache import Parsed, real_path
 from momlint.model.topology.files import directory, is_address, join
+from momlint.model.topology.includes import filled_documents
 from momlint.model.topology.load import LoadedTopology, Reject, section_place
 from momlint.model.units import DeclaredHosts, DeployedClient, Deployment, DocumentRef, Package
 from momlint.readers.inputs.deployment import parts_of
@@ -182,7 +183,7 @@ def _chosen(deployments: Sequence[Deployment], loaded: LoadedTopology, workspace
         # The document for one protocol of a deployment has a name such as `prod/nats`.
         titled = _called(model.name, deployments, with_folders=True)
         titled = titled or _called(model.name.rpartition("/")[0] or model.name, deployments, with_folders=True)
-        is_alone = len(documents_of(loaded.source.file, workspace)) == 1
+        is_alone = len(filled_documents(loaded.source)) == 1
         selections = [deployments, titled] if is_alone else [titled, deployments]
     for selected in filter(None, selections):
         if described := _described(selected, deployments, loaded, workspace):
