@@ -50,7 +50,9 @@ def _without(topology: Topology, key: str) -> set[int]:
 
 def _standbys(topology: Topology, topics: Sequence[Topic], brokers: Collection[int]) -> Iterator[tuple[int, str]]:
     """Yield those of some `brokers` that take over from an end with a label, each with the key of its entry."""
-    for topic in topics if topology.takeover else ():
+    if not topology.takeover:
+        return
+    for topic in topics:
         ends: dict[Role, Sequence[int]] = {"publishers": topic.publishers, "subscribers": topic.subscribers}
         for role, homes in ends.items():
             for home in homes:

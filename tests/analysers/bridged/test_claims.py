@@ -52,7 +52,7 @@ links:
   - {between: [ap, eu], kind: leaf, topics: ["sales.>"], durable: true, backlog: {max_age: 7d}}
 topics:
   "sales.>": {publishers: [ap], subscribers: [eu], replicas: 3, durable: true, max_outage: 1d, rate: 1/s}
-  "people.>": {publishers: [ap], subscribers: [ap], never: [eu], replicas: 3, durable: true}
+  "people.>": {publishers: [ap], subscribers: [ap], never: [eu], replicas: 3, durable: true, tolerate: {restarts: 1}}
 """
 SERVER_LOSS = "failures: {tolerate: {brokers: 1}}\n"
 ANY_OUTAGE = REGIONS.replace(", max_outage: 1d, rate: 1/s", "").replace(", backlog: {max_age: 7d}", "")
@@ -85,7 +85,11 @@ def codes(text):
         ("messages-during-failover", FAILOVER, FAILOVER.replace("[hq]}", "[hq], durable: true}")),
         ("never-yields", RECIPES.replace("TOPIC", "recipes/cake"), RECIPES.replace("TOPIC", "prices")),
         ("picks-in-specifications", CHOICE + 'specs: [{ltl: "src = shop -> F loc = hq"}]\n', CHOICE),
-        ("never-through-jetstream", REGIONS, REGIONS.replace("[eu], replicas: 3, durable: true}", "[eu]}")),
+        (
+            "never-through-jetstream",
+            REGIONS,
+            REGIONS.partition("[eu], replicas: 3, durable: true, tolerate")[0] + "[eu]}\n",
+        ),
         ("outage-length", ANY_OUTAGE, REGIONS),
         ("outage-length-in-failures", REGIONS + SERVER_LOSS, REGIONS),
         ("outage-length-in-failures", REGIONS + SERVER_LOSS, ANY_OUTAGE + SERVER_LOSS),

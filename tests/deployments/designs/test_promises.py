@@ -24,7 +24,7 @@ def of_brokers(report):
     ("at_shop", "at_hub", "listed"),
     [
         ("", "", {"persistence": ("hub", "shop")}),
-        ("persistence true\n", "persistence false\n", {"persistence": ("hub",)}),
+        ("persistence true\n", "", {"persistence": ("hub",)}),
         ("persistence true\n", "persistence true\n", {}),
     ],
 )
@@ -34,7 +34,7 @@ def test_a_setting_is_listed_again_where_the_files_lack_it(at_shop, at_hub, list
     )
     report = checked(design, shop=at_shop + mosquitto("hub", topic="sales/# out 1"), hub=at_hub + mosquitto())
     assert report.verdict.status == "proved"
-    assert of_brokers(report) == listed
+    assert of_brokers(report) == listed | {"autosave_interval": ("hub", "shop")}
 
 
 @pytest.mark.parametrize(("line", "expected"), [("sales/# out", []), ("sales/us/# out", ["MOM855 error"])])

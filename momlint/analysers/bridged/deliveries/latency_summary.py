@@ -61,9 +61,10 @@ def summarise_latencies(net: BridgedNetwork, requirements: Sequence[Requirement]
         # A link with a wire takes the latency that the file states for its standby.
         if link.alternatives and (may_move or link.address_choices) and not link.wiring.noun:
             summary.assumed.add("standby-latency")
-    for scenario in chain([normal], colours, tolerated(net)) if is_small else ():
-        for working, _, followed in followed_classes(scenario, requirements, _has_limit):
-            summary.slowest_ms = max(summary.slowest_ms, _slowest_ms(working, followed, highest_budget))
+    if is_small:
+        for scenario in chain([normal], colours, tolerated(net)):
+            for working, _, followed in followed_classes(scenario, requirements, _has_limit):
+                summary.slowest_ms = max(summary.slowest_ms, _slowest_ms(working, followed, highest_budget))
     summary.drafts += _without_latencies(net, requirements, topics)
     return summary
 

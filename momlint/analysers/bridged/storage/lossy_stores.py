@@ -111,8 +111,9 @@ class LossyStores:
         """The queues with a lossy setting, by the ids of the links that use them."""
         queues = defaultdict(list)
         for store in (store for cluster in self._topology.clusters for store in cluster.stores):
-            for link_id in store.links if store.acknowledged.state != "kept" and not store.is_topic else ():
-                queues[link_id].append(store)
+            if store.acknowledged.state != "kept" and not store.is_topic:
+                for link_id in store.links:
+                    queues[link_id].append(store)
         return queues
 
     def _behind_links(self, requirement: Requirement) -> Iterator[Loss]:

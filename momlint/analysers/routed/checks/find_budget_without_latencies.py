@@ -20,7 +20,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
     unstated = _unstated_hops(topology.links) if timed else {}
     if not unstated:
         return
-    from momlint.analysers.routed.probes import marked_walks
+    from momlint.analysers.routed.checks.probes import marked_walks
 
     names: set[str] = set()
     links: dict[str, Link] = {}
@@ -49,7 +49,7 @@ def _unstated_hops(links: Sequence[Link]) -> dict[tuple[int, int], list[Link]]:
 
 def _without_marks(topic: Topic) -> Topic:
     """Return a topic for the probe. A limit that applies only in normal operation stays so."""
-    from momlint.analysers.routed.probes import NO_MARKS
+    from momlint.analysers.routed.checks.probes import NO_MARKS
 
     if topic.max_latency_ms is None:
         return replace(topic, normal_latency_ms=NO_MARKS)

@@ -33,7 +33,7 @@ def _relays(
     marked = {broker for broker in brokers if topology.brokers[broker].transit and len(neighbours[broker]) > 1}
     if not marked:
         return
-    from momlint.analysers.routed.probes import NO_MARKS, marked_walks
+    from momlint.analysers.routed.checks.probes import NO_MARKS, marked_walks
 
     # Each hop into such a broker is marked. The last hop to a subscriber is allowed.
     probes: list[Topic] = []

@@ -19,7 +19,9 @@ _JOINED_LINES: Final = re.compile(r"(?<![^\r\n])([^\r\n]*)\r(?=[ \t\r]*([^\s]))"
 
 def first_joined_line(text: Text, number: int = 0) -> At | None:
     """Return the first line that Mosquitto joins with the next, unless both are comments. `number` is the text's."""
-    for match in _JOINED_LINES.finditer(text.text) if "\r" in text.text else ():
+    if "\r" not in text.text:
+        return None
+    for match in _JOINED_LINES.finditer(text.text):
         line = match[1].strip()
         if line and not (line.startswith("#") and match[2] == "#"):
             row = len(re.findall(r"\r\n?|\n", text.text[: match.start()]))
