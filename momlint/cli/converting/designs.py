@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import textwrap
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -21,7 +21,7 @@ from momlint.findings import Report
 from momlint.findings.verdict import Property, State
 from momlint.lint import report_on
 from momlint.model.network.export import design_lines
-from momlint.model.units import Deployment, Unit
+from momlint.model.units import Deployment
 from momlint.readers.inputs.discovery.discover import STDIN
 from momlint.readers.inputs.lookup import deployments_at, named_by
 from momlint.run.checking import Run
@@ -30,6 +30,7 @@ from momlint.source.quoting import commented, masked_yaml_name
 from momlint.tools.flow.topology import topologies_of, unread_input
 from momlint.units.opening import open_unit
 
+_WIDTH: Final = 118
 _UNSAVED: Final = "momlint-import.yaml"
 _UNPROVED: Final = (
     "the design is a comment, because momlint cannot prove yet that the files match it; "
@@ -94,7 +95,7 @@ def import_designs(
             kinds = kind_lines(joined, masked_yaml_name)
             text = "".join(design_lines(joined, title, key, masked_yaml_name, kinds))
             documents.setdefault(id(part.opened), _Design(key, [])).documents.append(text)
-        texts = [_checked_text(design, run, os.path.join(home, _UNSAVED)) for design in documents.values()]
+        texts = [*_checked_texts([*documents.values()], run, os.path.join(home, _UNSAVED))]
     write("---\n".join(texts), output, force=force)
     return exits.OK
 
@@ -106,19 +107,23 @@ def _is_matched(report: Report) -> bool:
     return states <= {State.HOLDS} and not (has_new_error or report.has_open_requirement)
 
 
-def _checked_text(design: _Design, run: Run, file: str) -> str:
-    """Return the documents of one deployment. They are comments if a check does not prove that the files match them."""
-    text = "---\n".join(design.documents)
+def _checked_texts(designs: Sequence[_Design], run: Run, file: str) -> Iterator[str]:
+    """Yield the documents of each deployment. They are comments if a check does not prove that its files match them."""
+    text = "---\n".join(document for design in designs for document in design.documents)
     options = replace(run.options, engine="graph", finds_corrections=False)
     options = replace(options, piped={**options.piped, file: text.encode()})
     with caching():
-        units: Sequence[Unit] = named_by(file, options.workspace()) or (file,)
-        reports = [report_on(open_unit(unit, options.workspace()), options) for unit in units]
-    if all(map(_is_matched, reports)):
-        return text
-    complain(f"momlint: note: {_UNPROVED}")
-    remark = commented("\n".join(textwrap.wrap(_UNPROVED[0].upper() + _UNPROVED[1:] + ".", 118)))
-    return f"momlint: 1\n{design.deployment_key}{remark}{commented(text)}"
+        units = named_by(file, options.workspace())  # One for each document, or none.
+        matched = [_is_matched(report_on(open_unit(unit, options.workspace()), options)) for unit in units]
+    for design in designs:
+        own, matched = matched[: len(design.documents)], matched[len(design.documents) :]
+        text = "---\n".join(design.documents)
+        if own and all(own):
+            yield text
+        else:
+            complain(f"momlint: note: {_UNPROVED}")
+            remark = textwrap.fill(f"{_UNPROVED[0].upper()}{_UNPROVED[1:]}.", _WIDTH)
+            yield f"momlint: 1\n{design.deployment_key}{commented(remark)}{commented(text)}"
 
 
 def _running(deployments: Sequence[Deployment]) -> list[Deployment]:

@@ -93,4 +93,4 @@ class MissingStores:
             label="designed here",
             data={"broker": cluster.name, "store": topic.filter, "key": "replicas"},
         )
-        return Difference(draft, keys=(("missing store", self._sides.source(stated)),))
+        return Difference(draft, keys=(("missing store", self._sides.source(stated)),), topics=(topic.name,))

@@ -25,6 +25,7 @@ from tests.analysers.routed.engines.nusmv import nusmv
 from tests.reference.bridged_topics import SEPARATORS
 from tests.support.checking import lint_files
 from tests.support.timing import HANG_SECONDS, scaled
+from tests.support.verdicts import own_severity
 
 A_BLOCK, SPECS = 10, 8
 _UNARY = {"ctl": ["EX", "AX", "EF", "AF", "EG", "AG", "!"], "ltl": ["X", "F", "G", "!"]}
@@ -136,7 +137,7 @@ def compare(path: Path, seen: Counter[str]) -> None:
     assert by_z3 == built_in
     is_loop_free, is_single, *claims = built_in
     # A warning is about a move to a standby address that no colour causes.
-    errors = {finding.code for finding in report.findings if finding.severity is Severity.ERROR}
+    errors = {finding.code for finding in report.findings if own_severity(finding) is Severity.ERROR}
     assert is_loop_free == ("MOM801" not in errors)
     # The encodings count the copies of each name, and not those that one subscriber reads under several.
     # A note is about a replayed backlog.
