@@ -14,6 +14,7 @@ from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.printing import printed
 from momlint.tools.compose.project import Refused
 from momlint.tools.view.gathering import PageOptions, gather
+from momlint.tools.view.image import svg
 from tests.deployments.designs.round_trip import design_text
 from tests.support.budget import SCALE
 from tests.support.paths import CHECKOUT
@@ -164,3 +165,11 @@ def test_the_box_of_a_site_counts_brokers_that_it_cannot_list():
     links = "".join(f"  - [{role}-{names[0]}, core-{names[0]}]\n" for role in ("dns", "ntp", "log"))
     boxes, _ = texts(text.replace("links:\n", f"{others}links:\n{links}"))
     assert (boxes["site saa"], boxes["site sab"]) == ("9 brokers", "core-sab edge-sab-* ×5")
+
+
+def test_the_name_of_a_stream_shows_no_secret_of_its_subject():
+    text = "momlint: 1\nrouting: {product: nats}\nbrokers: {a: {cluster: hub}}\ntopics:\n"
+    text += '  "amqp://user:hunter22@host": {publishers: [hub], subscribers: [hub], replicas: 1}\n'
+    (picture,) = gathered(text).pictures
+    assert [part.noun for part in picture.parts] == ["server", "stream"]
+    assert "hunter22" not in svg(picture).lower()

@@ -118,8 +118,10 @@ def _store_part(loaded: LoadedTopology, store: PlannedStore) -> DrawnPart:
         notes.append(ELSEWHERE)
         facts.append("without `placement`, the stream may also lie in another cluster")
     file, span, _ = loaded.locate(store.place)
+    # The name of a stream respells its subject, so masking would no longer recognise a secret in it.
+    has_secret = any(mask(text) != text for text in (*store.subjects, *store.keys))
     return DrawnPart(
-        id=mask(store.name),
+        id=mask(store.subjects[0] if has_secret and store.subjects else store.name),
         broker=store.broker,
         shape="topic",
         noun=store.noun,
