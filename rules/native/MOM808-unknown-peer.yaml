@@ -16,6 +16,7 @@ reported_by:
   - readers/inputs/paths/stopped_brokers.py
   - readers/products/aws/losses/assessment.py
   - readers/products/aws/losses/refusals.py
+  - readers/products/kafka/access/certificate_users.py
   - readers/products/kafka/clustering/forming.py
   - readers/products/kafka/nodes/entity_operators.py
   - readers/products/kafka/nodes/strays.py

@@ -52,7 +52,7 @@ def test_the_written_files_are_confirmed(name, tmp_path):
     [
         ("shop", AUTO_DELETE, "`to-hub` loses its bindings when its shovel reconnects"),
         ("hub", AUTO_DELETE, "a quorum queue does not support `auto_delete`"),
-        ("hub", ('"name": "app"', '"name": "till"'), "gives a permission to an undeclared user"),
+        ("hub", ('"name": "app-hub"', '"name": "till"'), "gives a permission to an undeclared user"),
     ],
 )
 def test_an_edit_of_the_definitions_is_one_block(broker, replacement, words, tmp_path):

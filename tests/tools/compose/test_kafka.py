@@ -18,30 +18,13 @@ from momlint.readers.products.properties_syntax import read_properties
 from momlint.source.decoding import Text
 from tests.support.budget import SCALE
 from tests.tools.compose.designs import contents, render
+from tests.tools.compose.kafka_files import FLOW, ORDERS, SAFE, TWO_CLUSTERS, design, written
 
-SAFE = "replicas: 3, min_insync_replicas: 2"
-TWO_CLUSTERS = '{"{c}-{n}": {for_each: {c: [east, west], n: 1..3}, cluster: "{c}"}}'
 ONE_CLUSTER = '{"k{n}": {for_each: {n: 1..3}, cluster: east}}'
-FLOW = "from: east, to: west"
-ORDERS = "orders: {publishers: [east], subscribers: [west], arrives_as: east.orders}"
-
-
-def design(*topics, links=(), brokers="[east, west]", more=""):
-    text = f"momlint: 1\nrouting: {{product: kafka}}\nbrokers: {brokers}\n"
-    if links:
-        text += "links:\n" + "".join(f"  - {{{link}}}\n" for link in links)
-    return text + "topics:\n" + "".join(f"  {topic}\n" for topic in topics) + more
 
 
 def local(name, keys=SAFE):
     return f'"{name}": {{publishers: [east], subscribers: [east], {keys}}}'
-
-
-def written(run, text):
-    """Render a design, whose files must pass their own check."""
-    ran = render(run, text)
-    assert "and checked them" in ran.out, ran.out + ran.err
-    return ran.out
 
 
 def properties(path, folder="deploy"):

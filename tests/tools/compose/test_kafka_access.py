@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.serialization import pkcs12
 from tests.deployments.designs.round_trip import check, round_trip
 from tests.support.timing import HANG_SECONDS
 from tests.tools.compose.designs import contents
-from tests.tools.compose.test_kafka import FLOW, ORDERS, SAFE, TWO_CLUSTERS, design, written
+from tests.tools.compose.kafka_files import FLOW, ORDERS, SAFE, TWO_CLUSTERS, design, written
 
 LINK = "link-east-to-west"
 CARDS = "cards: {publishers: [east], subscribers: [east], never: [west]}"

@@ -15,29 +15,9 @@ from momlint.tools.compose.rabbitmq_definitions import link_uri
 from tests.deployments.designs.round_trip import check, round_trip
 from tests.support.budget import SCALE
 from tests.tools.compose.designs import render
+from tests.tools.compose.rabbitmq_files import confirmed, definitions, design, edit, link
 
 HUB = '"hub-{z}": {for_each: {z: [a, b, c]}, cluster: hub, zone: "{z}"}'
-
-
-def design(links, topics='"sales.#": {publishers: [shop], subscribers: [hub]}', brokers="hub: {}", more=""):
-    return (
-        f"momlint: 1\nrouting: {{product: rabbitmq}}\nbrokers:\n  shop: {{}}\n  {brokers}\n"
-        f"links:\n  - {links}\ntopics:\n  {topics}\n{more}"
-    )
-
-
-def link(kind, keys=""):
-    return f"{{from: shop, to: hub, kind: {kind}, {keys}}}"
-
-
-def confirmed(text):
-    """Write the files of a design to ``deploy``, and require that they keep its promises."""
-    trip = round_trip(text, Path.cwd())
-    assert (trip.outcome, trip.details) == ("confirmed", ())
-
-
-def definitions(broker):
-    return json.loads(Path("deploy", broker, "definitions.json").read_text())
 
 
 def parameters(broker):
@@ -168,14 +148,6 @@ ESTATE = design(
 OTHER_HUBS = "".join(f', "{link_uri(host, link_login("shop-to-hub"))}"' for host in ("hub-b", "hub-c"))
 QUORUM = '"arguments": {"x-queue-type": "quorum", "x-quorum-initial-group-size": 3'
 PRICES = f'"name": "prices.eu", "durable": true, "auto_delete": false, {QUORUM}'
-
-
-def edit(file, old, new):
-    """Replace the first occurrence of some text in a written file, and return the number of its line."""
-    path = Path("deploy", file)
-    text = path.read_text()
-    path.write_text(text.replace(old, new, 1))
-    return text[: text.index(old)].count("\n") + 1
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import yaml
 
 from tests.deployments.designs.round_trip import check
 from tests.tools.compose.designs import render
-from tests.tools.compose.test_rabbitmq import confirmed, definitions, design, edit, link
+from tests.tools.compose.rabbitmq_files import confirmed, definitions, design, edit, link
 
 CLINIC = """\
 momlint: 1
