@@ -64,9 +64,9 @@ def with_zones(topology: dict[str, Any]) -> dict[str, Any]:
     """Let a zone fail in place of one link or broker. A broker has its neighbours and targets in different zones."""
     names = topology["brokers"]
     neighbours: dict[str, list[str]] = {name: [] for name in names}
-    for one, other in topology["links"]:
-        neighbours[one].append(other)
-        neighbours[other].append(one)
+    for tail, head in topology["links"]:
+        neighbours[tail].append(head)
+        neighbours[head].append(tail)
     zone_of: dict[str, int] = {}
     for name in names:
         taken = Counter(zone_of.get(other) for neighbour in neighbours[name] for other in neighbours[neighbour])

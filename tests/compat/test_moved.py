@@ -25,6 +25,7 @@ REMOVED = frozenset(
     {
         "momlint.analysers.bridged.plain_results",
         "momlint.analysers.bridged.propagation.plain_results",
+        "momlint.analysers.routed.budgets.failures",
         "momlint.analysers.routed.diagnosis.topic_cuts",
         "momlint.compat.tables",
         "momlint.compat.templates",

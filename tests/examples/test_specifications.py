@@ -14,15 +14,16 @@ SLIP = "three-brokers/slip.yaml"
 
 
 @pytest.mark.parametrize(
-    ("example", "specifications", "engines"),
-    [("six-brokers/topology.yaml", 5, ["ctl", "smt"]), ("three-brokers/topology.yaml", 3, ["ctl"])],
+    ("example", "queries", "engines"),
+    # Each specification is a query. With `takeover`, so is the selection of the failures for each role.
+    [("six-brokers/topology.yaml", 5, ["ctl", "smt"]), ("three-brokers/topology.yaml", 3 + 2, ["ctl"])],
 )
-def test_example_specifications_hold(example: str, specifications: int, engines: list[str]) -> None:
+def test_example_specifications_hold(example: str, queries: int, engines: list[str]) -> None:
     code, printed = momlint("check", "--select", "MOM7,MOM102", "--format", "json", f"examples/{example}")
     assert code == 0
     report = json.loads(printed)
     held = [(entry["name"], entry["engines"]) for entry in report["verdict"]["properties"] if entry["state"] == "holds"]
-    assert (held, report["summary"]["queries"]) == ([("specifications", engines)], specifications)
+    assert (held, report["summary"]["queries"]) == ([("specifications", engines)], queries)
     # No selected rule checks delivery, so the verdict must not claim it.
     assert report["verdict"]["status"] == "not-proved"
 

@@ -67,7 +67,7 @@ def _for_failover(topology: Topology, ask: QueryRunner) -> list[FailedElements]:
     assert topology.tolerate is not None
     if not topology.takeover or not (topology.tolerate.brokers or topology.tolerate.groups):
         return failures
-    from momlint.analysers.routed.cases.failover import FailoverSearch
+    from momlint.analysers.routed.failover import FailoverSearch
 
     return _with_new(topology, failures, FailoverSearch(topology, ask).failures())
 

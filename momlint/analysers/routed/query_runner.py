@@ -67,12 +67,12 @@ if TYPE_CHECKING:
     from momlint.analysers.answers import Failure
     from momlint.analysers.routed.budgets.model import BudgetModel
     from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
+    from momlint.analysers.routed.cases.proofs import CutClaim, FailedIndices
     from momlint.analysers.routed.graph import GraphEngine
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.excerpt import Deliveries
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.moves import Moves
-    from momlint.analysers.routed.questions.cases import CutClaim, FailedIndices
     from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.smt import SmtEngine
     from momlint.analysers.routed.smt.delivery import Senders

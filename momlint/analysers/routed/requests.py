@@ -30,10 +30,10 @@ from momlint.findings.verdict import Property, Trusted
 if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, UplinkGoal
     from momlint.analysers.routed.budgets.paths import LongestPaths
+    from momlint.analysers.routed.cases.proofs import CutClaim
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.moves import Moves
-    from momlint.analysers.routed.questions.cases import CutClaim
     from momlint.analysers.routed.questions.spread import Distributor
     from momlint.analysers.routed.uplinks.walks import WalkSearch
     from momlint.analysers.temporal.formula import Formula

@@ -8,9 +8,9 @@ from typing import ClassVar
 
 from momlint.analysers.routed.budgets.model import Route
 from momlint.analysers.routed.cases.cuts import CutQuery
+from momlint.analysers.routed.cases.proofs import Cases
 from momlint.analysers.routed.overlay.elements import Elements, with_failures
 from momlint.analysers.routed.overlay.form import Overlay
-from momlint.analysers.routed.questions.cases import Cases
 from momlint.run.workers.work import UnitFault, Work
 
 

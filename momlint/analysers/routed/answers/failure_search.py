@@ -7,11 +7,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.analysers.answers import NOTHING_FAILED, Failure, Hop, Length, Route, Walk, WorstFailure
-from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.budgets.lengths import Aspect
 from momlint.analysers.routed.budgets.model import BudgetModel
 from momlint.analysers.routed.budgets.routing import Router
 from momlint.analysers.routed.budgets.search import RouteSearch, WorstRoute
+from momlint.analysers.routed.cases.failures import FailureSearch
 from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.recovery.implied import always_computes_paths

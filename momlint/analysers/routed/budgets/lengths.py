@@ -13,14 +13,14 @@ from itertools import accumulate
 from typing import Literal, NamedTuple
 
 from momlint.analysers.answers import NOTHING_FAILED, Failure
-from momlint.analysers.routed.budgets.failures import NO_FAILURE, FailureSearch, Rank
+from momlint.analysers.routed.budgets.length_cases import LengthSearch
 from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.budgets.model import BudgetModel, Measure, Route
-from momlint.analysers.routed.budgets.paths import LengthChecker, LengthWitness
+from momlint.analysers.routed.budgets.paths import LengthChecker, LengthClaim, LengthWitness
 from momlint.analysers.routed.budgets.routing import Router
-from momlint.analysers.routed.cases.lengths import LengthSearch
+from momlint.analysers.routed.cases.failures import NO_FAILURE, FailureSearch, Rank
+from momlint.analysers.routed.cases.proofs import Cases
 from momlint.analysers.routed.overlay.elements import Elements
-from momlint.analysers.routed.questions.cases import Cases, LengthClaim
 from momlint.base.clock import limited
 from momlint.base.phrasing import phrase
 from momlint.model.topology.resolved import Tolerate

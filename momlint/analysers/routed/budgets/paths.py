@@ -6,7 +6,7 @@ and the results of consecutive runs add up to that of the whole.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence, Set
+from collections.abc import Callable, Collection, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from functools import cached_property
 from graphlib import CycleError
@@ -22,8 +22,18 @@ if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
+    from momlint.analysers.routed.budgets.model import Route
+    from momlint.analysers.routed.cases.proofs import Cases
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.analysers.routed.questions.cases import LengthClaim
+
+
+class LengthClaim(NamedTuple):
+    """No path that routers may take exceeds the limits of a route, in `normal` operation or after a `failure`."""
+
+    route: Route
+    normal: Mapping[Measure, int]
+    failure: Mapping[Measure, int]
+    cases: Cases
 
 
 @dataclass(slots=True)

@@ -13,7 +13,6 @@ from itertools import product
 from typing import NamedTuple
 
 from momlint.analysers.answers import Failure
-from momlint.analysers.routed.budgets.failures import Rank
 from momlint.analysers.routed.budgets.lengths import (
     Aspect,
     LengthQuery,
@@ -26,6 +25,7 @@ from momlint.analysers.routed.budgets.lengths import (
 from momlint.analysers.routed.budgets.model import Budget, BudgetModel, Route
 from momlint.analysers.routed.budgets.paths import LengthChecker, LengthWitness
 from momlint.analysers.routed.budgets.twins import TwinRoutes, Twins, classes_of
+from momlint.analysers.routed.cases.failures import Rank
 from momlint.analysers.routed.recovery import implied
 from momlint.model.topology.resolved import Tolerate
 

@@ -17,13 +17,13 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 import numpy as np
 
+from momlint.analysers.routed.cases.proofs import Backbone, Cases, CutProof, FailedIndices, Moved
 from momlint.analysers.routed.cases.search import CaseSearch, Ends, NoPath
-from momlint.analysers.routed.questions.cases import Backbone, Cases, CutProof, FailedIndices, Moved
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
 
-    from momlint.analysers.routed.budgets.model import Route
+    from momlint.analysers.routed.cases.proofs import Route
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.model.topology.resolved import Tolerate
@@ -129,7 +129,9 @@ class CutFinder:
         if self.best is None:
             return
         size = self._at_least = len(self.best)
-        for position in self._failing(asked, size) if self._visits_left > 0 else ():
+        if self._visits_left <= 0:
+            return
+        for position in self._failing(asked, size):
             self._settle(position, size)
             self.best = min(self.best, self._cuts[position], key=self._query.search.failures.known_rank)
             if self._visits_left <= 0:

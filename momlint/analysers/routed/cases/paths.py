@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, TypeAlias
 import numpy as np
 
 from momlint.analysers.answers import Failure
+from momlint.analysers.routed.cases.proofs import Enclosure, Path
 from momlint.analysers.routed.overlay.arcs import is_two_way
-from momlint.analysers.routed.questions.cases import Enclosure, Path
 from momlint.base.steps import add_steps
 
 if TYPE_CHECKING:

@@ -12,9 +12,9 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.answers import Failure
-from momlint.analysers.routed.budgets.failures import FailureSearch, Room
+from momlint.analysers.routed.cases.failures import FailureSearch, Room
 from momlint.analysers.routed.cases.paths import Avoided, PathFinder
-from momlint.analysers.routed.questions.cases import Case, Cases, Enclosure, FailedIndices, Moved, Path
+from momlint.analysers.routed.cases.proofs import Case, Cases, Enclosure, FailedIndices, Moved, Path
 from momlint.model.topology.takeover import Takeovers, targets_of
 
 if TYPE_CHECKING:

@@ -15,13 +15,13 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from momlint.analysers.routed.cases.proofs import CutClaim
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.subjects import FIXED_ROUTES
 from momlint.analysers.routed.overlay.elements import Elements, with_failures
 from momlint.analysers.routed.overlay.following import walk
 from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.ragged import among, distinct
-from momlint.analysers.routed.questions.cases import CutClaim
 from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
 from momlint.analysers.unprotected import with_uplink_advice
 from momlint.base.errors import ReplayError

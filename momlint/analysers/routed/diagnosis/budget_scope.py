@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from momlint.analysers.routed.budgets.failures import NO_FAILURE, Rank
 from momlint.analysers.routed.budgets.lengths import Aspect, colour_rank
 from momlint.analysers.routed.budgets.longest import LongPath, Towards
 from momlint.analysers.routed.budgets.paths import FoundPaths, LengthChecker, LengthWitness
 from momlint.analysers.routed.budgets.search import RouteSearch, WorstRoute, limits_of
+from momlint.analysers.routed.cases.failures import NO_FAILURE, Rank
 from momlint.analysers.routed.diagnosis.latencies import LateTopic
 from momlint.analysers.routed.overlay.build import failure_masks
 from momlint.analysers.routed.overlay.form import NO_HOP, Overlay

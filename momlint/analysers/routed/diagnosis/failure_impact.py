@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from momlint.analysers.routed.cases.proofs import CutClaim
 from momlint.analysers.routed.overlay.cuts import AdjacencyLists
 from momlint.analysers.routed.overlay.dead_ends import pairs_by_only_link, with_dead_ends_as_leaves
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_alone, cut_pairs
 from momlint.analysers.routed.overlay.ragged import among
 from momlint.analysers.routed.overlay.unprotected import UnprotectedEnds, pairs_at
-from momlint.analysers.routed.questions.cases import CutClaim
 from momlint.analysers.routed.questions.failures import Cut, Survey
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import joined, phrase

@@ -61,7 +61,9 @@ def _is_cut_after_failover(context: CheckContext, query: CutQuery, brokers: Set[
     is_named = np.isin(sources, [*homes]) | np.isin(dests, [*homes])
     for route in zip(sources[is_named].tolist(), dests[is_named].tolist(), strict=True):
         for role, home in zip(ROLES, route, strict=True):
-            for cut in query.search.cuts(Ends.of(takeover, *route, role), size, {}) if home in takeover else ():
+            if home not in takeover:
+                continue
+            for cut in query.search.cuts(Ends.of(takeover, *route, role), size, {}):
                 if cut.unprotected and not brokers.isdisjoint((*route, *cut.servers)):
                     return True
     return False

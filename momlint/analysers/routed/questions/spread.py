@@ -20,13 +20,13 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery, Route
     from momlint.analysers.routed.budgets.paths import FoundPaths, PathQuery
     from momlint.analysers.routed.cases.cuts import CutQuery
+    from momlint.analysers.routed.cases.proofs import Cases
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.excerpt import BlockReport
     from momlint.analysers.routed.overlay.form import Overlay
     from momlint.analysers.routed.overlay.latency import Timings
     from momlint.analysers.routed.overlay.super_tables import RecoveryTable
     from momlint.analysers.routed.overlay.sweeps import SweepKind, SweepResult
-    from momlint.analysers.routed.questions.cases import Cases
     from momlint.analysers.routed.questions.destinations import DestinationQuery, DestinationReport
     from momlint.analysers.routed.questions.failures import Survey
     from momlint.analysers.routed.questions.question import QueryUndecided, RoutingQuery, Verdict

@@ -16,14 +16,15 @@ from itertools import pairwise
 from typing import TYPE_CHECKING
 
 from momlint.analysers.routed.budgets.model import Arc, BudgetModel, Measure
+from momlint.analysers.routed.cases.proofs import Case
 from momlint.analysers.routed.overlay.elements import Elements
-from momlint.analysers.routed.questions.cases import Case
 from momlint.analysers.routed.smt.budgets import check_stubs
 from momlint.analysers.routed.smt.cases import CaseShapes, RouteEnds
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.budgets.bypasses import BoundRow
-    from momlint.analysers.routed.questions.cases import FailedIndices, Labels, LengthClaim, Path
+    from momlint.analysers.routed.budgets.paths import LengthClaim
+    from momlint.analysers.routed.cases.proofs import FailedIndices, Labels, Path
 
 
 class CaseLengths:

@@ -1,4 +1,4 @@
-"""Let a solver check proofs by cases (see `momlint.analysers.routed.questions.cases`), with ``cases.smt2.j2``.
+"""Let a solver check proofs by cases (see `momlint.analysers.routed.cases.proofs`), with ``cases.smt2.j2``.
 
 The search supplies only cases and paths. This module reads the links, the groups, the failover targets and ``tolerate``
 from the topology. A path that the topology does not have counts as stopped, and a branch without a case as no branch.
@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 import numpy as np
 
+from momlint.analysers.routed.cases.proofs import Backbone, Case, Cases, CutClaim, Enclosure, FailedIndices, Path
 from momlint.analysers.routed.overlay.elements import Elements
-from momlint.analysers.routed.questions.cases import Backbone, Case, Cases, CutClaim, Enclosure, FailedIndices, Path
 from momlint.analysers.routed.questions.witness import WrongWitness
 from momlint.analysers.routed.smt.scenarios import all_of, any_of
 from momlint.model.topology.takeover import targets_of
@@ -222,8 +222,8 @@ class CaseShapes:
         else:
             others = [position for position, broker in enumerate(far) if broker not in inside | beyond]
         for position, broker in enumerate(near):
-            for other in others if broker in inside else ():
-                yield (position, other) if enclosure.is_source else (other, position)
+            if broker in inside:
+                yield from ((position, other) if enclosure.is_source else (other, position) for other in others)
 
     @cached_property
     def _neighbours(self) -> Mapping[bool, Mapping[int, list[tuple[int, int]]]]:

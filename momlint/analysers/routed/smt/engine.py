@@ -34,9 +34,9 @@ if TYPE_CHECKING:
     from momlint.analysers.answers import Failure
     from momlint.analysers.routed.budgets.model import Budget, BudgetModel, BudgetQuery, UplinkGoal
     from momlint.analysers.routed.budgets.paths import LengthWitness, LongestPaths
+    from momlint.analysers.routed.cases.proofs import CutClaim
     from momlint.analysers.routed.overlay.elements import Elements
     from momlint.analysers.routed.overlay.form import Overlay
-    from momlint.analysers.routed.questions.cases import CutClaim
     from momlint.analysers.routed.questions.failures import Survey
     from momlint.analysers.routed.questions.question import RoutingQuery, Verdict
     from momlint.analysers.routed.questions.spread import Distributor

@@ -1,6 +1,6 @@
 """Check a formula in the tolerated failures that have no colour.
 
-Each route selects its own failures, as for a budget (see `momlint.analysers.routed.budgets.failures`). A failure that
+Each route selects its own failures, as for a budget (see `momlint.analysers.routed.cases.failures`). A failure that
 spares its ends, its paths and the brokers whose state the formula reads cannot change the formula's value. A message is
 skipped if an end has no working broker, or if ``unprotected`` lets the failure cut its route.
 """
@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from momlint.analysers.answers import NOTHING_FAILED, Failure
-from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
+from momlint.analysers.routed.cases.failures import FailureSearch
 from momlint.analysers.routed.overlay.elements import Elements, connected_pairs, cut_pairs, with_failures
 from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
 from momlint.analysers.routed.recovery.implied import MAX_IMPLIED, always_takes_shortest_paths

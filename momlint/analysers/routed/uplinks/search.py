@@ -19,12 +19,12 @@ from typing import NamedTuple
 import numpy as np
 
 from momlint.analysers.answers import NOTHING_FAILED, Failure
-from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.budgets.longest import Choices
 from momlint.analysers.routed.budgets.model import Arc, Budget, Measure
 from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
+from momlint.analysers.routed.cases.failures import FailureSearch
+from momlint.analysers.routed.cases.proofs import CutClaim
 from momlint.analysers.routed.overlay.elements import Elements
-from momlint.analysers.routed.questions.cases import CutClaim
 from momlint.analysers.routed.recovery.implied import always_takes_shortest_paths
 from momlint.analysers.routed.uplinks.network import (
     Attachment,

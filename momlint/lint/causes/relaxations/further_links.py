@@ -63,7 +63,7 @@ def _brokers_beyond(graph: Graph, stranded: Sequence[int], failure: Failure) -> 
         is_linked = False
 
 
-def _link_like(entry: WrittenNode, one: str, other: str) -> str:
-    ends = f"[{as_yaml(one)}, {as_yaml(other)}]"
+def _link_like(entry: WrittenNode, tail: str, head: str) -> str:
+    ends = f"[{as_yaml(tail)}, {as_yaml(head)}]"
     keys = [f"{key}: {in_flow(value)}" for key in _COPIED_KEYS if (value := entry.value(key)) is not None]
     return f"{{between: {ends}, {', '.join(keys)}}}" if keys else ends

@@ -3,9 +3,11 @@
 import pytest
 
 import momlint
-from momlint.analysers.routed.budgets.failures import Room
-from momlint.analysers.routed.cases import cuts, failover, lengths, search
-from momlint.analysers.routed.questions.cases import Case, Path
+from momlint.analysers.routed import failover
+from momlint.analysers.routed.budgets import length_cases
+from momlint.analysers.routed.cases import cuts, search
+from momlint.analysers.routed.cases.failures import Room
+from momlint.analysers.routed.cases.proofs import Case, Path
 from momlint.analysers.routed.smt import engine, witnessed
 from momlint.model.topology import takeover
 from tests.support.verdicts import verdict_text
@@ -61,7 +63,7 @@ links: [["a*", "a*"], ["b*", "b*"], [a1, b1], [a2, b2]]
 failures: {tolerate: {links: 2}}
 topics: {t: {publishers: [a1, a2, a3], subscribers: [a4, b3, b4]}}
 """
-LARGER, SEARCH = search.larger_failures, lengths._CheapestPaths._search
+LARGER, SEARCH = search.larger_failures, length_cases._CheapestPaths._search
 
 
 def only_case(*paths):
@@ -111,9 +113,9 @@ FAULTS = {
     ),
     "a cheap path above its limit beside sound ones": (
         CHEAP,
-        (lengths, "covering_case", only_case(((0, 4), (0,)), ((0, 2, 4), (3, 4)), ((0, 3, 4), (5, 6)))),
+        (length_cases, "covering_case", only_case(((0, 4), (0,)), ((0, 2, 4), (3, 4)), ((0, 3, 4), (5, 6)))),
     ),
-    "a slow tie is missing": (TIED, (lengths._CheapestPaths, "_search", without_slow_ties)),
+    "a slow tie is missing": (TIED, (length_cases._CheapestPaths, "_search", without_slow_ties)),
     "a weak broker joins the backbone": (HALVES, (cuts, "_grow", admit_all)),
 }
 

@@ -4,8 +4,9 @@ import pytest
 
 import momlint
 from momlint.analysers.routed import listed_failures
-from momlint.analysers.routed.budgets import failures, model, twins
+from momlint.analysers.routed.budgets import model, twins
 from momlint.analysers.routed.budgets.longest import Choices
+from momlint.analysers.routed.cases import failures
 from momlint.analysers.routed.checks import find_failure_not_tolerated
 from momlint.analysers.routed.graph import stubs
 from momlint.analysers.routed.overlay import build, latency

@@ -14,7 +14,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from momlint.analysers.answers import Failure
-from momlint.analysers.routed.questions.cases import FailedIndices, Path
+from momlint.analysers.routed.cases.proofs import FailedIndices, Path
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.overlay.elements import Elements
@@ -92,9 +92,11 @@ class FailureSearch:
         self.stopping_link = [[link] if link in limits_of else [] for link in elements.of_kind("link")]
         self.stopping_broker = [[broker] if broker in limits_of else [] for broker in elements.of_kind("broker")]
         for group, (links, brokers) in zip(elements.of_kind("group"), elements.groups, strict=True):
-            for link in links if group in limits_of else ():
+            if group not in limits_of:
+                continue
+            for link in links:
                 self.stopping_link[link].append(group)
-            for broker in brokers if group in limits_of else ():
+            for broker in brokers:
                 self.stopping_broker[broker].append(group)
         self._splits: dict[int, list[list[tuple[int, frozenset[int]]]]] = {}
         self._ranks: dict[FailedIndices, Rank | None] = {}

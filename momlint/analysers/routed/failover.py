@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from momlint.analysers.routed.budgets.failures import FailureSearch
 from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
+from momlint.analysers.routed.cases.failures import FailureSearch
+from momlint.analysers.routed.cases.proofs import Case, CutClaim, FailedIndices
 from momlint.analysers.routed.cases.search import first_working, larger_failures
 from momlint.analysers.routed.overlay.arcs import unconnected
 from momlint.analysers.routed.overlay.build import build_overlay
@@ -17,7 +18,6 @@ from momlint.analysers.routed.overlay.elements import Elements, with_failures
 from momlint.analysers.routed.overlay.latency import placed_ends
 from momlint.analysers.routed.overlay.needs import Needs
 from momlint.analysers.routed.overlay.unprotected import unprotected_cuts
-from momlint.analysers.routed.questions.cases import Case, CutClaim, FailedIndices
 from momlint.analysers.routed.recovery.colours import FailedElements
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase

@@ -13,12 +13,12 @@ from heapq import heappop, heappush
 from typing import Final, NamedTuple, TypeAlias
 
 from momlint.analysers.answers import Failure
-from momlint.analysers.routed.budgets.failures import FailureSearch, Rank
 from momlint.analysers.routed.budgets.model import Arc, BudgetModel, Measure, Route
 from momlint.analysers.routed.budgets.trees import PathTree
+from momlint.analysers.routed.cases.failures import FailureSearch, Rank
 from momlint.analysers.routed.cases.paths import NOTHING, Avoided, PathFinder
+from momlint.analysers.routed.cases.proofs import Case, Cases, Enclosure, FailedIndices, Labels, Path
 from momlint.analysers.routed.cases.search import covering_case, first_working, larger_failures, moving
-from momlint.analysers.routed.questions.cases import Case, Cases, Enclosure, FailedIndices, Labels, Path
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.base.steps import add_steps

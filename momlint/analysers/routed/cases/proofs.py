@@ -1,4 +1,4 @@
-"""Define the proofs by cases that `momlint.analysers.routed.cases` finds, and that a solver checks.
+"""Define the proofs by cases that this package finds, and that a solver checks.
 
 A *case* stands for each tolerated failure that contains some elements. Suppose that one link may fail, and that
 a → b → d and a → c → d join the ends of a route. The case without any element then lists both paths, because no failure
@@ -15,9 +15,10 @@ if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
-    from momlint.analysers.routed.budgets.model import Measure, Route
     from momlint.model.topology.resolved import Topology
 
+#: The brokers of a publisher and a subscriber.
+Route: TypeAlias = tuple[int, int]
 #: The sorted elements that fail together.
 FailedIndices: TypeAlias = tuple[int, ...]
 #: Selects the failures that stop no home of a route, the publisher's home, or only the subscriber's home.
@@ -98,12 +99,3 @@ class CutClaim(NamedTuple):
     dests: NDArray[np.integer]
     proof: CutProof
     standbys: Sequence[Sequence[int]] = ()
-
-
-class LengthClaim(NamedTuple):
-    """No path that routers may take exceeds the limits of a route, in `normal` operation or after a `failure`."""
-
-    route: Route
-    normal: Mapping[Measure, int]
-    failure: Mapping[Measure, int]
-    cases: Cases
