@@ -50,6 +50,8 @@ def _refusals(topology: Topology, network: Network, *, is_design: bool) -> Itera
     peers = network.peers
     known = (broker for broker in network.brokers.values() if broker.family.client_rights)
     nodes = {peers.name(broker.id, node.key): (broker, node.key) for broker in known for node in broker.nodes}
+    if not nodes:
+        return
 
     @cache
     def reader(name: str) -> Callable[[Broker, str], ClientRights | None]:
@@ -65,7 +67,7 @@ def _refusals(topology: Topology, network: Network, *, is_design: bool) -> Itera
         others = (login for login in rights.logins if login not in _OPERATORS and login not in rights.of_links)
         return rights._replace(logins=[*others])
 
-    for topic, number, direction, filter_ in _uses(topology) if nodes else ():
+    for topic, number, direction, filter_ in _uses(topology):
         name = topology.brokers[number].id
         if name not in nodes or (rights := rights_at(name)) is None:
             continue

@@ -30,8 +30,8 @@ reported_by:
   - readers/products/mqtt/mosquitto.py
   - readers/products/mqtt/mosquitto_refusals.py
   - readers/products/nats/accounts.py
-  - readers/products/nats/jetstream/provision.py
   - readers/products/nats/jetstream/refusals.py
+  - readers/products/nats/jetstream/refused_commands.py
   - readers/products/nats/reader.py
   - readers/products/rabbitmq/nodes/setting_checks.py
   - readers/products/rabbitmq/objects/required_keys.py

@@ -303,7 +303,7 @@ def test_a_source_fails_with_the_assumed_link_that_it_crosses(written, tmp_path)
 
 
 def test_a_source_fails_with_a_refused_connection(written, tmp_path):
-    report = checked(SHOPS, edited(written(SHOPS), HUB, r" *password.*\n", ""), tmp_path)
+    report = checked(SHOPS, edited(written(SHOPS), HUB, "CN=link-shop-1-hub", "CN=old"), tmp_path)
     holding = {entry.topic for entry in report.verdict.requirements if entry.state == "holds"}
     assert holding.isdisjoint({"orders.1.>", "sales.>"})
     assert "returns.>" in holding

@@ -27,6 +27,8 @@ def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | No
         if not accesses or not broker.is_fully_read or any(access.at != accesses[0].at for access in accesses):
             return None
         access = accesses[0]
+        if any(need.is_met is False and not need.links for need in broker.prerequisites):
+            return None  # The broker does not start, which has its own finding.
         if access.at is None or any(other.rules is None for other in accesses):
             return None
         users = dict.fromkeys([*(user for user in access.rules_by_user if user), ""])
