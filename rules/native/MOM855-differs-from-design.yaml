@@ -17,6 +17,7 @@ reported_by:
   - deployments/designs/products/mosquitto.py
   - deployments/designs/products/rabbitmq.py
   - deployments/designs/streams.py
+  - deployments/designs/waiting_job.py
   - lint/written_folders.py
 traits:
   compares_with_design: true
