@@ -89,9 +89,9 @@ def with_backlogs(document, rng):
     document = copy.deepcopy(document)
     outage = rng.choice(OUTAGES)
     durable = [entry for entry in document["topics"].values() if entry.get("durable")]
+    # Each needs `max_outage`, because the limits below are lower than the products' defaults.
     for entry in durable:
-        if entry is durable[0] or rng.random() < 0.7:
-            entry["max_outage"] = outage if rng.random() < 0.8 else rng.choice(OUTAGES)
+        entry["max_outage"] = outage if rng.random() < 0.8 else rng.choice(OUTAGES)
     for entry in document["topics"].values():
         if entry.get("publishers") and rng.random() < 0.93:
             entry["rate"] = rng.choice(RATES)

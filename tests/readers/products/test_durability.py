@@ -139,7 +139,7 @@ EXPIRY = [{"name": "p", "pattern": "^q$", "apply-to": "queues", "definition": {"
     ("text", "expected"),
     [
         (rabbit(DURABLE, {}), KEPT),
-        (rabbit({"arguments": {"x-queue-type": "quorum", "x-max-length": 10}}, {}), KEPT),
+        (rabbit({"arguments": {"x-queue-type": "quorum", "x-max-length": 10}}, {}), 'MOM820 "x-max-length": 10'),
         (rabbit({}, {}), 'MOM816 "name": "q"'),
         (rabbit({"durable": False}, {}), 'MOM820 "durable": false'),
         (rabbit({**DURABLE, "auto_delete": True}, {}), 'MOM820 "auto_delete": true'),
