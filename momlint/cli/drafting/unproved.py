@@ -6,7 +6,7 @@ from typing import Final
 
 from momlint.cli.drafting.drafts import DraftChecker, Requirements
 from momlint.cli.drafting.entries import labelled
-from momlint.findings.verdict import STATED, State
+from momlint.findings.verdict import STATED, Property, State
 
 _REMARK: Final = (
     "The requirements in comments are not proved yet. Uncomment one, and `momlint check` shows what prevents its proof."
@@ -30,6 +30,12 @@ def _holds(candidate: Requirements, trial: DraftChecker) -> bool:
     """Return whether the drafted requirements hold. Those of an existing file do not count."""
     if trial.unproved_keys(candidate):
         return False
+    if trial.is_addition:
+        return True
     report = trial.report(candidate)
-    stated = (entry.state for entry in report.verdict.properties if entry.name in STATED)
-    return trial.is_addition or (report.summary.complete and all(state is State.HOLDS for state in stated))
+    # An error in the broker files can refute delivery on a route that no entry has. Only `queues` has no entries.
+    has_queues = bool(candidate.queues) and "queues" not in candidate.unproved_sections
+    names = STATED if has_queues else STATED - {Property.DELIVERY}
+    states = {entry.state for entry in report.verdict.properties if entry.name in names}
+    has_new_error = any(finding.is_enforced for finding in report.findings)
+    return report.summary.complete and states <= {State.HOLDS} and not (has_new_error or report.has_open_requirement)

@@ -157,7 +157,9 @@ def test_the_requirements_of_an_example_hold(run: Run, name: str) -> None:
     ran = run("init", "--requirements", "deploy")
     write({"topology.yaml": ran.out})
     after = check("topology.yaml", render=is_rendered)
-    # A link that only a document creates may not exist, so it cannot prove delivery.
-    uncertain = {"MOM816 note"} if name == "instructions" else set()
-    assert (ran.code, set(codes(after))) == (0, {*codes(before), *uncertain})
+    assert (ran.code, set(codes(after))) == (0, set(codes(before)))
+    # These show a duplicate, a link that does not connect, and a link that only a document creates.
+    if name in ("activemq", "rabbitmq", "nats-chart", "instructions"):
+        assert (after.verdict.requirements, "\n# topics:\n" in ran.out) == ((), True)
+        return
     assert after.proof.required_routes or after.summary.pairs or len(after.proof.claims) > len(before.proof.claims)
