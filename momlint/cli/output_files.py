@@ -36,6 +36,11 @@ _STARTS: Final = {
     FileKind.BASELINE: re.compile(rb'\s*\{\s*"version": *\d+,\s*(?:"exact_examples": *true,\s*)?"findings"'),
     FileKind.CERTIFICATE: re.compile(rb'\{"momlint-certificate"'),
 }
+#: How each format of a report names the rule of a finding.
+_FINDING: Final = re.compile(
+    rb"""(?m)^(?:error|warning|note)\[MOM\d|:\d+: MOM\d+ (?:error|warning|note) |^::.*title=MOM\d|^[|*].*MOM\d"""
+    rb"""|"(?:code|ruleId|check_name)": *"MOM\d|type="MOM\d"""
+)
 _TOP_LEVEL_KEY: Final = re.compile(rb"""(?m)^["']?([\w-]+)["']?[ \t]*:(?:\s|$)""")
 
 
@@ -80,6 +85,8 @@ def _kind_of(path: str, data: bytes) -> FileKind | None:
     input_kind = classify(path, data)
     if input_kind == TOPOLOGY:
         return FileKind.TOPOLOGY
+    if _FINDING.search(text):  # A report quotes the files that it is about, and can look like one of them.
+        return None
     if input_kind or kind_of(path, data):
         return FileKind.DEPLOYMENT
     return _kind_of_fragment(text) if is_yaml(path) else None

@@ -102,7 +102,7 @@ class Run:
         prepare = partial(self._prepared, progress=progress, finds_root_causes=finds_root_causes, baseline=baseline)
         with inputs.reading(), self._reusing_steps():
             if self._runner is None:
-                units = inputs.units_to_check()
+                units = inputs.units(supplements=True, compares_written_folders=True)
                 with prepare(units) as (options, finish):
                     stored = self._stored_results(units, options)
                     report = lint_units(units, options, read_stdin, progress, stored, finish)

@@ -18,7 +18,7 @@ from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import IGNORED, is_closed_link, packaging_kind
 from momlint.run.arguments import Arguments, paths_of
 from momlint.run.options import baseline_path, exclusion
-from momlint.source.workspace import ReadTimeout, Workspace
+from momlint.source.workspace import ReadTimeout
 from momlint.units.listing import changed_paths, files_of, units_of
 
 if TYPE_CHECKING:
@@ -103,22 +103,16 @@ class Inputs:
         cache, self._read_cache = self._read_cache, ReadCache()
         return cache.active()
 
-    def units(self, *, supplements: bool = False) -> list[Unit]:
+    def units(self, *, supplements: bool = False, compares_written_folders: bool = False) -> list[Unit]:
         """Group the files. `supplements` adds the units that only contribute findings.
 
         With ``--changed``, return only the deployments and topologies that the changed files affect.
         """
-        return self._units(self.options.workspace(), supplements=supplements)
-
-    def units_to_check(self) -> list[Unit]:
-        """Return the `units` with their supplements, and let each design describe its written folders."""
-        return self._units(self.options.workspace()._replace(compares_written_folders=True), supplements=True)
-
-    def _units(self, workspace: Workspace, *, supplements: bool) -> list[Unit]:
         if self.timed_out is not None:
             return [self.timed_out]
         if self.is_unaffected:
             return []
+        workspace = self.options.workspace()._replace(compares_written_folders=compares_written_folders)
         paths = paths_of(self._arguments)
         units = units_of(self.files, workspace, self.kinds, supplements=supplements)
         self.all_units = units

@@ -53,7 +53,7 @@ def lint_on_workers(
         read_on_workers(lambda units: start(units)[0])
         if tables:
             _add_given_tables(inputs, tables, start(inputs.files)[0])
-        units = inputs.units_to_check()
+        units = inputs.units(supplements=True, compares_written_folders=True)
         runner, choice = start(units)
         options, finish = stack.enter_context(prepare(units))
         is_eager = requested.runner == "spark"

@@ -33,7 +33,7 @@ def told(folder: Path, names: list[str]) -> list[Finding]:
     report = lint_files(paths, Options())
     assert report.failures == []
     topology = folder / "imported.mom.yaml"
-    import_files(paths, None, None, str(topology))
+    import_files(paths, None, None, str(topology), force=True)
     again = lint_files([str(topology)], Options())
     assert again.failures == []
     assert codes_of(again.findings) == codes_of(report.findings), topology.read_text()
