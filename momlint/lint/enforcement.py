@@ -126,8 +126,9 @@ def _is_open(result: FileResult, verdict: Verdict, is_accepted: Callable[[Findin
     if not all(map(is_accepted, obstacles)):
         return True
     # Some checks leave a requirement unchecked without a finding. So does a rule that ``--select`` omits.
+    has_error = any(finding.severity is Severity.ERROR for finding in result.findings)
     has_accepted_fault = any(finding.meaning.affects_verdict and is_accepted(finding) for finding in result.findings)
-    return not (breaking or obstacles or has_accepted_fault or options.select)
+    return not (breaking or obstacles or has_error or has_accepted_fault or options.select)
 
 
 def _gap_findings(result: FileResult) -> Iterator[Finding]:

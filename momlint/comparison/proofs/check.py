@@ -134,7 +134,9 @@ class LostProofs:
     def _has_new_error(self, result: FileResult, former: FormerProof) -> bool:
         from momlint.lint.trials.comparison import Comparison
 
-        errors = [finding for finding in reported_alone(result, self._options) if finding.severity is Severity.ERROR]
+        # One duplicate or doubt can stand for old and new routes, so only the comparison of routes tells them apart.
+        certain = (finding for finding in reported_alone(result, self._options) if not finding.is_enforced)
+        errors = [finding for finding in certain if finding.severity is Severity.ERROR]
         return result.is_stopped or bool(Comparison(former.result.findings, errors).added)
 
     def _report_routes(self, checked: CheckedUnit, former: FormerProof, gaps: Sequence[Problem]) -> None:

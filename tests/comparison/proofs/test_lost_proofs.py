@@ -220,7 +220,7 @@ def test_a_repeated_link_hides_no_failed_requirement(run, links, requirement, co
     entries = "".join(f"  - {{from: shop, to: office, kind: identity, {filters}}}\n" for filters in links)
     head = "momlint: 1\nrouting: {product: kafka}\nbrokers: [shop, depot, office]\nlinks:\n"
     edit({"topology.yaml": f"{head}{entries}topics:\n  bills: {requirement}\n"})
-    assert (run("check", ".").code, errors(check())) == (1, [code])
+    assert (run("check", ".").code, errors(check(ignore=["MOM804"]))) == (1, [code])
 
 
 def test_no_report_finds_no_problems_beside_a_requirement_that_does_not_hold():
