@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import counted, joined
-from momlint.findings.verdict import STATED, PropertyState, RequirementState, State, Status, Verdict
+from momlint.findings.verdict import STATED, Property, PropertyState, RequirementState, State, Status, Verdict
 
 PROOF_LOST: Final = "MOM858"
 #: A claim in one of these states is not lost. An undecided check has its own finding and exit code.
@@ -51,7 +51,11 @@ def losses_between(old: Verdict, new: Verdict) -> Losses:
     held_properties = {entry.name: entry.state is State.HOLDS for entry in old.properties}
 
     requirements = []
+    # One finding may stand for an old duplicate and a new one. The comparison of routes then finds the new one.
+    had_duplicates = not held_properties.get(Property.DUPLICATE_FREEDOM, True)
     for requirement in new.requirements:
+        if had_duplicates and requirement.has_only_duplicates:
+            continue
         if requirement.state not in _KEPT and held_topics.get(requirement.topic, was_proved):
             requirements.append(requirement)
     properties = []
