@@ -11,7 +11,6 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.model import Destination, Filter, NodeId
 from momlint.model.network.peers import Attachment, AttachmentRequest, Linked, Peers, Unattached
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.kafka.access.certificate_users import CertificateUsers
 from momlint.readers.products.kafka.clustering.forming import check_cluster
 from momlint.readers.products.kafka.membership import clusters_among, dialled_clusters, is_server, name_clusters
 from momlint.readers.products.kafka.model.servers import KafkaServer
@@ -31,6 +30,8 @@ def _report_grants(linker: Linker, mirror_targets: set[str]) -> None:
 
             brokers[0].problems += idle_grants(servers, name, is_mirror_target=name in mirror_targets)
             if servers[0].certificate_ports:
+                from momlint.readers.products.kafka.access.certificate_users import CertificateUsers
+
                 brokers[0].problems += CertificateUsers(servers).refused_commands(name)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from functools import cache, cached_property, partial
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.model.facts.clients import ClientGrant, Direction, Filters, NameKind
 from momlint.model.facts.syntaxes import Syntax
@@ -14,7 +14,6 @@ from momlint.model.network.broker import Broker
 from momlint.model.network.network import Network
 from momlint.model.network.protocols import translated
 from momlint.model.network.rights import Grant, Login, RequiredRight
-from momlint.readers.products.kafka.access.certificate_users import CertificateUsers
 from momlint.readers.products.kafka.access.users import KafkaPrincipal, KafkaPrincipals
 from momlint.readers.products.kafka.membership import is_server
 from momlint.readers.products.kafka.model.acls import (
@@ -27,6 +26,9 @@ from momlint.readers.products.kafka.model.acls import (
     need_of,
 )
 from momlint.readers.products.kafka.model.servers import ANONYMOUS, KafkaServer
+
+if TYPE_CHECKING:
+    from momlint.readers.products.kafka.access.certificate_users import CertificateUsers
 
 _EVERY_TOPIC: Final[Filters] = (("*", False),)
 _RESOURCES: Final = {"topic": "topic", "group": "group", "transactional id": "transactionalId"}
@@ -132,6 +134,8 @@ class ClusterAccounts:
 
     @cached_property
     def _certificates(self) -> CertificateUsers:
+        from momlint.readers.products.kafka.access.certificate_users import CertificateUsers
+
         return CertificateUsers(self._servers)
 
     def _denies_unlisted(self) -> bool:

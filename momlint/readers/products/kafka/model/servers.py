@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.base.spelling import is_near
 from momlint.base.versions import CURRENT, Version
@@ -14,10 +14,12 @@ from momlint.model.network.addresses import Address, read_address
 from momlint.model.network.broker import BrokerView, Settings
 from momlint.model.network.locations import TOP, At
 from momlint.readers.formats.containers import ApiRequest
-from momlint.readers.products.certificates import CertificateName
 from momlint.readers.products.kafka.model.acls import Authoriser
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
+
+if TYPE_CHECKING:
+    from momlint.readers.products.certificates import CertificateName
 
 DEFAULT_FACTOR: Final = "default.replication.factor"
 OFFSETS_FACTOR: Final = "offsets.topic.replication.factor"

@@ -19,7 +19,6 @@ from momlint.readers.formats.commands import commands_of
 from momlint.readers.formats.compose.interpolation import interpolate
 from momlint.readers.formats.containers import ApiRequest, Container
 from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.certificates import name_in
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.data_folders import changing_host_name
 from momlint.readers.products.kafka.model.declared import DeclaredCluster, DeclaredTopic, topic_request
@@ -124,6 +123,8 @@ def _started(container: Container, context: ReaderContext) -> BrokerBuilder | No
         server.login_file = login_file_of(container, image, context)
     key_store = server.get("ssl.keystore.location").text
     if key_store and not any(key.endswith(".ssl.keystore.location") for key in server.values):
+        from momlint.readers.products.certificates import name_in
+
         server.certificate = name_in(context, key_store)
     if server.certificate is not None:
         user = re.compile(rf"User:(?:CN=)?{re.escape(server.certificate.common_name)}(?![\w.-])")
