@@ -41,6 +41,8 @@ def test_real_brokers_lead_the_shrinker_to_a_planted_leak(tmp_path, monkeypatch)
         write_files(design, folder)
         for path in folder.glob("shop/*.conf"):
             path.write_text(path.read_text().replace("topic sales ", "topic # "))
+        for path in folder.glob("*/acl"):
+            path.write_text(path.read_text().replace("topic write sales\n", "topic write #\n"))
 
     monkeypatch.setattr(trial, "write_files", widen_the_filter)
     document = yaml.safe_load(DESIGN)
