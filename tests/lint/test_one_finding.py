@@ -92,7 +92,7 @@ def test_clients_that_share_a_wrong_setting_get_one_error():
 )
 def test_the_acl_at_each_address_of_a_bridge_applies(hub, spare, blamed):
     brokers = {
-        name: {CONFIG: OPEN + "acl_file /acl\n", "/acl": f"topic {access} t/#\n"}
+        name: {CONFIG: OPEN + "acl_file /acl\n", "/acl": f"topic {access} t/#\nuser office\ntopic read t/#\n"}
         for name, access in {"hub": hub, "spare": spare}.items()
     }
     brokers["edge"] = {CONFIG: OPEN + bridge("hub:1883 spare:1883")}
