@@ -114,19 +114,32 @@ def test_a_plan_replaces_kept_routes(run):
     assert momlint.check("topology.yaml").verdict.status == "proved"
 
 
+#: Only the static row keeps the messages off the slow link, and a plan replaces that row while `far` is down.
+DETOUR = """\
+momlint: 1
+brokers: [bank, private, vault, far]
+links:
+  - {between: [bank, far], latency_ms: 1}
+  - {between: [bank, vault], latency_ms: 50}
+  - {between: [bank, private], latency_ms: 1}
+  - {between: [private, vault], latency_ms: 1}
+routing: {static_rows: withdraw, tables: {bank: {private: [vault]}}}
+topics: {cash: {publishers: [bank], subscribers: [vault], max_latency_ms: 10}}
+failures: {tolerate: {brokers: 1, among: [far]}}
+"""
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--output", "tables.csv"), ("--output", "tables.parquet", "--jobs", "1")])
 def test_plan_changes_nothing_if_the_file_would_lose_its_proof(run, options):
     if "--jobs" in options:
         pytest.importorskip("pyarrow")
-    # A tolerated failure exempts the routes of a failed broker, but the scenario that the plan declares does not.
-    text = NO_TIE + 'failures: {tolerate: single-broker}\nspecs: [{ctl: "topic = cash -> AF loc = dest"}]\n'
-    Path("topology.yaml").write_text(text)
+    Path("topology.yaml").write_text(DETOUR)
     files = sorted(Path().iterdir())
     result = run("plan", "--in-place", "topology.yaml", *options)
     assert result.code == 2
-    assert "with the plan it would not be: MOM701" in " ".join(result.err.split())
-    assert (Path("topology.yaml").read_text(), sorted(Path().iterdir())) == (text, files)
+    assert "with the plan it would not be: MOM601" in " ".join(result.err.split())
+    assert (Path("topology.yaml").read_text(), sorted(Path().iterdir())) == (DETOUR, files)
 
 
 def test_render_prints_what_it_omits(run):
