@@ -96,7 +96,8 @@ def test_a_super_user_does_not_count_as_a_creator(super_users, expected):
 )
 def test_other_input_may_supply_the_topic(files):
     write({"main/all.yaml": secured() + TOPICS + user("tracker", acl("invoices", "Read")), **files})
-    assert reasons() == []
+    # The mirror has no login, so the cluster refuses it.
+    assert reasons() == (["peer-refuses"] if any("mirror" in name for name in files) else [])
 
 
 def test_environments_are_kept_apart():
