@@ -138,7 +138,8 @@ def test_the_walker_agrees(engine: str) -> None:
         failures = network.failures()
         losing = set(filter(network.loses, failures))
         report = check(network.text(), engine)
-        findings = [finding for finding in errors(report) if finding.code != "MOM503"]
+        # The walker leaves a relay without a site running, as the search for failures does.
+        findings = [finding for finding in errors(report) if finding.code not in ("MOM503", "MOM511")]
         assert {finding.code for finding in findings} == ({"MOM502"} if losing else set()), seed
         cuts = {frozenset(finding.witness.cut) for finding in findings if finding.witness}
         assert cuts <= losing, seed

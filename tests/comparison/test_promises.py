@@ -18,12 +18,12 @@ pytestmark = [
 ]
 
 ROUTED = """\
-links: [[hq, "hub-*"], {between: ["shop-*", "hub-*"], latency_ms: 5}]
+links: [{between: [hq, "hub-*"], latency_ms: 1}, {between: ["shop-*", "hub-*"], latency_ms: 5}]
 """
 BRIDGED = """\
 routing: {protocol: relay}
 links:
-  - {from: "hub-*", to: hq, topics: ["#"]}
+  - {from: "hub-*", to: hq, latency_ms: 1, topics: ["#"]}
   - {from: "shop-*", to: hub-a, alternatives: {hub-a: [hub-b]}, latency_ms: 5, topics: ["#"]}
 """
 TOLERATE = '{brokers: 1, among: ["hub-*"]}'
