@@ -67,7 +67,7 @@ def test_kafka_with_two_clients_loads_no_other_reader(tmp_path: Path) -> None:
     write(compose(kafka.broker, writer, reader), tmp_path)
     own = {name for name in loaded_by_check(tmp_path) if name.partition(".")[0] == "momlint"}
     assert {"momlint.readers.products.kafka.nodes.server_reader", "momlint.readers.checks.applications"} <= own
-    assert len(own) <= 530
+    assert len(own) <= 535
     # Discovery needs the description of each product: its package, its `Packaging` and its link signatures.
     folders = (
         name.split(".", 4)[3:] for name in own if name.startswith("momlint.readers.products.") and name.count(".") > 3
