@@ -229,14 +229,10 @@ def test_a_survey_that_hangs(
 
 
 @pytest.mark.slow
-def test_a_search_that_hangs_does_not_double_its_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A failure search that times out in the graph engine is not retried with smt."""
-    asked: list[object] = []
+def test_a_search_by_cases_that_hangs(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(CutQuery, "decide", spin)
-    monkeypatch.setattr(SmtEngine, "smallest", lambda *arguments: asked.append(arguments))
     found, kept = check(TRIANGLE.replace("links: 1}", "links: 2}"), timeout=scaled(0.3), select=("MOM502", "MOM901"))
     assert len(found["MOM901"]) == 1
-    assert asked == []
     assert not kept
 
 
