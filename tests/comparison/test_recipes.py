@@ -44,12 +44,14 @@ def commit_a_duplicate_and_a_comment():
 
 def test_the_hook_compares_a_range_of_commits(monkeypatch, capsys):
     commit_a_duplicate_and_a_comment()
-    assert main([*HOOK, "topology.yaml"]) == 0
-    assert "nothing to compare" in capsys.readouterr().err
+    assert main([*HOOK, "topology.yaml"]) == 1
+    out, err = capsys.readouterr()
+    assert ("nothing to compare" in err, "no longer proved" in out) == (True, False)
     monkeypatch.setenv("PRE_COMMIT_FROM_REF", "HEAD~2")
     monkeypatch.setenv("PRE_COMMIT_TO_REF", "HEAD")
     assert main([*HOOK, "topology.yaml"]) == 1
-    assert "nothing to compare" not in capsys.readouterr().err
+    out, err = capsys.readouterr()
+    assert ("nothing to compare" in err, "no longer proved" in out) == (False, True)
 
 
 @pytest.mark.parametrize("has_own_settings", [True, False])
