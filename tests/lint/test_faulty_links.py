@@ -186,7 +186,7 @@ def test_an_undelivered_requirement_leads_to_a_missing_permission():
     hub = {"/mosquitto/config/mosquitto.conf": OPEN + "acl_file /acl\n", "/acl": "topic readwrite other/#\n"}
     edge = {"/mosquitto/config/mosquitto.conf": OPEN + bridge("hub:1883")}
     write(compose("eclipse-mosquitto:2.0.18", {"hub": hub, "edge": edge}) | topology(TO_HUB))
-    (error,) = errors(check())
+    (error,) = (error for error in errors(check()) if error.reason == "undelivered")  # The ACL refuses readers too.
     assert ("edge/mosquitto.conf", 5) in [(related.file, related.span.start.line) for related in error.related]
 
 
