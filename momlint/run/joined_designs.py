@@ -12,6 +12,7 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from glob import escape
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -19,6 +20,7 @@ from momlint.base.phrasing import phrase
 from momlint.base.read_cache import real_path
 from momlint.findings import Draft, Problem, Related
 from momlint.model.units import Unit
+from momlint.source.workspace import attempt
 
 if TYPE_CHECKING:
     from momlint.lint import FileResult, Options
@@ -101,11 +103,9 @@ def _designs_in(folder: str, checked: str, options: Options) -> list[_Design]:
     except OSError:
         return []  # A file can be readable in a folder that cannot be listed.
     for file in found:
-        if access.has(file) and not access.excludes(file):
-            try:
-                contents[file] = access.read(file)
-            except OSError:
-                continue  # A check of that file reports it.
+        # If a file cannot be read, its own check reports that.
+        if access.has(file) and not access.excludes(file) and (data := attempt(partial(access.read, file))):
+            contents[file] = data
     counts = {file: len(_VERSION_KEY.findall(data)) for file, data in contents.items()}
     files = [file for file, count in counts.items() if count]
     if sum(counts.values()) < 2 or not any(b"external" in contents[file] for file in files):
