@@ -275,7 +275,9 @@ class Project:
     def _user(self, name: str) -> int:
         """Return the user of a service. A name other than ``root`` can only be the image's own user."""
         stated = self._keys[name].get("user", "").partition(":")[0]
-        return int(stated) if stated.isdigit() else 0 if stated == "root" else image_of(self.services[name].image).user
+        if stated.isdigit():
+            return int(stated)
+        return 0 if stated == "root" else image_of(self.services[name].image).user
 
     def _deny_closed_files(self, name: str) -> None:
         """Let a service read only what every user may. In the sandbox it owns its mounts, and in Docker it does not."""
