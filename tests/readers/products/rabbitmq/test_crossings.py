@@ -114,7 +114,9 @@ def test_a_loop_through_dead_lettering(tmp_path: Path, key: str, expected: list[
 def test_a_loop_through_a_shovel_inside_rabbitmq(tmp_path: Path, key: str, expected: list[str]) -> None:
     inner = shovel("inner", src_uri="amqp://", src_queue="inbox", dest_uri="amqp://", dest_exchange="orders")
     inner["value"]["dest-exchange-key"] = key
-    assert codes(findings(tmp_path, OUT, back(dest_queue="inbox"), inner)) == expected
+    queues = [queue("outbox"), queue("inbox"), queue("other")]
+    bindings = [binding("orders", "outbox", "eu.#"), binding("orders", "other", "us.#")]
+    assert codes(findings(tmp_path, OUT, back(dest_queue="inbox"), inner, queues=queues, bindings=bindings)) == expected
 
 
 @pytest.mark.parametrize(("target", "expected"), [("jobs", ["MOM801"]), ("done", [])])
