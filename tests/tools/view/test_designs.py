@@ -376,22 +376,23 @@ def test_a_subscribing_cluster_that_refuses_writes_stops_the_routes_through_it()
     assert seen["failing routes"]
 
 
-def open_example(browser, tmp_path, *path):
-    content = gather([str(CHECKOUT.joinpath("examples", *path))], Options(engine="graph"))
+def open_example(browser, tmp_path, path, edit=("", "")):
+    (tmp_path / "topology.yaml").write_text((CHECKOUT / "examples" / path).read_text().replace(*edit))
+    content = gather([str(tmp_path / "topology.yaml")], Options(engine="graph"))
     (tmp_path / "page.html").write_text(page(content, "example"), encoding="utf-8")
     browser.get((tmp_path / "page.html").as_uri())
 
 
 def test_the_page_follows_a_mirror_that_has_no_subscriber_yet(browser, tmp_path):
-    open_example(browser, tmp_path, "designs", "kafka-zones.yaml")
+    open_example(browser, tmp_path, "designs/kafka-zones.yaml")
     choose(browser, "from", "east")
     choose(browser, "to", "west")
     assert "orders reaches west as east.orders in normal operation." in text_of(browser, "#hops")
     assert links(browser, "walk") == {0}
 
 
-def test_the_worst_failure_of_the_triangle_has_its_longest_route(browser, tmp_path):
-    """Without 1--3, the route to 3 takes the link of 5 ms. Without 1--2, no route does."""
-    open_example(browser, tmp_path, "triangle", "topology.yaml")
-    worst = text_of(browser, "#case-table td:last-child")
-    assert worst.splitlines() == ["holds", "5 of 40 ms", "2 of 3 hops", "3: 1--3 failed"]
+@pytest.mark.parametrize(("latency", "colour"), [(5, "2: 1--2 failed"), (25, "3: 1--3 failed")])
+def test_the_worst_failure_of_the_triangle_has_its_longest_route(browser, tmp_path, latency, colour):
+    """Each detour has two hops, so the latency decides. Only the detour around 1--3 takes the link 1--2."""
+    open_example(browser, tmp_path, "triangle/topology.yaml", ("latency_ms: 5,", f"latency_ms: {latency},"))
+    assert text_of(browser, "#case-table td:last-child").splitlines()[-2:] == ["2 of 3 hops", colour]
