@@ -61,7 +61,8 @@ class Design:
         self.messages = [(source, topic) for topic, (source, _) in self.routes.items()]
         report = momlint.check_text(self._text(product, separator + wildcard), engine="graph")
         self.codes = {finding.code for finding in report.findings}
-        self.proved = {entry.topic for entry in report.verdict.requirements if entry.state is momlint.State.HOLDS}
+        deliveries = (entry.apart_from_duplicates() for entry in report.verdict.requirements)
+        self.proved = {entry.topic for entry in deliveries if entry.state is momlint.State.HOLDS}
 
     def _text(self, product, suffix):
         links = []

@@ -29,7 +29,8 @@ def proved(files, routes, suffix="xml"):
     brokers = {name: {"config": f"{name}.{suffix}", "hosts": [name]} for name in files}
     topics = {topic: {"publishers": [ends[0]], "subscribers": [*ends[1:]]} for topic, ends in routes.items()}
     write({"topology.yaml": f"momlint: 1\nbrokers: {brokers}\ntopics: {topics}\n"})
-    return {entry.topic for entry in check("topology.yaml").verdict.requirements if entry.state is State.HOLDS}
+    deliveries = (entry.apart_from_duplicates() for entry in check("topology.yaml").verdict.requirements)
+    return {entry.topic for entry in deliveries if entry.state is State.HOLDS}
 
 
 def activemq_chain(seed):

@@ -62,7 +62,7 @@ class Observations:
 def compare(design, folder):
     """Return the disagreements between `check` and the brokers, and the numbers of routes that were observed."""
     report = momlint.check_text(design.text(), engine="graph")
-    states = {entry.topic: entry.state for entry in report.verdict.requirements}
+    states = {entry.topic: entry.apart_from_duplicates().state for entry in report.verdict.requirements}
     assert set(states.values()) <= {"holds", "fails"}, [finding.message for finding in report.findings]
     proved = {topic for topic in design.routes if states[topic] == "holds"}
     counts = {"proved": len(proved), "failing": len(design.routes) - len(proved)}
@@ -101,7 +101,7 @@ class NatsObservations:
     """The losses and duplicates of a running NATS design, compared with the `report` about it."""
 
     def __init__(self, servers, report):
-        states = {entry.topic: entry.state for entry in report.verdict.requirements}
+        states = {entry.topic: entry.apart_from_duplicates().state for entry in report.verdict.requirements}
         self.undecided = {subject for subject, state in states.items() if state not in ("holds", "fails")}
         self.proved = {subject for subject, state in states.items() if state == "holds"}
         self.failing = states.keys() - self.proved - self.undecided

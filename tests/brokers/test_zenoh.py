@@ -25,7 +25,8 @@ pytestmark = pytest.mark.slow
 
 def proved(design, **routing):
     report = momlint.check_text(json.dumps(design | {"routing": design["routing"] | routing}, indent=1), engine="graph")
-    return {entry.topic for entry in report.verdict.requirements if entry.state is momlint.State.HOLDS}
+    deliveries = (entry.apart_from_duplicates() for entry in report.verdict.requirements)
+    return {entry.topic for entry in deliveries if entry.state is momlint.State.HOLDS}
 
 
 def imported_zenoh():

@@ -64,7 +64,7 @@ def faults(report):
         (address("balanced", pattern="*.eu") + MULTICAST, []),
         (address("closest", pattern="prices.*") + MULTICAST, ERROR),
         (address("${HOW}"), ["MOM816 note"] * 3),
-        (address("multicast", prefix="${TOPIC}"), ERROR),
+        (address("multicast", prefix="${TOPIC}"), ["MOM309 warning"]),
         (address("multicast", prefix="${TOPIC}") + MULTICAST, []),
     ],
 )
