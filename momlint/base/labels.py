@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Iterable, Sequence
 from itertools import takewhile
 from typing import Final
 
@@ -50,3 +51,8 @@ def _shared(paths: Sequence[Sequence[str]]) -> int:
 def folders_of(file: str) -> list[str]:
     """Return the folders in the path of a file."""
     return [part for part in file.replace("\\", "/").split("/")[:-1] if part not in ("", ".", "..")]
+
+
+def is_written(names: Iterable[str], written: str) -> bool:
+    """Return whether the text of a topology file has one of the names."""
+    return any(name in written and re.search(rf"(?<![\w/]){re.escape(name)}(?!\w)", written) for name in names)

@@ -54,7 +54,7 @@ def group(
         describing = {real_path(file) for deployment in described for file in deployment.files}
         topologies = [file for file in topologies if real_path(file) not in describing]
     if workspace.compares_written_folders and (folders := written_folders(kinds, workspace)):
-        from momlint.readers.inputs.topology_files.written_designs import with_written_folders
+        from momlint.readers.inputs.written_designs import with_written_folders
 
         topologies, described = with_written_folders(topologies, described, folders, workspace)
     extra = _packaged_manifests(topologies, kinds, workspace) if supplements else []

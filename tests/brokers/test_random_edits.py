@@ -33,7 +33,9 @@ def test_the_unedited_deployments_work_and_are_proved(product: ModuleType) -> No
         report = check(deployment)
         description = describe(deployment, observation, report)
         assert classify(report, observation) is Result.AGREED_ARRIVED, description
-        assert report.verdict.status is Status.PROVED, description
+        # An MQTT 5 bridge of Mosquitto 2.0 works, but keeps no session during an outage.
+        loses_session = any(finding.code == "MOM831" for finding in report.findings)
+        assert report.verdict.status is (Status.NOT_PROVED if loses_session else Status.PROVED), description
 
 
 @pytest.mark.slow

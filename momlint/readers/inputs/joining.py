@@ -14,6 +14,7 @@ from functools import cached_property
 from typing import NamedTuple
 
 from momlint.base.globs import matching_names
+from momlint.base.labels import is_written
 from momlint.model.network.applications import Application, AttachedApplications
 from momlint.model.network.broker import Broker
 from momlint.model.network.linking import Assumption, link
@@ -21,7 +22,7 @@ from momlint.model.network.lowering import Lowered, lower
 from momlint.model.network.model import NodeId
 from momlint.model.network.peers import ManifestSettings, PeerKey, Resolution
 from momlint.readers.checks import checked
-from momlint.readers.products.naming import folder_names, is_written, unique_names
+from momlint.readers.products.naming import folder_names, unique_names
 from momlint.readers.products.registry import is_cluster_server
 from momlint.source.gaps import Effect, has_effect
 

@@ -146,11 +146,6 @@ def folder_names(brokers: Sequence[NamedBroker], preferred: Mapping[str, str]) -
     return names
 
 
-def is_written(names: Iterable[str], written: str) -> bool:
-    """Return whether the text of a topology file has one of the names."""
-    return any(name in written and re.search(rf"(?<![\w/]){re.escape(name)}(?!\w)", written) for name in names)
-
-
 def _own_name(broker: NamedBroker, preferred: Mapping[str, str]) -> str:
     return preferred.get(broker.id) or broker.called or stem_of(broker.file)
 

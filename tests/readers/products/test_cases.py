@@ -168,7 +168,7 @@ def test_import_gives_the_same_codes(case: str, tmp_path: Path) -> None:
 
     files = [str(path) for path in sorted((CASES / case).iterdir())]
     topology = tmp_path / "imported.yaml"
-    import_files(files, None, None, str(topology))
+    import_files(files, None, None, str(topology), force=True)
     assert [code for code, _, _ in found(lint_files([str(topology)], Options()))] == [
         expected[0] for expected in EXPECTED[case]
     ]

@@ -78,7 +78,8 @@ def test_failover_is_shuffled(uri, store, is_picked):
     for name in ("main", "spare"):
         workload(name, ACTIVEMQ, activemq(), store=store)
     workload("pump", ACTIVEMQ, connector(uri % "tcp://main:61616,tcp://spare:61616"))
-    assert losses("pump", "main") == ["MOM803 error"] * is_picked
+    # A failover inside a static connector also gets MOM811, whichever address it picks.
+    assert [code for code in losses("pump", "main") if code != "MOM811 error"] == ["MOM803 error"] * is_picked
 
 
 @pytest.mark.parametrize("is_cluster", [False, True])

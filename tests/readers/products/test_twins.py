@@ -235,7 +235,7 @@ def test_a_shared_subscription_in_a_manifest(tmp_path: Path) -> None:
     files = {"a.conf": mosquitto(("b", "topic t/# out")), "b.conf": mosquitto()}
     for filter_, expected in (
         ("$share/g/t/+", []),
-        ("$share/g/u/+", [("MOM803", "m.yaml", 4), ("MOM201", "m.yaml", 3)]),
+        ("$share/g/u/+", [("MOM201", "m.yaml", 3), ("MOM803", "m.yaml", 4)]),
     ):
         more = f"publications: [{{at: a, filter: t/1}}]\nsubscriptions: [{{at: b, filter: {filter_}}}]\n"
         assert grave(manifest(files, more, tmp_path)) == expected

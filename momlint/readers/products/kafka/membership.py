@@ -9,7 +9,7 @@ from itertools import takewhile
 
 from momlint.base.components import connected
 from momlint.base.hosts import is_loopback
-from momlint.base.labels import reserve
+from momlint.base.labels import is_written, reserve
 from momlint.model.network.addresses import read_address
 from momlint.model.network.applications import link_sessions
 from momlint.model.network.broker import Broker
@@ -17,7 +17,6 @@ from momlint.model.network.locations import TOP
 from momlint.model.network.model import Node, NodeId
 from momlint.model.network.peers import EXTERNAL, PeerKey, Peers, Resolution
 from momlint.readers.products.kafka.model.servers import ZOOKEEPER, KafkaServer
-from momlint.readers.products.naming import is_written
 from momlint.source.gaps import is_unread
 
 _WORD = re.compile(r"[0-9]+|[A-Za-z][a-z]*|.")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import partial
 from typing import Final
 from urllib.parse import unquote
 
@@ -19,6 +20,7 @@ from momlint.readers.products.nats.declared import WholeConfiguration
 from momlint.readers.products.nats.jetstream.hosting import hosting_of
 from momlint.readers.products.nats.prerequisites import state_prerequisites, variable_prerequisites
 from momlint.readers.products.nats.reader import read_server
+from momlint.readers.products.nats.request_logins import with_certificate_user
 from momlint.readers.products.nats.server import NatsLaunch, server_of
 from momlint.readers.products.nats.start_faults import command_faults
 from momlint.readers.products.nats.streams import read_streams
@@ -132,7 +134,9 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
         broker.prerequisites += command_faults(broker, startup.arguments)
     server_of(broker).hosting = hosting_of(startup, container, flags, outside)
     if container.requests:
-        server_of(broker).streams = read_streams(container.requests, broker)
+        server_of(broker).streams = read_streams(
+            container.requests, broker.problems, partial(with_certificate_user, broker=broker)
+        )
     return broker
 
 

@@ -5,6 +5,7 @@ The configurations that are reported as refused were tried on nats-server 2.9.10
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 from urllib.parse import unquote
 
@@ -24,6 +25,7 @@ from momlint.readers.products.nats.claims import read_claims, user_of
 from momlint.readers.products.nats.mappings import read_mappings
 from momlint.readers.products.nats.operator_mode import OPERATOR
 from momlint.readers.products.nats.permissions import read_permissions
+from momlint.readers.products.nats.request_logins import with_certificate_user
 from momlint.readers.products.nats.server import Gateway, LeafRemote, NatsLaunch, NatsServer, Url, server_of
 from momlint.readers.products.nats.stated_values import user_information
 from momlint.readers.products.nats.subjects import is_valid
@@ -81,7 +83,9 @@ def read(file: File, context: ReaderContext) -> BrokerBuilder:
     if context.requests:
         from momlint.readers.products.nats.streams import read_streams
 
-        server_of(broker).streams = read_streams(context.requests, broker)
+        server_of(broker).streams = read_streams(
+            context.requests, broker.problems, partial(with_certificate_user, broker=broker)
+        )
     return broker
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple, TypeAlias
 
@@ -10,11 +10,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Problem
 from momlint.readers.formats.containers import ApiRequest, ClientCall
 from momlint.readers.formats.strings import unknown_value
-from momlint.readers.products.builder import BrokerBuilder
-from momlint.readers.products.certificates import name_of_file, rely_on
-from momlint.readers.products.nats.certificate_users import mapped_user
 from momlint.readers.products.nats.packaging.api import tables_of, unlisted
-from momlint.readers.products.nats.server import server_of
 from momlint.source.template_variables import unknown_names
 from momlint.source.values import Invalid, Scalar, Table, Value, overlaid, walk
 
@@ -81,9 +77,10 @@ class Stream:
     creation: tuple[Scalar, ClientCall] | None = None
 
 
-def read_streams(requests: Sequence[ApiRequest], broker: BrokerBuilder) -> list[Stream]:
-    """Apply the requests to a server in order. Add the gaps that always matter to its problems."""
-    problems = broker.problems
+def read_streams(
+    requests: Sequence[ApiRequest], problems: list[Problem], with_login: Callable[[ApiRequest], ApiRequest]
+) -> list[Stream]:
+    """Apply the requests in order. Add the gaps that always matter to `problems`. `with_login` completes a request."""
     current: dict[tuple[str, ...], ApiRequest] = {}
     for request in requests:
         key = tuple(part.value for part in request.path)
@@ -98,21 +95,10 @@ def read_streams(requests: Sequence[ApiRequest], broker: BrokerBuilder) -> list[
     streams = []
     for request in current.values():
         try:
-            streams.append(_stream(_with_certificate_user(request, broker), problems))
+            streams.append(_stream(with_login(request), problems))
         except Invalid as error:
             problems.append(replace(error.problem, message=phrase("stream-not-read", why=error)))
     return streams
-
-
-def _with_certificate_user(request: ApiRequest, broker: BrokerBuilder) -> ApiRequest:
-    """Return a request with the login that the server takes from its certificate, if that is known."""
-    server = server_of(broker)
-    name = name_of_file(request.client.certificate) if request.client and server.maps_client_certificates else None
-    if (user := mapped_user(name, server.client_users)) is None:
-        return request
-    rely_on(broker, name)
-    login, *rest = request.path
-    return request._replace(path=(login.with_value(user), *rest))
 
 
 def _edited(*bodies: Value) -> Table:

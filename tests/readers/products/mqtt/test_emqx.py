@@ -288,7 +288,9 @@ def test_import_gives_the_same_codes(tmp_path: Path) -> None:
 
     for version in (4, 5):
         finding_codes = [outcome[0] for outcome in verdict(star(version), tmp_path)]
-        import_files([str(tmp_path / name) for name in star(version)], None, None, str(tmp_path / "all.yaml"))
+        import_files(
+            [str(tmp_path / name) for name in star(version)], None, None, str(tmp_path / "all.yaml"), force=True
+        )
         assert [
             finding.code for finding in lint_files([str(tmp_path / "all.yaml")], Options()).findings
         ] == finding_codes

@@ -172,7 +172,7 @@ def _import(folder: Path, files: Mapping[str, str]) -> str:
     for name, text in files.items():
         (folder / name).write_text(text)
     output = folder / "imported.yaml"
-    import_files([str(folder / name) for name in files], None, None, str(output))
+    import_files([str(folder / name) for name in files], None, None, str(output), force=True)
     return output.read_text()
 
 

@@ -15,24 +15,16 @@ from momlint.base.phrasing import phrase
 from momlint.findings.verdict import Condition
 from momlint.model.network.broker import Broker, BrokerView
 from momlint.model.network.hop_facts import Feature, FeatureNeed, RefusalWording
-from momlint.model.network.locations import Token
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.certificates import CertificateName
 from momlint.readers.products.rabbitmq.model import rabbit
 from momlint.readers.products.rabbitmq.nodes.enabled_plugins import Plugins
 from momlint.readers.products.rabbitmq.nodes.node_config import NodeConfig
-from momlint.readers.products.rabbitmq.reading.uris import query_of
 
 _FEATURE: Final = "logins by certificate"
 _PLUGIN: Final = "auth_mechanism_ssl"
 _NAME_KEY: Final = "ssl_cert_login_from"
 _SUBJECT, _COMMON_NAME = "distinguished_name", "common_name"
-
-
-def certificate_path(uri: Token) -> str | None:
-    """Return the file of the certificate with which a URI logs in, or None if it logs in otherwise."""
-    mechanisms = re.findall(r"[?&]auth_mechanism=([^&]*)", uri.text.lower())
-    return query_of(uri).get("certfile") if mechanisms == ["external"] else None
 
 
 def certificate_need() -> FeatureNeed:

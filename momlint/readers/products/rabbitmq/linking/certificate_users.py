@@ -13,9 +13,10 @@ from momlint.model.network.locations import Token
 from momlint.model.network.rights import Login
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.certificates import certificate_name, name_in
-from momlint.readers.products.rabbitmq.access.certificate_logins import certificate_path, user_in
+from momlint.readers.products.rabbitmq.access.certificate_logins import user_in
 from momlint.readers.products.rabbitmq.linking.peers import VhostId, Wiring
 from momlint.readers.products.rabbitmq.model import rabbit
+from momlint.readers.products.rabbitmq.reading.uris import certificate_path
 
 
 class CertificateUsers:

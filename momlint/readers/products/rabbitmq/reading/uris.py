@@ -101,3 +101,9 @@ def _report_cause(broker: BrokerBuilder, uri: Token) -> bool:
         help_ = f"pass the URI with `--var {shell_word(unknown_names(uri.text)[0])}=VALUE`"
         broker.incomplete(uri.at, phrase("uri-unknown", cause=cause), help_)
     return bool(cause)
+
+
+def certificate_path(uri: Token) -> str | None:
+    """Return the file of the certificate with which a URI logs in, or None if it logs in otherwise."""
+    mechanisms = re.findall(r"[?&]auth_mechanism=([^&]*)", uri.text.lower())
+    return query_of(uri).get("certfile") if mechanisms == ["external"] else None
