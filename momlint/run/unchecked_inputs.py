@@ -28,7 +28,7 @@ def closed_link_results(links: Sequence[str], kinds: Mapping[str, str], options:
     """
     for link in links:
         help_ = "replace the link with the file, allow its folder with `--root`, or use `exclude` if it is no topology"
-        problem = Problem("MOM816", _START, phrase("link-leaves-root"), help_, file=link, kind="absent-input")
+        problem = Problem("MOM816", _START, phrase("link-leaves-root"), help_, file=link)
         result = FileResult(summary=Summary(complete=False), sources={link: ()})
         result.proof.gaps, result.proof.may_loop = (problem,), 1
         result.proof.with_requirements = int(TOPOLOGY in kinds.values())
