@@ -36,6 +36,7 @@ _KUBERNETES = "It applies only to the pods of a deployment. The benchmark `domai
 #: The keys that no feature has, each with the reason.
 EXEMPT_KEYS = {
     "topics.message": "It applies only to a deployment on AWS.",
+    "topics.partitions": "It only adds a number to the written files.",
     "failures.colors": "It is another spelling of `colours`.",
     "failures.planned": "`plan` writes it. `irregular planned` times such a file.",
     "failures.domains": _KUBERNETES,

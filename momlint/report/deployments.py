@@ -66,8 +66,9 @@ def proved_share(report: Report) -> str:
     deployments = report.verdict.deployments
     proved = sum(entry.status is Status.PROVED for entry in deployments)
     total = f"{len(deployments):,} {_nouns(report)[1]}"
-    one, many = ("is proved", "are proved") if report.proof.states_requirements else ("has no faults", "have no faults")
-    return f"{proved:,} of {total} {one if proved == 1 else many}" if proved else ""
+    has_requirements = report.proof.states_requirements
+    singular, plural = ("is proved", "are proved") if has_requirements else ("has no faults", "have no faults")
+    return f"{proved:,} of {total} {singular if proved == 1 else plural}" if proved else ""
 
 
 def _nouns(report: Report) -> tuple[str, str]:

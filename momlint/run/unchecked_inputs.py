@@ -44,7 +44,8 @@ def uncompared_results(
     uncompared = [written for written in written_folders(kinds, options.workspace()) if written.folder not in compared]
     if not uncompared:
         return
-    checked = {real_path(file) for unit in units for file in ([unit] if isinstance(unit, str) else unit.files)}
+    checked = {real_path(unit) for unit in units if isinstance(unit, str)}
+    checked.update(real_path(file) for unit in units if isinstance(unit, Deployment) for file in unit.files)
     checked_folders = {*map(os.path.dirname, checked)}
     for written in uncompared:
         is_beside = bool(written.fault) and os.path.dirname(real_path(written.folder)) in checked_folders

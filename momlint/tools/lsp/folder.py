@@ -141,17 +141,14 @@ class Folder:
         """Return the `units` of a file. The comparison of a written folder with its design replaces its deployment."""
         units = self.units(file)
         workspace = self.options(file).workspace(self.given())._replace(compares_written_folders=True)
-        kinds = {
-            main: classify(main, self.read(main)) or TOPOLOGY
-            for unit in units
-            for main in ([unit] if isinstance(unit, str) else unit.main_files)
-            if self.text(main) is not None
-        }
+        topologies = [unit for unit in units if isinstance(unit, str)]
+        mains = [*topologies, *(main for unit in units if not isinstance(unit, str) for main in unit.main_files)]
+        kinds = {main: classify(main, self.read(main)) or TOPOLOGY for main in mains if self.text(main) is not None}
         designs = {written.design for written in written_folders(kinds, workspace) if written.design}
         described = [unit for design in sorted(designs) for unit in units_of([design], workspace, {design: TOPOLOGY})]
         if not (affected := affected_by([file], described, workspace)):
             return units
-        return [*dict.fromkeys([*affected, *(unit for unit in units if isinstance(unit, str))])]
+        return [*dict.fromkeys([*affected, *topologies])]
 
     def opened(self, unit: Unit) -> Opened:
         """Return the parsed deployment or topology with its includes, or raise `OSError`."""
