@@ -1,5 +1,6 @@
 """Tests which files count as brokers: vendored copies, symbolic links, alternatives and unloaded files."""
 
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -34,8 +35,21 @@ def test_a_search_skips_the_copies_of_a_package_manager(folder, marker, expected
     assert verdict(check(folder)).startswith("Incomplete")
 
 
-@pytest.mark.parametrize("target", ["../outside", "missing", "/nonexistent/file"])
-@pytest.mark.parametrize("name", ["settings.json", "values.yaml", "nightly.cfg", "run.sh"])
+@pytest.mark.parametrize("target", ["../outside", "/nonexistent/file"])
+def test_a_yaml_link_out_of_the_root_is_a_gap_that_fails_no_broker_file(target):
+    write({**PAIR, "../outside": mosquitto("edge")})
+    Path("values.yaml").symlink_to(target)
+    assert main(["check", "--engine", "graph"]) == 0
+    assert main(["check", "--strict", "--engine", "graph"]) == 3
+
+
+@pytest.mark.parametrize(
+    ("name", "target"),
+    [
+        *product(["settings.json", "nightly.cfg", "run.sh"], ["../outside", "missing", "/nonexistent/file"]),
+        ("values.yaml", "missing"),
+    ],
+)
 def test_an_unrelated_link_is_silent(name, target, capsys):
     write({**PAIR, "../outside": mosquitto("edge")})
     Path(name).symlink_to(target)

@@ -88,7 +88,13 @@ def test_a_sound_design_shows_its_roles_and_the_name_of_each_copy(draw):
         "west / Kafka broker / publishes orders / subscribes to *orders / standby for east",
     ]
     assert texts("filters") == ["1 / 2"]
-    assert texts("legend") == ["mirror", "client failover", "1 / orders → east.orders", "2 / orders → west.orders"]
+    assert texts("legend") == [
+        "topic × replicas",
+        "mirror",
+        "client failover",
+        "1 / orders → east.orders",
+        "2 / orders → west.orders",
+    ]
     assert texts("tag") == []
 
 
