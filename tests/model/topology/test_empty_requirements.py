@@ -73,7 +73,7 @@ def test_a_harmless_entry_keeps_the_proof(kind, text):
 )
 @pytest.mark.parametrize("kind", STARTS)
 def test_a_takeover_needs_a_working_target(kind, failure):
-    start = STARTS[kind].replace("d: }", "d: {site: y}}")
+    start = STARTS[kind].replace("d: }", "d: {site: y}}").replace("b: ,", "b: {site: z},")
     (finding,), _ = outcome(f"{start}{TOPICS}failures: {{takeover: {{a: c}}, {failure}}}")
     assert (finding.code, finding.reason, finding.data["adopter"]) == ("MOM409", "fail-with-target", "c")
 

@@ -41,10 +41,8 @@ def jobs_of_a_proof(text: str, spark, folder: Path, name: str):
 
 def test_routed_tasks_follow_a_topic_only_in_its_failures(spark, tmp_path):
     hq, lab = 0, 1
-    sources_after_failures = set()
-    for job in jobs_of_a_proof(ROUTED, spark, tmp_path, "DecideParts"):
-        if any(job.overlay.failed_broker[colours].any() for colours in job.colours):
-            sources_after_failures.update(job.sources.tolist())
+    jobs = jobs_of_a_proof(ROUTED, spark, tmp_path, "ProveRouteParts")
+    sources_after_failures = {source for job in jobs for source, *_ in job.routes}
     assert hq in sources_after_failures
     assert lab not in sources_after_failures
 

@@ -88,7 +88,7 @@ def test_random_topologies_agree_with_the_verdict(block: int) -> None:
             summaries = [others.get(state, usual) for state in range(len(picture.states))]
             results = {summary.result for summary in summaries}
             assert len(routes) == record.routes, text
-            assert ("fails" in results) == (record.state == "fails"), text
+            assert ("fails" in results) == (record.apart_from_duplicates().state == "fails"), text
             if record.state == "holds":
                 exempt = re.findall(r"(\d+) routes? \w+ exempt", " ".join(summary.says for summary in summaries))
                 assert ("open" in results, sum(map(int, exempt))) == (False, record.exempt), text

@@ -19,8 +19,8 @@ from momlint.readers.products.rabbitmq.objects.declarations import DeclaredBindi
 from momlint.readers.products.rabbitmq.objects.settings import report_idle
 from momlint.source.template_variables import unknown_names
 
-#: The clients of MQTT and STOMP bind their own queues to this exchange.
-_BOUND_BY_CLIENTS: Final = "amq.topic"
+#: The prefix of the built-in exchanges. Any client may bind its own queue to one, as those of MQTT and STOMP do.
+_BUILT_IN: Final = "amq."
 
 
 def check_queues(broker: BrokerBuilder, vhost: Vhost, consumed: Collection[str]) -> None:
@@ -136,7 +136,7 @@ def check_shovel_key(broker: BrokerBuilder, shovel: ShovelLink, vhost: Vhost, ta
     exchange = vhost.exchanges.get(target.name.text)
     if target.what != "exchange" or key is None or unknown_names(key.text) or exchange is None:
         return
-    if exchange.assumed or exchange.kind not in ("direct", "topic") or exchange.name == _BOUND_BY_CLIENTS:
+    if exchange.assumed or exchange.kind not in ("direct", "topic") or exchange.name.startswith(_BUILT_IN):
         return
     # Without a declared binding, the applications evidently bind their own queues.
     bindings = [binding for binding in vhost.bindings if binding.source.text == exchange.name]
