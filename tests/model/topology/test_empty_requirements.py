@@ -73,7 +73,9 @@ def test_a_harmless_entry_keeps_the_proof(kind, text):
 )
 @pytest.mark.parametrize("kind", STARTS)
 def test_a_takeover_needs_a_working_target(kind, failure):
-    start = STARTS[kind].replace("d: }", "d: {site: y}}").replace("b: ,", "b: {site: z},")
+    start = STARTS[kind].replace("d: }", "d: {site: y}}")
+    if kind == "bridged":  # In this mesh, `b` also relays, and so needs a site.
+        start = start.replace("b: ,", "b: {site: z},")
     (finding,), _ = outcome(f"{start}{TOPICS}failures: {{takeover: {{a: c}}, {failure}}}")
     assert (finding.code, finding.reason, finding.data["adopter"]) == ("MOM409", "fail-with-target", "c")
 

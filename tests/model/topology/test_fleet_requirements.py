@@ -100,7 +100,7 @@ def test_wildcard_subscribers_agree_with_a_walker(seed):
             tables[at].setdefault(via, []).append(dest)
     routing = {"protocol": "tables", "syntax": syntax, "tables": tables}
     findings = findings_of({"brokers": names, "links": [["*", "*"]], "routing": routing, "topics": topics})
-    errors = [finding for finding in findings if finding.severity == "error"]
+    errors = [finding for finding in findings if finding.severity == "error" and not finding.is_enforced]
     assert {topic for finding in errors for topic in finding.affected.topics} == failing
     assert {finding.data["topic"] for finding in findings if finding.code == "MOM202"} == unpublished
 

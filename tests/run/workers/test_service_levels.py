@@ -20,8 +20,8 @@ failures:
   takeover: {hub-a: hub-b}
 """
 ROUTED = """momlint: 1
-brokers: [hq, lab, hub-a, hub-b, hub-c]
-links: [[hq, "hub-*"], [lab, hub-c]]
+brokers: [hq, lab, hub-a, hub-b, hub-c, shop]
+links: [[hq, "hub-*"], [shop, "hub-*"], [lab, hub-c]]
 """
 BRIDGED = """momlint: 1
 routing: {product: mosquitto}
@@ -30,9 +30,9 @@ links: [[hq, "hub-*"], [lab, hub-c]]
 """
 
 
-def jobs_of_a_proof(text: str, spark, folder: Path, name: str):
+def jobs_of_a_proof(text: str, spark, folder: Path, name: str, topics: str = TOPICS):
     file, runner, options = folder / "topology.yaml", Watching(spark), Options(engine="graph")
-    file.write_text(text + TOPICS)
+    file.write_text(text + topics)
     report = check_files([str(file)], options, runner, min_seconds=0)
     assert report.verdict.status == "proved"
     assert rendered(report) == rendered(lint_files([str(file)], options))
@@ -40,10 +40,12 @@ def jobs_of_a_proof(text: str, spark, folder: Path, name: str):
 
 
 def test_routed_tasks_follow_a_topic_only_in_its_failures(spark, tmp_path):
-    hq, lab = 0, 1
-    jobs = jobs_of_a_proof(ROUTED, spark, tmp_path, "ProveRouteParts")
+    lab, shop = 1, 5
+    # The driver proves the first route itself.
+    topics = TOPICS.replace("publishers: [hq]", "publishers: [hq, shop]")
+    jobs = jobs_of_a_proof(ROUTED, spark, tmp_path, "ProveRouteParts", topics)
     sources_after_failures = {source for job in jobs for source, *_ in job.routes}
-    assert hq in sources_after_failures
+    assert shop in sources_after_failures
     assert lab not in sources_after_failures
 
 
