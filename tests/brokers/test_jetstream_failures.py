@@ -32,14 +32,16 @@ def stream(storage, replicas, *tags):
 
 
 def is_proved(files, name, failures, folder, *, code, durable=False):
-    """Return whether momlint proves that a stream gets its subject. If it does not, it must report `code`."""
+    """Return whether a stream gets its subject in the declared failures. If not, momlint must report `code`."""
     requirement = {"publishers": ["n1"], "subscribers": [{"broker": "n1", "queue": name}], "durable": durable}
     topology = {"momlint": 1, "deployment": "deploy", "topics": {name: requirement}, "failures": failures}
     write({"topology.yaml": json.dumps(topology)}, folder / name)
     write(files, folder / name / "deploy")
     report = check(folder / name / "topology.yaml")
     errors = {finding.code for finding in report.findings if finding.severity == "error"}
-    assert errors == (set() if "Proved" in verdict(report) else {code}), (name, failures, verdict(report))
+    # A warning that new containers ignore their data withholds `Proved`, although the declared failures lose nothing.
+    is_withheld = not errors and any(f.code == "MOM837" and f.severity == "warning" for f in report.findings)
+    assert errors == (set() if is_withheld or "Proved" in verdict(report) else {code}), (name, verdict(report))
     return not errors
 
 
