@@ -72,7 +72,8 @@ def with_concerns(
     causes = search.causes({index: concerned[index] for index in about_links})
     for cause in causes:
         concerned[cause.position] = replace(cause.finding, concerns=frozenset())
-    broken = {part.link for cause in filter(_is_broken, causes) for part in cause.parts if isinstance(part, LinkPart)}
+    broken_parts = [part for cause in causes if _is_broken(cause) for part in cause.parts]
+    broken = {part.link for part in broken_parts if isinstance(part, LinkPart)}
     for position, finding in enumerate(concerned):
         if finding.concerns and Property.DUPLICATE_FREEDOM in finding.meaning.refutes:
             crossed = {part.link for part in links.parts_of(finding) if isinstance(part, LinkPart)}

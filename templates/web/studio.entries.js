@@ -60,12 +60,12 @@ window.momlint.repairNodes = (index) => {
 // A list that a form cannot show is null.
 const namesText = (names, none) => (names ? names.join(", ") || none : "see YAML source");
 const DESCRIPTIONS = {
-  topic: (one) => `Topic ${one.name}: published at ${namesText(one.publishers, "no broker")}, subscribed at ${namesText(one.subscribers, "no broker")}`,
+  topic: (topic) => `Topic ${topic.name}: published at ${namesText(topic.publishers, "no broker")}, subscribed at ${namesText(topic.subscribers, "no broker")}`,
   interest: KINDS.interest.key,
   tolerance: KINDS.tolerance.key,
-  colour: (one) => `Colour ${one.name}: ${namesText(one.failed, "nothing fails")}`,
-  group: (one) => `Group ${one.name}: ${namesText(one.failed, "empty")}`,
-  takeover: (one) => `Takeover of ${one.name}: ${one.targets ? "the clients move to " : ""}${namesText(one.targets, "no broker")}`,
+  colour: (colour) => `Colour ${colour.name}: ${namesText(colour.failed, "nothing fails")}`,
+  group: (group) => `Group ${group.name}: ${namesText(group.failed, "empty")}`,
+  takeover: (takeover) => `Takeover of ${takeover.name}: ${takeover.targets ? "the clients move to " : ""}${namesText(takeover.targets, "no broker")}`,
 };
 
 // List the entries that the diagram does not show.

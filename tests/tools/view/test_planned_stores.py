@@ -144,7 +144,7 @@ def ring_of_sites(sites):
     backbone = [(f"core-{name}", f"core-{names[number - 1]}") for number, name in enumerate(names)]
     text = f'momlint: 1\nbrokers:\n  "core-{{c}}": {{{rows}}}, site: "{{c}}"}}\n'
     text += f'  "edge-{{c}}-{{n}}": {{{rows}, n: 1..5}}, site: "{{c}}"}}\n'
-    text += 'links:\n  - ["edge-{c}-*", "core-{c}"]\n' + "".join(f"  - [{one}, {other}]\n" for one, other in backbone)
+    text += 'links:\n  - ["edge-{c}-*", "core-{c}"]\n' + "".join(f"  - [{tail}, {head}]\n" for tail, head in backbone)
     return names, backbone, text
 
 
@@ -156,7 +156,7 @@ def test_a_routed_design_shows_its_sites_and_its_backbone(sites):
     captions = {line.text.removeprefix("site ") for shape in (*picture.sites, *picture.boxes) for line in shape.label}
     assert captions >= set(names)
     lines = [connector.members for connector in picture.connectors if not connector.is_loop]
-    assert {f"{one}--{other}" for one, other in backbone} <= {picture.links[line[0]].id for line in lines}
+    assert {f"{tail}--{head}" for tail, head in backbone} <= {picture.links[line[0]].id for line in lines}
 
 
 def test_the_box_of_a_site_counts_brokers_that_it_cannot_list():

@@ -158,7 +158,9 @@ class LossyStores:
         net, stated = self._finder.net, defaultdict(list)
         if self._configured is not None or not any(topic.max_outage for topic in self._topology.topics):
             return {}
-        for arc in (arc for arc in net.arcs if not arc.is_client):
+        for arc in net.arcs:
+            if arc.is_client:
+                continue
             link = self._topology.links[arc.link]
             product = self._topology.product if link.kind is None else LINK_KINDS[link.kind].product
             backlog, rules = link.backlog_from(net.names[arc.tail]), QUEUE_RULES.get(product or "")

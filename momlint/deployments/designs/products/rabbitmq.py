@@ -226,7 +226,9 @@ class _Files:
     def _declares_classic_queue(self, link_id: str, setting: Setting) -> bool:
         link = self._sides.routes[link_id]
         shovels = link.owner.settings.shovels if isinstance(link.owner.settings, Rabbit) else ()
-        for shovel in (shovel for shovel in shovels if shovel.route.id == link.route.id):
+        for shovel in shovels:
+            if shovel.route.id != link.route.id:
+                continue
             end = shovel.source if setting.name == facts.SOURCE_PREDECLARED.name else shovel.target
             stated_type = end.replication and end.replication.type
             if end.declares_queue and not (stated_type and stated_type.text == "quorum"):
@@ -245,10 +247,14 @@ def _setting_of_link(link: Link, name: str) -> Token | None:
     if not isinstance(server := link.owner.settings, Rabbit):
         return None
     values: dict[str, Token | None] = {}
-    for shovel in (shovel for shovel in server.shovels if shovel.route.id == link.route.id):
+    for shovel in server.shovels:
+        if shovel.route.id != link.route.id:
+            continue
         values[facts.SOURCE_PREDECLARED.name] = shovel.source.predeclared
         values[facts.DESTINATION_PREDECLARED.name] = shovel.target.predeclared
-    for federation in (each for each in server.federations if each.route.id == link.route.id):
+    for federation in server.federations:
+        if federation.route.id != link.route.id:
+            continue
         values[facts.UPSTREAM_QUEUE_TYPE.name] = federation.upstream.queue_type
         values[facts.CLEANUP_MODE.name] = federation.upstream.cleanup_mode
     return values.get(name)

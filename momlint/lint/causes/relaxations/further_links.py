@@ -56,7 +56,8 @@ def _brokers_beyond(graph: Graph, stranded: Sequence[int], failure: Failure) -> 
     level = list(stranded)
     is_linked = True
     while level:
-        level = list({other: None for broker in level for other, _ in graph.outward[broker] if other not in seen})
+        neighbours = dict.fromkeys(other for broker in level for other, _ in graph.outward[broker])
+        level = [broker for broker in neighbours if broker not in seen]
         seen.update(dict.fromkeys(level))
         if not is_linked:
             yield from (each for each in level if graph.topology.brokers[each].transit and each not in failure.brokers)

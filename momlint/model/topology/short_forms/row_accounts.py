@@ -66,7 +66,8 @@ class RowAccount:
         rows = [self.table.rows[number] for number in self.unselected_rows()] if conditions else []
         values = set()
         for name, column in {(condition.name, condition.column) for condition in conditions}:
-            for value in {value for row in rows for value in values_of(row[column]) if value}:
+            column_values = {value for row in rows for value in values_of(row[column])}
+            for value in filter(None, column_values):
                 if not any(condition.column == column and condition.accepts(value) for condition in conditions):
                     values.add(f"`{name}: {value}`")
         return values

@@ -111,7 +111,9 @@ def dialled_servers(peers: ClusterPeers) -> Iterator[tuple[BrokerEndpoint, Broke
     servers = defaultdict(list)
     for server in peers:
         servers[server.broker.id].append(server)
-    for mirror in (source for source in peers if source.broker.shares_nodes):
+    for mirror in peers:
+        if not mirror.broker.shares_nodes:
+            continue
         found = (resolution for key, resolution in peers[mirror].items() if key[0] == mirror.broker.id)
         targets = {target for resolution in found if resolution.kind == "found" for target in resolution.targets}
         for server in (server for target in sorted(targets) for server in servers[target]):
