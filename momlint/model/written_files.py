@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 import posixpath
 from dataclasses import asdict, dataclass, field
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 COMPOSE_FILE: Final = "compose.yaml"
 LIST_FILE: Final = "momlint-files.json"
 #: The script of the job that waits for the links of Mosquitto and NATS.
 WAITING_SCRIPT: Final = "wait-for-links.sh"
-LIST_VERSION: Final = 1
+LIST_VERSION: Final = 2
 
 
 class InvalidList(Exception):
@@ -29,13 +29,18 @@ class FileList:
     project: str = ""
     #: See `momlint.model.topology.digest`. A list of 0.11 has none.
     design_digest: str = ""
-    #: The digest of the topics, queues and streams with their values.
-    stored: str = ""
     #: The node ids and ports, by their series and server.
     numbers: dict[str, dict[str, int]] = field(default_factory=dict)
+    #: See `momlint.model.recorded_plan`.
+    plan: dict[str, dict[str, dict[str, Any]]] = field(default_factory=dict)
     files: dict[str, str] = field(default_factory=dict)
     #: Only while a run writes: the digests of the files that it replaces or removes.
     earlier_files: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def is_format_1(self) -> bool:
+        """Return whether release 0.11 wrote it. Such a list has no `plan`, and its brokers have no certificates."""
+        return bool(self.files) and not self.plan
 
     def encoded(self) -> bytes:
         """Return the content of the list's file."""
@@ -72,13 +77,15 @@ def read_list(data: bytes) -> FileList:
     except (ValueError, RecursionError) as error:
         raise InvalidList(f"it is not valid JSON: {error}") from error
     version = fields.get("version") if isinstance(fields, dict) else None
-    if version != LIST_VERSION:
+    if version not in (1, LIST_VERSION):
         is_later = isinstance(version, int) and version > LIST_VERSION
         raise InvalidList("a later release of momlint wrote it" if is_later else "it has no valid `version`")
     try:
         listed = TypeAdapter(FileList).validate_python(fields)
     except ValidationError as error:
         raise InvalidList(f"its `{error.errors()[0]['loc'][0]}` is not valid") from error
+    if version == LIST_VERSION and not listed.plan:
+        raise InvalidList("it has no `plan`")
     for path in (*listed.files, *listed.earlier_files):
         if not is_inside(path):
             raise InvalidList(f"it names `{path}`, which is not a file in its folder")

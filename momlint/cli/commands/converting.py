@@ -147,6 +147,9 @@ def render(
     reading: ReadingOptions,
     to: Annotated[str, typer.Option(**words("compose|smv|smt2|graphml|cub|yaml"), help="The output language.")],
     path: TopologyPath = ".",
+    allow_loss: Annotated[
+        bool, typer.Option("--allow-loss", help="For compose, accept a change that can discard stored messages.")
+    ] = False,
     model: Annotated[
         str | None,
         typer.Option(
@@ -179,7 +182,9 @@ def render(
     from momlint.cli.converting.render import RenderArguments
     from momlint.cli.converting.render import render as run_render
 
-    arguments = RenderArguments(path, to, dest, model, all_pairs, literal, topology, output, reading, force=force)
+    arguments = RenderArguments(
+        path, to, dest, model, all_pairs, literal, topology, output, reading, force=force, allow_loss=allow_loss
+    )
     raise typer.Exit(run_render(arguments))
 
 

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from momlint.analysers.bridged.plan.design import Design, design_of
+from momlint.analysers.bridged.plan.design import design_of
 from momlint.base.access import reason
 from momlint.base.errors import TooLarge, UsageError
 from momlint.base.phrasing import joined, phrase
-from momlint.base.writing import current_content
 from momlint.cli import exits, topologies
 from momlint.cli.console import Progress, write
 from momlint.cli.converting import compose_output
@@ -22,9 +20,7 @@ from momlint.findings.verdict import Status
 from momlint.lint.pipeline import report_on
 from momlint.model.facts.forwarding import PLANNED_PRODUCTS
 from momlint.model.opened import Opened, without_included
-from momlint.model.topology.digest import digest_of_design
 from momlint.model.topology.load import LoadedTopology
-from momlint.model.written_files import COMPOSE_FILE, FileList
 from momlint.readers.inputs.discovery import discover
 from momlint.readers.inputs.kinds import TOPOLOGY
 from momlint.run.checking import Run
@@ -32,17 +28,18 @@ from momlint.run.reading import ReadingOptions
 from momlint.tools.compose import alone
 from momlint.tools.compose.blame import blamed_line
 from momlint.tools.compose.confirming import check_files
-from momlint.tools.compose.folder import Conflicts, Folder, digest
-from momlint.tools.compose.numbers import Numbers
-from momlint.tools.compose.owner import mounted_owner_files, owner_contents, require_own_folder
-from momlint.tools.compose.printing import printed, project_name
-from momlint.tools.compose.project import SECRETS_FOLDER, Project, Refused
-from momlint.tools.compose.secret_files import secrets_update, write_secrets
+from momlint.tools.compose.folder import Folder
+from momlint.tools.compose.owner import mounted_owner_files, require_own_folder
+from momlint.tools.compose.project import Refused
+from momlint.tools.compose.rendering import Edited, Rendering, rendering_of
+from momlint.tools.compose.secret_files import SecretsUpdate, secrets_update, write_secrets
 
 _STYLE: Final = ReportStyle("text", fail_on="error", notes="brief", shows_advice=True, policies=())
 
 
-def render_compose(path: str, name: str | None, output: str | None, reading: ReadingOptions) -> int:
+def render_compose(
+    path: str, name: str | None, output: str | None, reading: ReadingOptions, *, allows_loss: bool
+) -> int:
     """Write the files of the design at `path` to the folder `output`, and return the exit code."""
     if not output:
         raise UsageError("--to compose writes several files; name their folder with `-o`, such as `-o deploy`")
@@ -50,7 +47,7 @@ def render_compose(path: str, name: str | None, output: str | None, reading: Rea
         raise UsageError("--to compose records the path of its design, so it cannot read standard input")
     try:
         with Progress() as progress:
-            return _render(topologies.run_of([path], reading), path, name, output, progress)
+            return _render(topologies.run_of([path], reading), path, name, output, progress, allows_loss=allows_loss)
     except TooLarge:
         raise UsageError(f"{path}: this design has too many topic classes or paths; render a part of it") from None
     except OSError as error:
@@ -58,7 +55,7 @@ def render_compose(path: str, name: str | None, output: str | None, reading: Rea
         raise UsageError(problem, "no edit was lost; correct this, and run the command again") from error
 
 
-def _render(run: Run, path: str, name: str | None, output: str, progress: Progress) -> int:
+def _render(run: Run, path: str, name: str | None, output: str, progress: Progress, *, allows_loss: bool) -> int:
     folder = Folder(output)
     progress("checking the design")
     opened = _chosen_design(run, path, name)
@@ -73,25 +70,19 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
     progress("planning the files")
     require_own_folder(folder, opened.topologies[0], run.options)
     design = design_of(opened.topologies[0], report.verdict.settings)
-    numbers = Numbers(folder.list.numbers)
-    # The volumes have the project's name, so a renamed design keeps it.
-    compose_name = folder.list.project or project_name(design)
     try:
-        project = printed(design, numbers, compose_name)
+        rendering = rendering_of(design, folder, run.options.max_bytes, allows_loss=allows_loss)
     except Refused as refused:
         write(compose_output.refusal_text(design.loaded, refused.refusals))
         return exits.FINDINGS
-    contents = {file: project.files[file].encode() for file in sorted(project.files)}
-    try:
-        update = folder.update_for(contents)
-    except Conflicts as conflicts:
-        raise compose_output.conflict_error(conflicts, folder, project) from None
+    except Edited as edited:
+        raise compose_output.conflict_error(edited.conflicts, folder, edited.project) from None
+    if text := compose_output.refused_changes_text(design.loaded, rendering.changes, allows_loss=allows_loss):
+        write(text)
+        return exits.FINDINGS
 
     progress("checking the files")
-    unedited = contents | {file: text.encode() for file, text in project.owner_files.items()}
-    replaced = {*contents, *update.removed}.difference(update.kept)
-    of_owner = owner_contents(folder, replaced, design.loaded, run.options.max_bytes)
-    future = unedited | of_owner
+    unedited, future = rendering.unedited, rendering.future
     check = partial(check_files, design.loaded, output, progress=progress, max_file_mb=run.arguments.max_file_mb)
     confirmation = check(future)
     if confirmation.has_failed:
@@ -105,32 +96,23 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
         return exits.FINDINGS
 
     progress("writing the files")
-    secrets = secrets_update(folder, project)
-    new_list = _list_of(design, project, contents, numbers, compose_name, folder)
-    written = compose_output.Written(design, project, output, update, secrets, _earlier_run(folder, new_list))
-    _write_folder(folder, written, contents, new_list)
+    secrets = secrets_update(folder, rendering.project)
+    written = compose_output.Written(design, rendering, output, secrets, earlier_list=folder.list)
+    _write_folder(folder, rendering, secrets)
     write(compose_output.summary(written, report, confirmation))
     return exits.OK
 
 
-def _earlier_run(folder: Folder, new_list: FileList) -> compose_output.EarlierRun | None:
-    if not folder.list.files:
-        return None
-    services = current_content(folder.located(COMPOSE_FILE))
-    has_logins = services is None or f"./{SECRETS_FOLDER}/".encode() in services
-    return compose_output.EarlierRun(has_logins, has_other_stores=folder.list.stored not in ("", new_list.stored))
-
-
-def _write_folder(folder: Folder, written: compose_output.Written, contents: dict[str, bytes], new: FileList) -> None:
+def _write_folder(folder: Folder, rendering: Rendering, secrets: SecretsUpdate) -> None:
     """Write the secrets and the owner's missing files before the files that refer to them."""
     # With CRLF, a shell refuses a script, and some brokers read the CR as a part of a value.
     folder.add_line(".gitattributes", "* text=auto eol=lf")
-    write_secrets(folder, written.secrets)
-    for file, text in written.project.owner_files.items():
+    write_secrets(folder, secrets)
+    for file, text in rendering.project.owner_files.items():
         folder.create(file, text.encode())
-    folder.write(contents, written.update, new)
-    mounted = {mount.path for service in written.project.services for mount in service.mounts}
-    folder.open_to_containers([*contents, *mounted_owner_files(folder, mounted)])
+    folder.write(rendering.contents, rendering.update, rendering.new_list)
+    mounted = {mount.path for service in rendering.project.services for mount in service.mounts}
+    folder.open_to_containers([*rendering.contents, *mounted_owner_files(folder, mounted)])
 
 
 def _chosen_design(run: Run, path: str, name: str | None) -> Opened:
@@ -179,18 +161,3 @@ def _require_writable_size(opened: Opened) -> None:
             raise alone.too_large(loaded.source.file, f"{alone.MAX_SERVERS:,} servers")
         if len(loaded.topology.topics) > alone.MAX_TOPICS:
             raise alone.too_large(loaded.source.file, f"{alone.MAX_TOPICS:,} topics")
-
-
-def _list_of(
-    design: Design, project: Project, contents: dict[str, bytes], numbers: Numbers, compose_name: str, folder: Folder
-) -> FileList:
-    design_path = os.path.relpath(os.path.realpath(design.loaded.source.file), os.path.realpath(folder.path))
-    return FileList(
-        design=design_path.replace(os.sep, "/"),
-        topology=design.topology.name,
-        project=compose_name,
-        design_digest=digest_of_design(design.loaded),
-        stored=digest("\n".join(sorted(project.stored)).encode()),
-        numbers=numbers.series,
-        files={file: digest(content) for file, content in contents.items()},
-    )

@@ -14,17 +14,21 @@ from momlint.cli.console import columns
 from momlint.findings import Finding, Position, Report, Severity, Span
 from momlint.findings.masking import mask, mask_lines
 from momlint.model.topology.load import LoadedTopology
-from momlint.model.written_files import COMPOSE_FILE
+from momlint.model.written_files import COMPOSE_FILE, FileList
 from momlint.report import snippet
 from momlint.report.entries import Names
 from momlint.report.settings import setting_items
 from momlint.report.text import WIDTH
 from momlint.report.worded import ASSUMED, NOT_COVERED, PAGE_WIDTH, Item, TitledList, WordedVerdict, text_lines
 from momlint.report.wording import place, shown_path, shown_verdict
+from momlint.tools.compose.comparison import Change, with_effect
 from momlint.tools.compose.confirming import Confirmation
 from momlint.tools.compose.edits import Edits, find_edits
-from momlint.tools.compose.folder import Conflicts, Folder, Update
+from momlint.tools.compose.folder import Conflicts, Folder
+from momlint.tools.compose.items import Effect
+from momlint.tools.compose.next_start import next_start
 from momlint.tools.compose.project import OVERRIDE_FILE, SECRETS_FOLDER, Project
+from momlint.tools.compose.rendering import Rendering
 from momlint.tools.compose.secret_files import SecretsUpdate
 
 #: The most refusals or findings that are shown.
@@ -37,22 +41,14 @@ _START_COMMAND: Final = "docker compose up --detach --wait --remove-orphans"
 _LARGER_THAN_MACHINE: Final = {"zones": "a zone", "sites": "a site", "machines": "a machine"}
 
 
-class EarlierRun(NamedTuple):
-    """What the folder had before. With `has_other_stores`, its topics, queues or streams were different."""
-
-    has_logins: bool
-    has_other_stores: bool
-
-
 class Written(NamedTuple):
-    """A project that is now in `folder`. `earlier` is None if that folder is new."""
+    """A rendering that is now in `folder`. `earlier_list` has no files if that folder is new."""
 
     design: Design
-    project: Project
+    rendering: Rendering
     folder: str
-    update: Update
     secrets: SecretsUpdate
-    earlier: EarlierRun | None
+    earlier_list: FileList
 
 
 def summary(written: Written, report: Report, confirmation: Confirmation) -> str:
@@ -68,16 +64,16 @@ def summary(written: Written, report: Report, confirmation: Confirmation) -> str
     worded = WordedVerdict("", "", lists=tuple(titled for titled in lists if titled.items))
     _, *list_lines = text_lines(worded.cleaned(_shown), columns() or PAGE_WIDTH)
     # The command names the file of a key, which must not be masked like a key.
-    command = f"  {written.project.publish_command}"
+    command = f"  {written.rendering.project.publish_command}"
     return _text([*(printable(line) if line == command else _shown(line) for line in lines), *list_lines])
 
 
 def _changes(written: Written, confirmation: Confirmation) -> Iterator[str]:
     """Yield what the run has done to the folder, and what that means for brokers that already run."""
-    project, update, folder, earlier = written.project, written.update, written.folder, written.earlier
-    if earlier and not earlier.has_logins:
+    project, update, folder = written.rendering.project, written.rendering.update, written.folder
+    earlier = written.earlier_list
+    if earlier.is_format_1:
         yield "The brokers now require TLS and a certificate. After their next start, no client connects without one."
-        yield "Let running brokers deliver their waiting messages first, because the old logins lose their access."
     checked = ", and checked them against the design" if confirmation.is_proved else ""
     yield f"Wrote {counted(len(project.files), 'file')} for {project.summary} to `{folder}`{checked}."
     if update.removed:
@@ -86,20 +82,22 @@ def _changes(written: Written, confirmation: Confirmation) -> Iterator[str]:
         yield f"Kept your edits in {listed(update.kept)}. The check included them."
     if update.abandoned:
         yield f"Kept your edits in {listed(update.abandoned)}, which the design no longer needs."
-    if earlier and earlier.has_logins and written.secrets.has_new_authority:
+    if earlier.plan and written.secrets.has_new_authority:
         yield "Made a new certificate authority, because this copy of the folder had none."
         yield f"Running brokers and their clients need the new files, unless you restore `{SECRETS_FOLDER}` instead."
     yield from written.secrets.notes
     yield from project.notes
-    if earlier and earlier.has_other_stores:
-        yield "The topics, queues or streams have changed, and existing volumes keep the old ones."
 
 
 def _next_steps(written: Written) -> Iterator[str]:
-    project, folder = written.project, written.folder
+    project, folder = written.rendering.project, written.folder
+    if written.earlier_list.files:
+        yield from next_start(written.rendering.changes, written.rendering.new_list.plan)
+        yield f"Apply it with `{_START_COMMAND}` in `{folder}`."
+    elif project.services:
+        yield f"This is a new project, so its brokers start empty. Start them with `{_START_COMMAND}` in `{folder}`."
     if not project.services:
         return
-    yield f"Start the brokers with `{_START_COMMAND}` in `{folder}`."
     tolerate = written.design.topology.tolerate
     if losses := [noun for key, noun in _LARGER_THAN_MACHINE.items() if tolerate and key in tolerate.key_places]:
         lost = joined(losses, "or")
@@ -165,7 +163,9 @@ def conflict_error(conflicts: Conflicts, folder: Folder, project: Project) -> Us
         what = "your edits in" if edits.are_exact else "your edits and the changes of the design in"
         lines += (f"{what} {folder.located(path)}:", *_edited_lines(present, edits))
         target = OVERRIDE_FILE if path == COMPOSE_FILE else project.settings_file
-        lines.append(f"move your settings to {folder.located(target)}, remove {folder.located(path)}, and run again")
+        # A list of format 1 has no plan, so the run needs the original file.
+        step = "undo these edits" if folder.list.is_format_1 else f"remove {folder.located(path)}"
+        lines.append(f"move your settings to {folder.located(target)}, {step}, and run again")
     if conflicts.foreign:
         rule = "momlint replaces only its own files, and follows no symbolic link"
         lines.append(f"{rule}; write to another folder with `-o`, and compare the two")
@@ -194,11 +194,35 @@ def refusal_text(loaded: LoadedTopology, refusals: Sequence[Refusal]) -> str:
     by_key: dict[object, Refusal] = {}
     for refusal in refusals:
         by_key.setdefault(loaded.locate_entry(refusal.place)[:2], refusal)
+    ending = f"{counted(len(by_key), 'key')} cannot be written"
+    return _refusal_blocks(loaded, [*by_key.values()][:_SHOWN], ending)
+
+
+def refused_changes_text(loaded: LoadedTopology, changes: Sequence[Change], *, allows_loss: bool) -> str:
+    """Return the blocks of the changes that stop a run, or nothing. Losses come once no change is refused."""
+    refused = with_effect(changes, Effect.REFUSED)
+    if refused:
+        refusals = [Refusal(change.place, change.outcome.reason, change.outcome.advice) for change in refused]
+        ending = f"running brokers cannot follow {counted(len(refused), 'change')}"
+        return _refusal_blocks(loaded, refusals[:_SHOWN], ending)
+    losses = with_effect(changes, Effect.LOSS)
+    if allows_loss or not losses:
+        return ""
+    advice = "undo this change, or wait until those messages are no longer needed, and add `--allow-loss`"
+    refusals = [Refusal(change.place, change.outcome.reason, change.outcome.advice or advice) for change in losses]
+    # The option accepts every loss, so none may be hidden.
+    others = [f"error: {_shown(refusal.reason)}" for refusal in refusals[_SHOWN:]]
+    ending = f"{counted(len(losses), 'change')} can discard messages"
+    return _refusal_blocks(loaded, refusals[:_SHOWN], ending, others)
+
+
+def _refusal_blocks(
+    loaded: LoadedTopology, refusals: Sequence[Refusal], ending: str, others: Sequence[str] = ()
+) -> str:
     lines: list[str] = []
-    for refusal in [*by_key.values()][:_SHOWN]:
+    for refusal in refusals:
         lines += (*_refusal_block(loaded, refusal), "")
-    lines.append(f"Nothing was written. The design is proved, but {counted(len(by_key), 'key')} cannot be written.")
-    return _text(lines)
+    return _text([*lines, *others, f"Nothing was written. The design is proved, but {ending}."])
 
 
 def _refusal_block(loaded: LoadedTopology, refusal: Refusal) -> Iterator[str]:

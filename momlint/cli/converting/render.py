@@ -71,6 +71,7 @@ class RenderArguments(NamedTuple):
     output: str | None = None
     reading: ReadingOptions = ReadingOptions()
     force: bool = False
+    allow_loss: bool = False
 
 
 def render(arguments: RenderArguments) -> int:
@@ -82,7 +83,9 @@ def render(arguments: RenderArguments) -> int:
     if arguments.to == "compose":
         from momlint.cli.converting.compose import render_compose
 
-        return render_compose(arguments.path, arguments.topology, arguments.output, arguments.reading)
+        return render_compose(
+            arguments.path, arguments.topology, arguments.output, arguments.reading, allows_loss=arguments.allow_loss
+        )
     section = "pubsub" if arguments.to == "cub" else "brokers"
     outputs = [("--output", arguments.output)]
     loaded = topologies.load(arguments.path, arguments.topology, arguments.reading, section=section, outputs=outputs)
@@ -118,6 +121,7 @@ def _reject_unused_options(arguments: RenderArguments) -> None:
     model = arguments.model or MODELS[0]
     where = f"--to {arguments.to}" + (f" --model {model}" if smv else "")
     effect = {
+        "--allow-loss": (arguments.allow_loss, arguments.to == "compose"),
         "--dest": (arguments.dest is not None, arguments.to == "smt2"),
         "--force": (arguments.force, arguments.to != "compose"),
         "--model": (arguments.model is not None, smv),

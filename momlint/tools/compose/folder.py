@@ -76,7 +76,7 @@ class Folder:
                 continue
             if not is_foreign and (present is None or self._is_unedited(path, present)):
                 update.written[path] = present
-            elif self.list.files.get(path) == digest(content) and path not in self.list.earlier_files:
+            elif self._is_as_listed(path, content):
                 update.kept.append(path)
             elif present is not None and path in self.list.files:
                 edited[path] = _with_lf(present)
@@ -99,7 +99,7 @@ class Folder:
         """Apply an update. A failed write, such as on a full disk, leaves every old file whole."""
         if update.written or update.removed:
             earlier = {path: digest(old) for path, old in (update.written | update.removed).items() if old is not None}
-            self._write_list(replace(final_list, earlier_files=earlier, stored=self.list.stored))
+            self._write_list(replace(final_list, earlier_files=earlier))
         rewrites = [Rewrite(self.located(path), old, files[path]) for path, old in update.written.items()]
         try:
             for parent in {os.path.dirname(rewrite.path) for rewrite in rewrites}:
@@ -111,6 +111,23 @@ class Folder:
         finally:
             self._remove_empty_folders((*update.written, *update.removed))
         self._write_list(final_list)
+
+    def unedited_files(self) -> dict[str, str]:
+        """Return the text of each listed file that is still as momlint wrote it."""
+        contents = {path: current_content(self.located(path)) for path in self.list.files if not self._is_foreign(path)}
+        return {
+            path: _with_lf(content).decode()
+            for path, content in contents.items()
+            if content is not None and self._is_unedited(path, content)
+        }
+
+    def kept_edits(self, files: Mapping[str, bytes]) -> list[str]:
+        """Return the paths of the edited files that stay, because their new content is that of the last run."""
+        unchanged = (path for path, content in files.items() if self._is_as_listed(path, content))
+        contents = {path: current_content(self.located(path)) for path in unchanged if not self._is_foreign(path)}
+        return [
+            path for path, content in contents.items() if content is not None and not self._is_unedited(path, content)
+        ]
 
     def own_content(self, path: str) -> bytes | None:
         """Return the content of a file that a run may create, or None if it is missing."""
@@ -149,6 +166,10 @@ class Folder:
             needed = 0o055 if stat.S_ISDIR(mode) else 0o044
             if mode & needed != needed and not self._is_foreign(path, may_be_folder=True):
                 os.chmod(self.located(path), stat.S_IMODE(mode) | needed)
+
+    def _is_as_listed(self, path: str, content: bytes) -> bool:
+        """Return whether the last run has written a content, and has completed that."""
+        return self.list.files.get(path) == digest(content) and path not in self.list.earlier_files
 
     def _is_unedited(self, path: str, content: bytes) -> bool:
         """Return whether momlint wrote a content. A checkout may have changed its line ends."""

@@ -84,7 +84,7 @@ def owner_contents(folder: Folder, replaced: Collection[str], design: LoadedTopo
 
 def _require_yaml(file: str, content: bytes) -> None:
     try:
-        list(yaml.parse(content))
+        list(yaml.compose_all(content))
     except yaml.YAMLError as error:
         mark = getattr(error, "problem_mark", None)
         place = file if mark is None else f"{file}:{mark.line + 1}:{mark.column + 1}"

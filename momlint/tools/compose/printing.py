@@ -4,16 +4,23 @@ from __future__ import annotations
 
 import hashlib
 import importlib
+import json
+import os
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import chain, count
+from types import ModuleType
 from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.logins import Login
 from momlint.analysers.bridged.plan.servers import all_servers, host_refusals
+from momlint.base.access import work_tree_of
 from momlint.findings.masking import mask
+from momlint.model.topology.digest import digest_of_design
 from momlint.model.written_files import COMPOSE_FILE, LIST_FILE
+from momlint.tools.compose.labels import labelled
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
     MOUNTED_SECRETS,
@@ -34,26 +41,36 @@ _USUAL_NAME: Final = "topology"
 _WAITING_IMAGE: Final = "busybox:1.37.0"
 
 
-def printed(design: Design, numbers: Numbers, name: str) -> Project:
-    """Return the project called `name` with all its files. Raises `Refused` and `TooLarge`."""
+def product_module(design: Design) -> ModuleType:
+    """Return the module that prints the product of a design."""
+    return importlib.import_module(f"momlint.tools.compose.{design.topology.product}")
+
+
+def printed(design: Design, numbers: Numbers) -> Project:
+    """Return the services of a design, and its files except ``compose.yaml``. Raises `Refused` and `TooLarge`."""
     if refusals := [*_secret_refusals(design)] or [*host_refusals(design)]:
         raise Refused(refusals)
-    module = importlib.import_module(f"momlint.tools.compose.{design.topology.product}")
-    project: Project = module.project(design, numbers)
+    project: Project = product_module(design).project(design, numbers)
     if refusals := _name_clashes(design, project) or [*_login_clashes(design, project)]:
         raise Refused(refusals)
     if project.services:
         project.services.append(_waiting_service(project.services))
-    project.files[COMPOSE_FILE] = rendered(
+    return project
+
+
+def completed(project: Project, name: str, folder_files: Mapping[str, bytes]) -> Project:
+    """Return a project with ``compose.yaml`` and its labels. `folder_files` has the other files as they will be."""
+    services = labelled(project.services, folder_files)
+    text = rendered(
         "compose.yaml.j2",
         name=name,
-        services=project.services,
+        services=services,
         owner_files=dict.fromkeys([OVERRIDE_FILE, project.settings_file]),
         mounted_secrets=MOUNTED_SECRETS,
         text=yaml_text,
         literal=literal,
     )
-    return project
+    return replace(project, services=services, files=project.files | {COMPOSE_FILE: text})
 
 
 def _waiting_service(services: Sequence[Service]) -> Service:
@@ -75,18 +92,19 @@ def _waiting_service(services: Sequence[Service]) -> Service:
         command=["sh", "-c", "trap exit TERM; sleep 2147483647 & wait"],
         env_files=[SECRETS_MARK],
         depends_on=awaited,
+        only_waits=True,
     )
 
 
-def project_name(design: Design) -> str:
-    """Return a name for a new project. If the design's own is not distinctive, a digest of the design follows it."""
+def project_name(design: Design, folder: str) -> str:
+    """Return a name for a new project, which no other folder has. Compose names each volume after it."""
     topology = design.topology
     name = re.sub(r"[^a-z0-9_-]+", "-", topology.name.lower()).strip("-_")
-    if name == topology.name and name != _USUAL_NAME:
-        return name
-    words = [topology.name, *(broker.id for broker in topology.brokers)]
-    words += [*(link.id for link in topology.links), *(topic.name for topic in topology.topics)]
-    suffix = hashlib.sha256(repr(words).encode()).hexdigest()[:6]
+    paths = [os.path.realpath(path) for path in (design.loaded.source.file, folder)]
+    # Every clone of a repository gives the same name.
+    if (top := work_tree_of(os.path.dirname(paths[0]))) is not None:
+        paths = [os.path.relpath(path, top).replace(os.sep, "/") for path in paths]
+    suffix = hashlib.sha256(json.dumps([digest_of_design(design.loaded), *paths]).encode()).hexdigest()[:8]
     return f"{topology.product if name in ('', _USUAL_NAME) else name}-{suffix}"
 
 

@@ -8,6 +8,7 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.plan.design import Refusal
 from momlint.analysers.bridged.plan.logins import Login
+from momlint.tools.compose.items import Item, Kind
 
 #: What a service waits for in another one.
 Condition: TypeAlias = Literal["service_started", "service_healthy", "service_completed_successfully"]
@@ -155,6 +156,10 @@ class Service:
     depends_on: Mapping[str, Condition] = field(default_factory=dict)
     #: Whether it is a job, which ends after its work. It needs its own deadline, because Compose has none.
     runs_once: bool = False
+    #: Whether it only shows that the others are ready.
+    only_waits: bool = False
+    #: See `momlint.tools.compose.labels`.
+    files_digest: str = ""
 
     @property
     def secrets_folder(self) -> str | None:
@@ -177,6 +182,9 @@ class Project:
     files: dict[str, str] = field(default_factory=dict)
     #: One line for each topic, queue or stream with its values. Existing volumes keep the old ones if these change.
     stored: list[str] = field(default_factory=list)
+    #: What outlasts a restart, and every kind of such items that the product knows.
+    items: list[Item] = field(default_factory=list)
+    kinds: Sequence[Kind] = ()
     #: Sentences for the user, such as the links that were left out.
     notes: list[str] = field(default_factory=list)
     #: The applications, the operator, and the external brokers that dial in.

@@ -27,7 +27,7 @@ from momlint.model.topology.load import load_source
 from momlint.readers.interface import link_design
 from momlint.source.readers import read_any
 from momlint.tools.compose.numbers import Numbers
-from momlint.tools.compose.printing import printed
+from momlint.tools.compose.printing import completed, printed
 from momlint.tools.compose.project import Refused
 from tests.deployments.designs.variations import vary
 from tests.reference import cluster_generator
@@ -75,7 +75,7 @@ def round_trip(text, folder):
         return Trip("not proved")
     (loaded,) = load_source(read_any(text.encode(), str(Path(folder, "topology.yaml"))), link_design=link_design)
     try:
-        project = printed(design_of(loaded, alone.verdict.settings), Numbers(), "design")
+        project = completed(printed(design_of(loaded, alone.verdict.settings), Numbers()), "design", {})
     except Refused as refused:
         return Trip("refused", tuple(refusal.reason for refusal in refused.refusals))
     files = project.files | project.owner_files

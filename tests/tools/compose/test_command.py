@@ -49,7 +49,7 @@ def test_several_designs_need_a_name(run):
     assert code == 2
     assert "--topology: east, west" in error
     assert "4 Mosquitto brokers" in render(run, None, "--topology", "west").out
-    assert yaml.safe_load(contents()["compose.yaml"])["name"] == "west"
+    assert yaml.safe_load(contents()["compose.yaml"])["name"].startswith("west-")
 
 
 def test_two_designs_with_the_usual_file_name_share_no_volumes(run):
@@ -119,13 +119,6 @@ def test_wrong_files_are_not_written(run, monkeypatch):
     assert "shop-1/mosquitto.conf:" in error
     assert "a fault in momlint" in error
     assert not Path("deploy").exists()
-
-
-def test_changed_topics_warn_of_existing_volumes(run):
-    design = resources.read_text("examples/designs", "kafka-zones.yaml")
-    assert "volumes" not in render(run, design).out
-    assert "volumes" not in render(run).out
-    assert "existing volumes keep the old ones" in render(run, design.replace("orders", "invoices")).out
 
 
 @pytest.mark.parametrize("name", [*resources.names("examples/designs", ".yaml")])

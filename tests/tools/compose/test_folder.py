@@ -48,6 +48,7 @@ def test_an_added_broker_changes_no_other_brokers_file_or_port(run):
     old, new = (yaml.safe_load(files["compose.yaml"]) for files in (before, after))
     assert new["name"] == old["name"]
     del old["services"]["wait-for-links"]
+    assert old["services"]["hub"].pop("labels") != new["services"]["hub"].pop("labels")
     assert old["services"].items() < new["services"].items()
 
 
@@ -114,7 +115,8 @@ def test_no_symbolic_link_is_followed(run, linked, later):
     ("change", "reason"),
     [
         ({"files": {"../topology.yaml": "0"}}, "not a file in its folder"),
-        ({"version": 2}, "a later release"),
+        ({"version": 3}, "a later release"),
+        ({"plan": {}}, "it has no `plan`"),
         ({"numbers": {"ports": {"hub": "first"}}}, "`numbers` is not valid"),
     ],
 )
@@ -167,7 +169,11 @@ def test_an_interrupted_run_can_be_followed_by_one_for_another_design(run, monke
         assert render(run, shops(prefix="orders")).code == 130
     assert render(run, shops(1, prefix="refunds")).code == 0
     render(run, folder="undisturbed")
-    assert contents() == contents("undisturbed")
+    interrupted, undisturbed = contents(), contents("undisturbed")
+    # The interrupted run has recorded its plan, because the owner may have deployed a part of it.
+    lists = [json.loads(files.pop(LIST.name)) | {"plan": None} for files in (interrupted, undisturbed)]
+    assert lists[0] == lists[1]
+    assert interrupted == undisturbed
 
 
 def test_the_refusal_shows_the_owners_lines_and_not_those_of_the_design(run):
@@ -248,7 +254,7 @@ def test_a_renamed_design_keeps_its_folder_and_its_project(run, file):
     Path("topology.yaml").unlink()
     Path(file).write_text(f"name: west\n{shops()}")
     assert render(run).code == 0
-    assert yaml.safe_load(contents()["compose.yaml"])["name"] == "east"
+    assert yaml.safe_load(contents()["compose.yaml"])["name"].startswith("east-")
     assert json.loads(LIST.read_text())["design"] == f"../{file}"
 
 

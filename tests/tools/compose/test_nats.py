@@ -19,7 +19,7 @@ from momlint.readers.interface import link_design
 from momlint.source import read_source
 from momlint.tools.compose.certificates import new_authority
 from momlint.tools.compose.numbers import Numbers
-from momlint.tools.compose.printing import printed
+from momlint.tools.compose.printing import completed, printed
 from momlint.tools.compose.project import Refused
 from tests.support.budget import SCALE, seeds
 from tests.support.designs.nats import SHAPES, random_design
@@ -40,7 +40,7 @@ def project_of(text):
     report = momlint.check_text(text)
     assert report.verdict.status == "proved", [finding.message for finding in report.findings]
     (loaded,) = load_source(read_source(text.encode(), "topology.yaml"), link_design=link_design)
-    return printed(design_of(loaded), Numbers(), "test")
+    return completed(printed(design_of(loaded), Numbers()), "test", {})
 
 
 def streams_of(text):

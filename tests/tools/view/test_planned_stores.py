@@ -61,7 +61,7 @@ def rendered_designs(product, source):
             continue
         design = design_of(content.topologies[0], content.report.verdict.settings)
         try:
-            yield seed, content.pictures[0], design, printed(design, Numbers(), "design").files
+            yield seed, content.pictures[0], design, printed(design, Numbers()).files
         except Refused:
             continue
 

@@ -12,6 +12,7 @@ from momlint.findings.settings import Setting
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.propagation.outcomes import Outcomes
+    from momlint.model.recorded_plan import RecordedPlan
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.sections.link_model import LinkEntry
 
@@ -20,15 +21,30 @@ class Design:
     """A bridged topology with a product, and the routes that it requires. Its searches raise `TooLarge`.
 
     `listed` has the settings of its verdict. The plan takes from them the limits that the sums of backlogs need.
+    `earlier` has what the brokers of its folder may hold, and `allows_loss` is ``--allow-loss``.
     """
 
-    def __init__(self, loaded: LoadedTopology, outcomes: Outcomes, listed: Sequence[Setting] = ()) -> None:
+    def __init__(
+        self,
+        loaded: LoadedTopology,
+        outcomes: Outcomes,
+        listed: Sequence[Setting] = (),
+        earlier: RecordedPlan | None = None,
+        *,
+        allows_loss: bool = False,
+    ) -> None:
         assert loaded.topology is not None
         self.loaded = loaded
         self.topology = loaded.topology
         self.outcomes = outcomes
         self.net = outcomes.net
         self.listed = listed
+        self.earlier: RecordedPlan = earlier or {}
+        self.allows_loss = allows_loss
+
+    def after(self, earlier: RecordedPlan, *, allows_loss: bool = False) -> Design:
+        """Return the same design for brokers that may run an `earlier` plan."""
+        return Design(self.loaded, self.outcomes, self.listed, earlier, allows_loss=allows_loss)
 
     @cached_property
     def finder(self) -> RouteFinder:
