@@ -158,6 +158,9 @@ class Scripts(NamedTuple):
     launchers: str = ""
     #: The SHA-256 of each script that runs its arguments as a command, and changes neither them nor any setting.
     supervisors: tuple[str, ...] = ()
+    #: By the SHA-256 of a job's program that ``render`` writes, ``(shell) -> Status``. It takes the place of the
+    #: evaluation: it reads the program's data, and invokes the plain commands that have the same effect.
+    written_programs: Mapping[str, Reference] = {}
     #: Calls that ask a broker about its objects, and calls that succeed once it has started.
     queries: str = ""
     succeeding: str = ""

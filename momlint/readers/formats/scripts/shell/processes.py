@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import hashlib
 import posixpath
 import re
 from collections.abc import Sequence
 from functools import partial
 
+from momlint.base.loading import load
 from momlint.readers.formats.allow_lists import allow_lists
 from momlint.readers.formats.filesystem import container_path
 from momlint.readers.formats.scripts.shell import programs
@@ -114,7 +116,9 @@ def _start(shell: Shell, script: Str, words: Sequence[Str], options: CommandOpti
         shell.assign("BASH", words[0])
     shell.assign("IFS", words[0].with_value(" \t\n"))
     was_tested, shell.is_tested = shell.is_tested, False
+    digest = hashlib.sha256(script.value.encode(errors="replace")).hexdigest()
+    stand_in = shell.products.scripts.written_programs.get(digest)
     try:
-        return shell.evaluate(script)
+        return load(stand_in)(shell) if stand_in else shell.evaluate(script)
     finally:
         shell.is_tested = was_tested
