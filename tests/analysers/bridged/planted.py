@@ -172,6 +172,7 @@ def _emqx(plan: Plan) -> None:
 
 
 def _nats(plan: Plan) -> None:
+    application = "{user: application, password: example}"
     configs = {}
     for name in plan.brokers:
         users = remotes = ""
@@ -190,7 +191,7 @@ def _nats(plan: Plan) -> None:
                 remotes += f'      {key}: ["{plan.sent(name, parent)[0]}.>"]\n'
             remotes += "    }\n  ]\n"
         configs[name] = f"server_name: {name}\nport: 4222\nleafnodes {{\n  port: 7422\n{remotes}}}\n"
-        configs[name] += f"authorization {{\n  users: [\n{users}  ]\n}}\n" if users else ""
+        configs[name] += f"authorization {{\n  users: [\n{users}    {application}\n  ]\n}}\n" if users else ""
     plan.compose("nats:2.10", "/nats-server.conf", configs)
     plan.require("{}.>")
 

@@ -230,7 +230,8 @@ def test_an_edit_that_disconnects_the_route_in_a_scenario_is_no_correction() -> 
 @pytest.mark.slow
 @pytest.mark.parametrize("permissions", ['publish: "telemtry.>"', 'publish: "orders.>", subscribe: "telemetry.>"'])
 def test_a_wrong_grant_is_located_and_never_edited(permissions: str) -> None:
-    users = f"authorization {{ users = [\n  {{user: edge, password: s3, permissions: {{{permissions}}}}}\n] }}\n"
+    of_link = f"{{user: edge, password: s3, permissions: {{{permissions}}}}}"
+    users = f"authorization {{ users = [\n  {of_link}\n  {{user: application, password: s4}}\n] }}\n"
     Path("hub.conf").write_text(f"server_name: hub\nleafnodes {{ port: 7422 }}\n{users}")
     Path("edge.conf").write_text('server_name: edge\nleafnodes { remotes = [{url: "nats://edge:s3@hub:7422"}] }\n')
     Path("topology.yaml").write_text(

@@ -147,10 +147,11 @@ brokers:
 links:
   - {from: "mill-{m}", to: relay, topics: ["mills/{m}/#"], durable: true, backlog: {max_messages: 5000}}
   - {from: relay, to: "mill-{m}", topics: ["cmd/{m}/#"]}
-  - {from: relay, to: lake, topics: [{filter: "mills/#", to: readings}]}
+  - {from: relay, to: lake, topics: [{filter: "mills/#", to: readings}], durable: true}
   - {from: lake, to: relay, topics: [{filter: "orders/#", strip: "orders/", add: "cmd/"}]}
 topics:
-  "mills/{m}/#": {publishers: ["mill-{m}"], subscribers: [lake], arrives_as: readings}
+  "mills/{m}/#":
+    {publishers: ["mill-{m}"], subscribers: [lake], arrives_as: readings, durable: true, rate: 1/s, max_outage: 2min}
   "orders/{m}/#": {publishers: [lake], subscribers: ["mill-{m}"], arrives_as: "cmd/{m}/#"}
 """
 RING = """\

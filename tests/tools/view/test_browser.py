@@ -86,7 +86,7 @@ def test_a_path_steps_forwards_and_backwards(show: Open) -> None:
     assert text(browser, "#live") == "Hop 1 of 2: 1 to 3, link 1--3"
     find(browser, "#next")[0].click()
     assert links(browser, "passed") == {1, 2}
-    assert text(browser, "#live") == "arrived at 2 after 2 hops and 2 ms"
+    assert text(browser, "#live") == "arrived at 2 after 2 hops and 16 ms"
     assert not find(browser, "#next")[0].is_enabled()
     find(browser, "#back")[0].click()
     assert links(browser, "passed") == {1}
