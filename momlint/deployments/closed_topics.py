@@ -6,12 +6,14 @@ a design have separate logins for the links and for the operator, and no applica
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache
 from typing import TYPE_CHECKING, Final
 
+from momlint.analysers.bridged.model.form import net_of
 from momlint.analysers.bridged.plan.logins import OPERATOR
+from momlint.analysers.bridged.storage.route_ends import RouteFinder
 from momlint.base.loading import load
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Problem
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
     from momlint.model.network.rights import ClientRights
     from momlint.model.topology.load import LoadedTopology
     from momlint.model.topology.resolved import Topic, Topology
+    from momlint.model.topology.takeover import Role
 
 #: A product names the user of a certificate after its common name, or after its whole subject.
 _OPERATORS: Final = frozenset((OPERATOR.name, f"CN={OPERATOR.name}"))
@@ -89,8 +92,18 @@ def _refusals(topology: Topology, network: Network, *, is_design: bool) -> Itera
 
 def _uses(topology: Topology) -> Iterator[tuple[Topic, int, Direction, str]]:
     """Yield each end of a required delivery that is named only by its broker, with the filter that it uses."""
+    with_standbys = _standby_finder(topology)
     for topic in topology.topics:
         if topic.publishers and (topic.subscribers or topic.queues):
-            yield from ((topic, broker, "writes", topic.filter) for broker in topic.named_publishers)
-            subscribed = topic.arrives_as or topic.filter
-            yield from ((topic, broker, "reads", subscribed) for broker in topic.named_subscribers)
+            for broker in with_standbys(topic, topic.named_publishers, "publishers"):
+                yield topic, broker, "writes", topic.filter
+            for broker in with_standbys(topic, topic.named_subscribers, "subscribers"):
+                yield topic, broker, "reads", topic.arrives_as or topic.filter
+
+
+def _standby_finder(topology: Topology) -> Callable[[Topic, Sequence[int], Role], Sequence[int]]:
+    """Return a function that adds the brokers to which a declared failure moves the clients of some others."""
+    if not topology.takeover:
+        return lambda topic, homes, role: homes
+    finder = RouteFinder(net_of(topology))
+    return lambda topic, homes, role: (*homes, *finder.standbys(homes, role, finder.tolerate_of(topic)))

@@ -15,7 +15,7 @@ from momlint.analysers.broker_losses import BrokerLosses
 from momlint.analysers.stores.declared import declared_outages
 from momlint.analysers.stores.outages import Outage
 from momlint.model.facts.stores import Cluster
-from momlint.model.topology.resolved import Tolerate
+from momlint.model.topology.resolved import Tolerate, Topic
 from momlint.model.topology.service_levels import default_tolerate
 from momlint.model.topology.takeover import Role, targets_of
 
@@ -78,15 +78,15 @@ class RouteFinder:
 
     def ends_of(self, requirement: Requirement) -> RouteEnds:
         """Return the ends of a requirement, which may lack publishers or subscribers."""
-        tolerate = requirement.topic.tolerate or self._default_tolerate
+        tolerate = self.tolerate_of(requirement.topic)
         if not self._topology.takeover:
             return RouteEnds(requirement, tolerate, (), ())
         subscribers = [subscriber.broker for subscriber in requirement.subscribers]
         return RouteEnds(
             requirement,
             tolerate,
-            self._standbys(requirement.publishers, "publishers", tolerate),
-            self._standbys(subscribers, "subscribers", tolerate),
+            self.standbys(requirement.publishers, "publishers", tolerate),
+            self.standbys(subscribers, "subscribers", tolerate),
         )
 
     def between(self, ends: RouteEnds) -> list[int]:
@@ -143,7 +143,12 @@ class RouteFinder:
     def _find_outages(self, tolerate: Tolerate | None) -> tuple[Outage, ...]:
         return tuple(declared_outages(replace(self._topology, tolerate=tolerate)))
 
-    def _standbys(self, homes: Iterable[int], role: Role, tolerate: Tolerate | None) -> tuple[int, ...]:
+    def tolerate_of(self, topic: Topic) -> Tolerate | None:
+        """Return the failures that an entry must survive."""
+        return topic.tolerate or self._default_tolerate
+
+    def standbys(self, homes: Iterable[int], role: Role, tolerate: Tolerate | None) -> tuple[int, ...]:
+        """Return the other brokers to which a declared failure moves the clients of some `homes`."""
         own = {*homes}
         standbys: set[int] = set()
         for home in own.intersection(self._topology.takeover):
