@@ -27,9 +27,8 @@ _NEW_NEVER: Final = Outcome(
 
 
 def _other_volumes(change: Difference) -> Outcome:
-    """Refuse to replace a volume. A broker that needs none any more has lost its durable routes, which is a loss."""
     lost = [volume for volume in change.old["volumes"] if volume not in change.new["volumes"]]
-    if not lost or not change.new["volumes"]:
+    if not lost:
         return NOTHING
     reason = f"`{change.name}` would start without its data in {listed(lost)}"
     return Outcome(Effect.REFUSED, reason, f"keep the names and hosts of its present servers, or {NEW_FOLDER}")
