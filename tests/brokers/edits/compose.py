@@ -6,7 +6,7 @@ import posixpath
 import re
 import shlex
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from ruamel.yaml import YAML, YAMLError
@@ -47,6 +47,8 @@ class Service:
     networks: frozenset[str]
     working_dir: str
     hostname: str = ""
+    #: The name of the volume at a path. A volume without one belongs to its service.
+    volumes: Mapping[str, str] = field(default_factory=dict)
 
 
 def services_of(files: Mapping[str, str]) -> list[Service]:

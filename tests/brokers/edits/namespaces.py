@@ -78,12 +78,23 @@ class Sandbox:
         self._volumes.mkdir()
         self._socket_servers: dict[str, socket.socket] = {}
         self._nameless: frozenset[str] = frozenset()
-        self._outer = self._hold(outer_namespace(), [])
+        self._forwarder: subprocess.Popen[str] | None = None
+        volumes = ["mount", "-t", "tmpfs", "tmpfs", str(self._volumes)]
+        self._outer = self._hold([*outer_namespace(), "--mount"], [volumes])
         bridges = range(len(self._networks))
         self._configure(self._outer, [f"link add name bridge{number} up type bridge" for number in bridges])
         self._holders: dict[str, int] = {}
         for service in services:
             self._create(service)
+
+    def define(self, services: Sequence[Service], shared: Sequence[Path]) -> None:
+        """Add services, or replace those of the same name. Each keeps its address, and changes at its `recreate`."""
+        self._shared = list(shared)
+        by_name = {service.name: service for service in (*self._services, *services)}
+        self._services = list(by_name.values())
+        for service in services:
+            if service.name not in self._holders:
+                self._create(service)
 
     def path(self, service: str, inside: str) -> Path:
         """Return the path by which the test reaches a file of a container."""
@@ -113,11 +124,21 @@ class Sandbox:
 
     def recreate(self, service: Service, files: Mapping[str, str | None], project: Path) -> None:
         """Give a container a new root folder with `files`. Mount its volumes, and its paths of the folder `project`."""
-        self._run(service.name, self._mounts())
+        self._run(service.name, [["hostname", _host_name(service)], *self._mounts()])
         self.write(service.name, {**self._system_files(service), **files})
+        self._mount(service, project)
+
+    def remount(self, service: Service, project: Path) -> None:
+        """Mount the paths of a stopped container again. Until then, it sees a replaced file as it was."""
+        targets = sorted(service.mounts, reverse=True)
+        self._run(service.name, [["umount", "--lazy", f"{self._root}{target}"] for target in targets])
+        self._mount(service, project)
+
+    def _mount(self, service: Service, project: Path) -> None:
         commands = []
         for target, source in sorted(service.mounts.items()):
-            mounted = self._volumes / target.replace("/", "-") if source is None else project / source
+            volume = service.volumes.get(target, service.name + target.replace("/", "-"))
+            mounted = self._volumes / volume if source is None else project / source
             if not mounted.is_file():
                 commands.append(["mkdir", "-p", str(mounted)])
             self.write(service.name, {target: "" if mounted.is_file() else None})
@@ -131,20 +152,25 @@ class Sandbox:
         folders = ("/bin", "/usr/bin")
         self._run(service, [["mount", "--bind", shell, f"{self._root}{folder}/{name}"] for folder in folders])
 
-    def hide_names(self, services: Collection[str]) -> None:
-        """Let no other container resolve the names of exactly these. Docker resolves only those that run."""
-        if self._nameless != frozenset(services):
-            self._nameless = frozenset(services)
+    def resolve_only(self, services: Collection[str]) -> None:
+        """Let other containers resolve the names of exactly these. Docker resolves only those that run."""
+        nameless = frozenset(self._holders).difference(services)
+        if self._nameless != nameless:
+            self._nameless = nameless
             for service in self._services:
                 self.write(service.name, {"/etc/hosts.new": self._hosts(service)})
                 self.path(service.name, "/etc/hosts.new").replace(self.path(service.name, "/etc/hosts"))
 
     def publish(self, host: str, ports: Mapping[int, tuple[str, int]]) -> None:
-        """Lead some ports of 127.0.0.1 in the container `host` to a port of a service each."""
+        """Lead exactly these ports of 127.0.0.1 in the container `host` to a port of a service each."""
+        if self._forwarder is not None:
+            self._forwarder.kill()
+            self._forwarder.wait(HANG_SECONDS)
         routes = [f"{port}={self._addresses([name])[0]}:{target}" for port, (name, target) in ports.items()]
         command = [*enter_namespace(self._holders[host]), program("setpriv"), "--pdeathsig", "KILL"]
         forwarder = self._spawn([*command, sys.executable, "-IS", "-c", _FORWARDER, *routes], stdout=subprocess.PIPE)
         assert forwarder.stdout.readline() == "ready\n"
+        self._forwarder = forwarder
 
     def connect(self, client: str, server: str, port: int, seconds: float) -> socket.socket:
         """Return a TCP connection from one container to another, with a timeout. Raise `OSError` if it fails."""
@@ -203,13 +229,12 @@ class Sandbox:
     def _run(self, service: str, commands: Sequence[Sequence[str]]) -> None:
         """Run the host's programs in the namespaces of a container."""
         script = "\n".join(map(shlex.join, commands))
-        command = [*enter_namespace(self._holders[service]), "--mount", "sh", "-ec", script]
+        command = [*enter_namespace(self._holders[service]), "--mount", "--uts", "sh", "-ec", script]
         subprocess.run(command, stdout=subprocess.DEVNULL, check=True, timeout=HANG_SECONDS)
 
     def _create(self, service: Service) -> None:
-        unshare = [*enter_namespace(self._outer), program("unshare"), "--net", "--mount", "--uts"]
-        volumes = ["mount", "-t", "tmpfs", "tmpfs", str(self._volumes)]
-        holder = self._hold(unshare, [["hostname", _host_name(service)], volumes, *self._mounts()])
+        unshare = [*enter_namespace(self._outer), "--mount", program("unshare"), "--net", "--mount", "--uts"]
+        holder = self._hold(unshare, [["hostname", _host_name(service)], *self._mounts()])
         self._holders[service.name] = holder
         outside, inside = [], ["link set lo up"]
         for network in sorted(service.networks):
@@ -238,12 +263,13 @@ class Sandbox:
         ]
 
     def _address(self, service: Service, network: str) -> str:
-        return f"172.18.{self._networks.index(network)}.{self._services.index(service) + 2}"
+        number = [other.name for other in self._services].index(service.name)
+        return f"172.18.{self._networks.index(network)}.{number + 2}"
 
     def _hosts(self, service: Service) -> str:
         """Return a hosts file with the names that Docker resolves for a container."""
         lines = ["127.0.0.1 localhost"]
-        for other in sorted(self._services, key=lambda candidate: candidate is not service):
+        for other in sorted(self._services, key=lambda candidate: candidate.name != service.name):
             if other.name in self._nameless and other.name != service.name:
                 continue
             names = " ".join([_host_name(other), *sorted(other.host_names)])

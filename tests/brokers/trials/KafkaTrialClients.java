@@ -48,6 +48,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
  * <ul>
  *   <li>{@code read READER SETTINGS PATTERN} starts a consumer, and {@code close READER} ends it.
  *   <li>{@code share READER SETTINGS PATTERN} starts a consumer of a share group.
+ *   <li>{@code disconnect} ends the producers and the admin clients.
  *   <li>{@code waiting} answers with the consumers that have topics to read, but no partitions yet.
  *   <li>{@code receive} answers with the reader, the topic and the text of each new record.
  *   <li>{@code publish SETTINGS SECONDS AGE TOPIC TEXT...} answers with the acknowledged texts. Their timestamps are AGE
@@ -80,6 +81,12 @@ public class KafkaTrialClients {
             case "read" -> open(words[1], () -> read(words[1], settings(words[2]), words[3]));
             case "share" -> open(words[1], () -> share(words[1], settings(words[2]), words[3]));
             case "close" -> readers.remove(words[1]);
+            case "disconnect" -> {
+                producers.values().forEach(producer -> producer.close(Duration.ZERO));
+                producers.clear();
+                admins.values().forEach(admin -> admin.close(Duration.ZERO));
+                admins.clear();
+            }
             case "waiting" -> readers.forEach((reader, thread) -> {
                 if (!joined.contains(thread)) {
                     answer.add(reader);

@@ -20,14 +20,9 @@ from collections import Counter
 from concurrent.futures import ProcessPoolExecutor, as_completed
 from pathlib import Path
 
-from tests.brokers.trials.designs import drawn, shrunk_design, write_design, write_starter
+from tests.brokers.trials.designs import drawn, expanded, shrunk_design, write_design, write_starter
 from tests.brokers.trials.promises import NotProvedError
 from tests.brokers.trials.trial import run_trial, write_files
-
-
-def _expanded(name: str) -> list[str]:
-    seeds = re.fullmatch(r"(\w+):(\d+)-(\d+)", name)
-    return [f"{seeds[1]}:{seed}" for seed in range(int(seeds[2]), int(seeds[3]) + 1)] if seeds else [name]
 
 
 def _outcome(name: str, options: argparse.Namespace) -> str:
@@ -76,7 +71,7 @@ def main() -> int:
     if options.verbose:
         logging.basicConfig(format="%(asctime)s %(message)s", level=logging.INFO)
     options.keep.mkdir(parents=True, exist_ok=True)
-    names = [name for given in options.designs for name in _expanded(given)]
+    names = [name for given in options.designs for name in expanded(given)]
     with ProcessPoolExecutor(options.jobs) as pool:
         trials = {pool.submit(_outcome, name, options): name for name in names}
         outcomes: Counter[str] = Counter()

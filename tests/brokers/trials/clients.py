@@ -63,6 +63,8 @@ class Clients(ABC):
     patience_seconds = 120.0
     #: How long a link stays cut, so that it tries its other addresses.
     outage_seconds = 3.0
+    #: Whether each subscriber stores its messages in a session of its own, which no other filter can read.
+    has_own_sessions = False
 
     def __init__(self, promises: Promises, project: Project) -> None:
         self.promises = promises
@@ -98,6 +100,14 @@ class Clients(ABC):
     def attempts(self) -> Iterator[Attempt]:
         """Yield what the brokers must refuse, and what they must still allow."""
         return iter(())
+
+    def old_logins(self) -> Iterator[Attempt]:
+        """Yield the logins of release 0.11, which the brokers must refuse after an upgrade."""
+        return iter(())
+
+    def disconnect(self) -> None:
+        """End the connections, because the brokers and their certificates may change. Sessions stay."""
+        self.subscribe([])
 
     def handshakes(self, service: str, port: int, login: str, own: Credentials) -> Iterator[Attempt]:
         """Yield the attempts to start TLS at a port: with `own`, with another project's `login`, and anonymously."""
@@ -211,6 +221,8 @@ class SocketClients(Clients):
     """Clients in the test's own process. Each connects to any running server of its broker, and again if that fails."""
 
     port: int
+    #: The port of release 0.11, which has no TLS.
+    plain_port: int
     #: Whether TLS starts before the first byte of the protocol.
     uses_tls = False
 
@@ -231,7 +243,19 @@ class SocketClients(Clients):
             stream.start_tls(credentials.context(), service)
         return stream
 
-    def logs_in(self, service: str, broker: str, credentials: Credentials, port: int | None = None) -> bool:
+    def dial_as_application(self, service: str, broker: str) -> Stream:
+        """Connect with the certificate of a broker's applications, or without TLS to a broker of release 0.11."""
+        if self.project.has_logins:
+            return self.dial(service, self.application(broker))
+        return self.dial(service, None, self.plain_port)
+
+    def old_logins(self) -> Iterator[Attempt]:
+        for broker in self.promises.brokers:
+            for service in self.services_of(broker):
+                logs_in = partial(self.logs_in, service, broker, None, self.plain_port)
+                yield Attempt(f"a client of release 0.11 logs in at {service}", logs_in)
+
+    def logs_in(self, service: str, broker: str, credentials: Credentials | None, port: int | None = None) -> bool:
         """Log in and leave. Raise `OSError` if the broker refuses."""
         with closing(self.dial(service, credentials, port)) as stream:
             self.log_in(stream, broker, {}, None)
@@ -282,15 +306,20 @@ class SocketClients(Clients):
                 self._drop(reader, error)
         return receipts
 
+    def disconnect(self) -> None:
+        super().disconnect()
+        self.close()
+
     def close(self) -> None:
         for key in list(self._open):
             self._drop(key)
 
     def is_settled(self) -> bool:
+        port = self.port if self.project.has_logins else self.plain_port
         try:
             for broker in self.promises.brokers:
                 for name in self.services_of(broker):
-                    self.project.connect(name, self.port, ANSWER_SECONDS).close()
+                    self.project.connect(name, port, ANSWER_SECONDS).close()
         except OSError:
             return False
         return True
@@ -309,7 +338,7 @@ class SocketClients(Clients):
         if not running:
             raise ConnectionRefusedError(f"no server of {broker} runs")
         self._attempts += 1
-        stream = self.dial(running[self._attempts % len(running)], self.application(broker))
+        stream = self.dial_as_application(running[self._attempts % len(running)], broker)
         try:
             connection = self.log_in(stream, broker, settings, key if isinstance(key, Reader) else None)
         except OSError:

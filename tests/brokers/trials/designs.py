@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import random
+import re
 import tempfile
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,12 @@ from tests.brokers.trials.trial import run_trial
 from tests.reference.shrinking import shrunk
 
 _ATTEMPTS = 20
+
+
+def expanded(name: str) -> list[str]:
+    """Return a name for each seed of a range, such as ``nats:0-9``. Keep any other name."""
+    seeds = re.fullmatch(r"(\w+):(\d+)-(\d+)", name)
+    return [f"{seeds[1]}:{seed}" for seed in range(int(seeds[2]), int(seeds[3]) + 1)] if seeds else [name]
 
 
 def random_design(product: str, draw: random.Random) -> dict[str, Any]:

@@ -141,6 +141,20 @@ class KafkaClients(Clients):
             if self._workers(source, target):
                 yield from self._attempts_of_flow(source, target)
 
+    def old_logins(self) -> Iterator[Attempt]:
+        for cluster in self.promises.brokers:
+            settings = self._settings(cluster, {**_ADMIN_TIMEOUTS, "security.protocol": "PLAINTEXT"})
+            yield Attempt(f"a client without TLS lists the topics of {cluster}", partial(self._lists_topics, settings))
+
+    def _lists_topics(self, settings: str) -> bool:
+        names = self._ask("topics", settings)
+        self._ask("disconnect")
+        return bool(names)
+
+    def disconnect(self) -> None:
+        super().disconnect()
+        self._ask("disconnect")
+
     def _handshakes(self, cluster: str) -> Iterator[Attempt]:
         """Yield the attempts at each listener of each server."""
         login = application_login(cluster).name
@@ -269,11 +283,13 @@ class KafkaClients(Clients):
 
     def _settings(self, cluster: str, settings: Mapping[str, object], login: str = "") -> str:
         """Add the written settings of the cluster's applications. Another login differs only in its key store."""
-        lines = (self.application(cluster).folder / "client.properties").read_text().splitlines()
-        written = dict(line.split("=", 1) for line in lines if not line.startswith("#"))
+        written = {}
+        if self.project.has_logins:
+            lines = (self.application(cluster).folder / "client.properties").read_text().splitlines()
+            written = dict(line.split("=", 1) for line in lines if not line.startswith("#"))
+            if login:
+                written["ssl.keystore.location"] = self.project.on_host(self.project.credentials(login).certificate)
         written["bootstrap.servers"] = ",".join(f"{name}:9092" for name in self._brokers_of(cluster))
-        if login:
-            written["ssl.keystore.location"] = self.project.on_host(self.project.credentials(login).certificate)
         return " ".join(f"{name}={value}" for name, value in {**written, **settings}.items())
 
     def _ask(self, *words: str) -> list[str]:

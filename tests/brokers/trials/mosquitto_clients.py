@@ -11,6 +11,8 @@ from functools import partial
 
 from tests.brokers.trials.clients import ANSWER_SECONDS, Attempt, Batch, Reader, SocketClients, Stream
 from tests.brokers.trials.credentials import Credentials
+from tests.brokers.trials.project import Project
+from tests.brokers.trials.promises import Promises
 
 _CONNECT, _CONNACK, _PUBLISH, _PUBACK, _SUBSCRIBE, _SUBACK, _PINGREQ, _PINGRESP = 1, 2, 3, 4, 8, 9, 12, 13
 _UNSUBSCRIBE, _UNSUBACK = 10, 11
@@ -106,13 +108,21 @@ class _MqttConnection:
 
 
 class MosquittoClients(SocketClients):
-    port = 8883
+    port, plain_port = 8883, 1883
     uses_tls = True
     patience_seconds = 45.0
     outage_seconds = 6.0
+    has_own_sessions = True
+
+    def __init__(self, promises: Promises, project: Project) -> None:
+        super().__init__(promises, project)
+        #: A subscriber keeps its settings, and so its session, after the design has lost its filter.
+        self._settings: dict[Reader, dict[str, str]] = {}
 
     def log_in(self, stream: Stream, broker: str, settings: dict[str, str], reader: Reader | None) -> _MqttConnection:
         client_id = f"reader {reader.generation} of {reader.filter}" if reader else ""
+        if reader:
+            settings = self._settings[reader] = self._settings.get(reader, {}) | settings
         return _MqttConnection(stream, settings, client_id.encode().hex())
 
     def attempts(self) -> Iterator[Attempt]:
@@ -200,5 +210,5 @@ class MosquittoClients(SocketClients):
         bridges = self._bridges(service)
         returning = [bridge for bridge in bridges if "round_robin true" not in bridge]
         first_hosts = Counter(re.search(r"(?m)^address(?:es)? ([^:\s]+)", bridge)[1] for bridge in returning)
-        peers = Counter(self.project.sandbox.peers(service, _LINK_PORT))
+        peers = Counter(self.project.sandbox.peers(service, _LINK_PORT if self.project.has_logins else self.plain_port))
         return peers.total() == len(bridges) and first_hosts <= peers

@@ -101,7 +101,8 @@ class _NatsConnection:
         options = json.dumps(
             {"verbose": False, "pedantic": False, "headers": True, "no_responders": True, "protocol": 1}
         )
-        _start_tls(stream)
+        if stream.credentials is not None:
+            _start_tls(stream)
         self._send(f"CONNECT {options}\r\nSUB {self._inbox}.reply.* reply")
         self._flush()
 
@@ -224,7 +225,7 @@ class _NatsConnection:
 
 
 class NatsClients(SocketClients):
-    port = 4222
+    port = plain_port = 4222
     patience_seconds = 150.0
     outage_seconds = 15.0
 
@@ -363,7 +364,7 @@ class NatsClients(SocketClients):
         """Return whether the replicas of the streams and consumers that a server knows are up to date."""
         if "\njetstream {" not in self._configuration(service):
             return True
-        with closing(self.dial(service, self.application(broker))) as connection:
+        with closing(self.dial_as_application(service, broker)) as connection:
             client = _NatsConnection(connection, self.promises, {}, "_INBOX")
             answer = client.request("$JS.API.STREAM.LIST", "")
             if "error" in answer or answer.get("missing"):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -16,9 +17,11 @@ import subprocess
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
+
+import networkx as nx
 
 from momlint.analysers.bridged.plan.logins import Login
 from momlint.tools.compose.certificates import Authority, new_authority
@@ -35,35 +38,67 @@ from tests.support.timing import HANG_SECONDS
 CLIENTS = "trial-clients"
 FOLDER = "/project"
 _HONOURED_KEYS = {"image", "command", "entrypoint", "environment", "hostname", "networks", "volumes", "working_dir"}
-_HONOURED_KEYS |= {"depends_on", "healthcheck", "restart", "ports", "user"}
-_KEYS_WITHOUT_EFFECT = {"labels", "stop_grace_period"}
+_HONOURED_KEYS |= {"depends_on", "healthcheck", "restart", "ports", "user", "labels", "stop_grace_period"}
 #: The pause before a health check or a restart.
 _PAUSE_SECONDS = 1.0
 _POLL_SECONDS = 0.2
+_UNIT_SECONDS = {"h": 3600, "m": 60, "s": 1, "ms": 0.001}
+#: An interrupted job gets this time for its first run, and each later run is longer by this factor.
+_FIRST_RUN_SECONDS, _RUN_GROWTH = 0.3, 1.7
+#: The most runs of an interrupted job that end because it has printed something new.
+_MOST_INTERRUPTIONS_BY_OUTPUT = 4
+
+
+class Applied(NamedTuple):
+    """What a start does to the services. `killed` are those that did not end within their grace period."""
+
+    added: list[str]
+    recreated: list[str]
+    removed: list[str]
+    killed: list[str]
 
 
 def resolved_services(folder: Path) -> dict[str, dict[str, Any]]:
-    """Return the services of a project in their long form. No variable is set."""
+    """Return the services of a project in their long form, with the full names of volumes. No variable is set."""
     command = [program("docker-compose"), "config", "--format", "json"]
     result = subprocess.run(
         command, cwd=folder, env={}, capture_output=True, text=True, timeout=HANG_SECONDS, check=False
     )
     assert result.returncode == 0, result.stderr
     # Compose doubles each dollar sign, so that its output is a Compose file again.
-    return json.loads(result.stdout.replace("$$", "$"))["services"]
+    project = json.loads(result.stdout.replace("$$", "$"))
+    for keys in project["services"].values():
+        keys.setdefault("labels", {})["com.docker.compose.project"] = project["name"]
+        for volume in keys.get("volumes", ()):
+            if volume["type"] == "volume":
+                volume["source"] = project["volumes"][volume["source"]]["name"]
+    return project["services"]
+
+
+def _definition(keys: dict[str, Any]) -> dict[str, Any]:
+    """Return the keys whose change makes Compose recreate a container."""
+    return {key: value for key, value in keys.items() if key != "depends_on"}
+
+
+def _grace_seconds(keys: dict[str, Any]) -> float:
+    parts = re.findall(r"([\d.]+)([a-z]+)", keys.get("stop_grace_period", "10s"))
+    return sum(float(amount) * _UNIT_SECONDS[unit] for amount, unit in parts)
 
 
 def _service(name: str, keys: dict[str, Any], folder: Path) -> Service:
-    unknown = keys.keys() - _HONOURED_KEYS - _KEYS_WITHOUT_EFFECT
+    unknown = keys.keys() - _HONOURED_KEYS
+    unknown.update("depends_on.restart" for needs in keys.get("depends_on", {}).values() if needs.get("restart"))
     assert not unknown, f"the sandbox cannot honour {sorted(unknown)} of {name}"
     image = image_of(keys["image"])
     if keys.get("entrypoint") is None:
         command = (*image.entrypoint, *(keys.get("command") or image.command))
     else:
         command = (*keys["entrypoint"], *(keys.get("command") or ()))
-    mounts = {}
+    mounts, volumes = {}, {}
     for volume in keys.get("volumes", ()):
         mounts[volume["target"]] = os.path.relpath(volume["source"], folder) if volume["type"] == "bind" else None
+        if volume["type"] == "volume":
+            volumes[volume["target"]] = volume["source"]
     aliases = [alias for network in keys["networks"].values() for alias in (network or {}).get("aliases", ())]
     return Service(
         name=name,
@@ -75,6 +110,7 @@ def _service(name: str, keys: dict[str, Any], folder: Path) -> Service:
         networks=frozenset(keys["networks"]),
         working_dir=keys.get("working_dir", image.working_dir),
         hostname=keys.get("hostname", ""),
+        volumes=volumes,
     )
 
 
@@ -83,18 +119,13 @@ class Project:
 
     def __init__(self, written: Path, folder: Path, stack: ExitStack) -> None:
         self._folder = folder.resolve()
-        self._files = Path(shutil.copytree(written, self._folder / "project"))
-        for path in self._files.rglob("*"):
-            if path.is_file() and not path.is_relative_to(self._files / "secrets"):
-                path.write_text(with_test_timeouts(path.name, path.read_text()))
-        self._keys = resolved_services(self._files)
-        self.services = {name: _service(name, keys, self._files) for name, keys in self._keys.items()}
+        self._files = self._folder / "project"
+        self._copied: set[Path] = set()
+        self._copy(written)
+        self._define(resolved_services(self._files))
         networks = frozenset().union(*(service.networks for service in self.services.values()))
         clients = Service(CLIENTS, "", (), {}, {FOLDER: "."}, frozenset([CLIENTS]), networks, FOLDER)
-        self._images = [image_of(name) for name in sorted({service.image for service in self.services.values()})]
-        shared = {path for image in self._images for path in image.shared}
-        shared.update(filter(Path.is_dir, (Path(image.client_path) for image in self._images if image.client_path)))
-        self.sandbox = Sandbox([*self.services.values(), clients], sorted(shared), self._folder, stack)
+        self.sandbox = Sandbox([*self.services.values(), clients], self._shared(), self._folder, stack)
         self._create(clients, {path: text for image in self._images for path, text in image.files.items()})
         if ports := self.published_ports():
             self.sandbox.publish(CLIENTS, ports)
@@ -104,9 +135,45 @@ class Project:
         self._health_checks: dict[str, subprocess.Popen[str]] = {}
         self._healthy: set[str] = set()
         self._stopped: set[str] = set()
+        #: The containers that have ended, and that start again as they are.
+        self._ended: set[str] = set()
         self._supervised_at = 0.0
+        #: How often each service has started, and how often `up` has killed each job.
+        self.launches: Counter[str] = Counter()
+        self.interruptions: Counter[str] = Counter()
 
-    def wait(self, is_done: Callable[[], object], seconds: float) -> bool:
+    @property
+    def has_logins(self) -> bool:
+        """Return whether the folder has certificates. One of release 0.11 has none."""
+        return (self._files / "secrets").is_dir()
+
+    def apply(self, written: Path) -> Applied:
+        """Begin ``docker compose up --remove-orphans`` in a changed folder. `up` then starts whatever does not run.
+
+        Compose stops the orphans, and then each changed service before those that depend on it. It starts nothing
+        until all have stopped.
+        """
+        self._copy(written)
+        old, new = self._keys, resolved_services(self._files)
+        removed = sorted(old.keys() - new.keys())
+        changed = sorted(name for name in old.keys() & new.keys() if _definition(old[name]) != _definition(new[name]))
+        order = nx.DiGraph({name: list(keys.get("depends_on", ())) for name, keys in new.items()}).reverse()
+        killed = self._stop(removed)
+        for names in nx.topological_generations(order):
+            killed += self._stop([name for name in names if name in changed])
+        for name in [name for name in self._processes if not self.is_running(name)]:
+            del self._processes[name]
+            self._ended.add(name)
+        self._ended.difference_update(removed, changed)
+        self._stopped.clear()
+        self._restarts.clear()
+        self._define(new)
+        self.sandbox.define(list(self.services.values()), self._shared())
+        self.sandbox.publish(CLIENTS, self.published_ports())
+        self._update_names()
+        return Applied(sorted(new.keys() - old.keys()), changed, removed, killed)
+
+    def wait(self, is_done: Callable[[], object], seconds: float, poll_seconds: float = _POLL_SECONDS) -> bool:
         """Run the project until a condition holds. Return False after `seconds` on the `UnloadedClock`."""
         hung_at, deadline = time.monotonic() + 2 * HANG_SECONDS, self.now() + seconds
         while True:
@@ -116,12 +183,14 @@ class Project:
             if self.now() > deadline:
                 return False
             assert time.monotonic() < hung_at, f"the project hangs: {self.last_lines()}"
-            time.sleep(_POLL_SECONDS)
+            time.sleep(poll_seconds)
 
-    def up(self, seconds: float) -> bool:
+    def up(self, seconds: float, *, awaits_jobs: bool = False, interrupts: bool = False) -> bool:
         """Run the project until ``docker compose up --wait`` would return, and return whether that succeeds.
 
         Compose waits for the end of a service only if another depends on that. All others must run, and be healthy.
+        `awaits_jobs` is for a project without such a service. `interrupts` kills each job several times before it
+        ends, and runs it again.
         """
         awaited = {
             other
@@ -129,6 +198,7 @@ class Project:
             for other, needs in keys.get("depends_on", {}).items()
             if needs["condition"] == "service_completed_successfully"
         }
+        awaited.update(self.jobs() if awaits_jobs else ())
 
         def is_ready(name: str) -> bool:
             if name in awaited:
@@ -141,7 +211,12 @@ class Project:
         def is_up() -> bool:
             return self.has_started() and not [name for name in self.services if not is_ready(name)]
 
-        return self.wait(lambda: is_up() or any(map(has_failed, self.services)), seconds) and is_up()
+        def has_returned() -> bool:
+            return is_up() or any(map(has_failed, self.services))
+
+        if interrupts:
+            self._interrupt_jobs(has_returned, 3 * seconds)
+        return self.wait(has_returned, seconds) and is_up()
 
     def pause(self, seconds: float, is_done: Callable[[], object] = lambda: False) -> None:
         """Run the project for some elapsed seconds, or until a condition holds. No fault may depend on its end."""
@@ -172,9 +247,7 @@ class Project:
         """Stop some services at once. They stay down until `start`."""
         names = list(names)
         self._stopped.update(names)
-        for name in names:
-            for main in self._main_process(name):
-                os.kill(main, signal_number)
+        self._signal(names, signal_number)
         for name in names:
             self._processes[name].wait(HANG_SECONDS)
         self._update_names()
@@ -259,6 +332,80 @@ class Project:
         exited = [name for name in self._processes if not self.is_running(name)]
         return {name: self.log_path(name).read_text(errors="replace").splitlines()[-4:] for name in exited}
 
+    def _copy(self, written: Path) -> None:
+        """Bring the copy up to date. Like ``render``, replace a changed file, and do not write into it."""
+        paths = {path.relative_to(written) for path in (written, *written.rglob("*"))}
+        for path in sorted(self._copied - paths, reverse=True):
+            (shutil.rmtree if (self._files / path).is_dir() else os.remove)(self._files / path)
+        for path in sorted(paths):
+            source, copy = written / path, self._files / path
+            if source.is_dir():
+                copy.mkdir(parents=True, exist_ok=True)
+            else:
+                content = source.read_bytes()
+                if path.parts[0] != "secrets":
+                    content = with_test_timeouts(path.name, content.decode()).encode()
+                if not copy.exists() or copy.read_bytes() != content:
+                    (self._folder / "next").write_bytes(content)
+                    (self._folder / "next").replace(copy)
+            shutil.copymode(source, copy)
+        self._copied = paths
+
+    def _define(self, services: dict[str, dict[str, Any]]) -> None:
+        self._keys = services
+        self.services = {name: _service(name, keys, self._files) for name, keys in services.items()}
+        self._images = [image_of(name) for name in sorted({service.image for service in self.services.values()})]
+
+    def _shared(self) -> list[Path]:
+        shared = {path for image in self._images for path in image.shared}
+        shared.update(filter(Path.is_dir, (Path(image.client_path) for image in self._images if image.client_path)))
+        return sorted(shared)
+
+    def _stop(self, names: Sequence[str]) -> list[str]:
+        """Stop some services as Docker does. Return those that had to be killed after their grace period."""
+        self._stopped.update(names)
+        running, began_at, killed = list(filter(self.is_running, names)), self.now(), []
+        self._signal(running, signal.SIGTERM)
+        for name in sorted(running, key=lambda own: _grace_seconds(self._keys[own])):
+            remaining = began_at + _grace_seconds(self._keys[name]) - self.now()
+            if not self.wait(lambda own=name: not self.is_running(own), remaining):
+                self.kill([name])
+                killed.append(name)
+        return killed
+
+    def _signal(self, names: Iterable[str], signal_number: int) -> None:
+        for name in names:
+            for main in self._main_process(name):
+                # The process may have just ended.
+                with suppress(ProcessLookupError):
+                    os.kill(main, signal_number)
+
+    def _interrupt_jobs(self, is_done: Callable[[], object], seconds: float) -> None:
+        """Kill each job when it prints something new, or when its time is up. Each run gets more time."""
+        began_at: dict[str, float] = {}
+        allowed = dict.fromkeys(self.jobs(), _FIRST_RUN_SECONDS)
+        by_output: Counter[str] = Counter()
+        sizes = {name: self.log_path(name).stat().st_size if self.log_path(name).exists() else 0 for name in allowed}
+        seen: dict[str, set[bytes]] = {name: set() for name in allowed}
+
+        def interrupt() -> object:
+            for name in filter(self.is_running, allowed):
+                lines = set(self.log_path(name).read_bytes()[sizes[name] :].split(b"\n")[:-1])
+                if lines - seen[name] and by_output[name] < _MOST_INTERRUPTIONS_BY_OUTPUT:
+                    by_output[name] += 1
+                elif time.monotonic() > began_at.setdefault(name, time.monotonic()) + allowed[name]:
+                    allowed[name] *= _RUN_GROWTH
+                else:
+                    continue
+                self._processes[name].kill()
+                self._processes[name].wait(HANG_SECONDS)
+                self.interruptions[name] += 1
+                seen[name], began_at[name] = lines, time.monotonic()
+                self._launch(name)
+            return is_done()
+
+        self.wait(interrupt, seconds, poll_seconds=0.05)
+
     def _create(self, service: Service, files: Mapping[str, str | None]) -> None:
         self.sandbox.recreate(service, {**files, service.working_dir: None}, self._files)
         for path, text in files.items():
@@ -287,7 +434,7 @@ class Project:
                     path.chmod(0)
 
     def _update_names(self, starting: str = "") -> None:
-        self.sandbox.hide_names([name for name in self.services if name != starting and not self.is_running(name)])
+        self.sandbox.resolve_only([CLIENTS, starting, *filter(self.is_running, self._processes)])
 
     def _has_ended_for_good(self, name: str) -> bool:
         """Return whether a service has exited, and its policy does not restart it."""
@@ -311,7 +458,10 @@ class Project:
         return [int(child) for child in Path(f"/proc/{parent}/task/{parent}/children").read_text().split()]
 
     def _launch(self, name: str) -> None:
+        self.launches[name] += 1
         self._healthy.discard(name)
+        if name in self._health_checks:
+            self._health_checks.pop(name).kill()
         self._update_names(starting=name)
         with self.log_path(name).open("a") as log:
             self._processes[name] = self.run(name, self.services[name].command, stdout=log, stderr=log)
@@ -322,12 +472,21 @@ class Project:
         for name, keys in self._keys.items():
             if name not in self._processes:
                 if all(self._meets(other, needs["condition"]) for other, needs in keys.get("depends_on", {}).items()):
-                    self.start([name])
+                    self._start_first(name)
             elif not (name in self._stopped or self.is_running(name) or self._has_ended_for_good(name)):
                 self._restarts[name] += 1
                 self._launch(name)
         self._update_names()
         self._supervised_at = time.monotonic()
+
+    def _start_first(self, name: str) -> None:
+        """Start a service for the first time in this ``up``. An unchanged container keeps its own files."""
+        if name in self._ended:
+            self._ended.remove(name)
+            self.sandbox.remount(self.services[name], self._files)
+            self._launch(name)
+        else:
+            self.start([name])
 
     def _meets(self, name: str, condition: str) -> bool:
         if condition == "service_completed_successfully":

@@ -10,6 +10,7 @@ import math
 import random
 import re
 from collections.abc import Collection, Iterator
+from itertools import permutations
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -157,6 +158,39 @@ class Promises:
                 brokers.update(self.names(entry.never))
                 spared.update(self.names(entry.subscribers))
         return brokers - spared
+
+    def entries_of(self, flow: Flow, subscriber: str) -> list[Topic]:
+        """Return the entries that require a route. Its flow may be of another design."""
+        return [
+            entry
+            for entry in self.entries
+            if self.matches(entry.filter, flow.topic)
+            and flow.publisher in self.names(entry.publishers)
+            and subscriber in self.names(entry.subscribers)
+        ]
+
+    def is_stored(self, entry: Topic, subscriber: str) -> bool:
+        """Return whether a subscriber that stays away still gets the messages of an entry."""
+        is_cluster = any(cluster.name == subscriber for cluster in self.topology.clusters)
+        return entry.durable or (bool(entry.replicas) and is_cluster)
+
+    def have_same_arrival(self, first: Topic, second: Topic) -> bool:
+        """Return whether the common topics of two entries arrive under the same names."""
+        if not first.arrives_as and not second.arrives_as:
+            return True
+        pairs = permutations([subscribed(first), subscribed(second)])
+        return any(self.matches(wide, self._example(narrow)) for wide, narrow in pairs)
+
+    def has_one_path(self, flow: Flow) -> bool:
+        """Return whether no second copy of a flow may arrive, and none may wait at a standby."""
+        if any(entry.allows_duplicates and self.matches(entry.filter, flow.topic) for entry in self.entries):
+            return False
+        movable = (self._ends(number) for number, link in enumerate(self.topology.links) if link.alternatives)
+        return not any(self.crosses(flow, link) for link in movable)
+
+    def hops(self, broker: str, link: tuple[str, str]) -> int:
+        """Count the links between a broker and the nearer end of a link."""
+        return min(nx.shortest_path_length(nx.Graph(self.links), broker, end) for end in link)
 
     def waits_in_failures(self, entry: Topic) -> bool:
         """Return whether the verdict promises the messages of an entry that are sent before a failover has ended."""

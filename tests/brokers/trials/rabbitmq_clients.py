@@ -21,6 +21,8 @@ _NO_TICKET, _NO_ARGUMENTS, _EXCLUSIVE = b"\0\0", b"\0\0\0\0", b"\4"
 _ACCESS_REFUSED = 403
 _DEFAULT_EXCHANGE = "amq.default"
 _INTER_NODE_PORT = 25672
+#: The users of release 0.11, and their password.
+_OLD_USERS, _OLD_PASSWORD = ("app", "admin", "link"), "change-me"
 #: AMQP, the management API and the metrics, all without TLS.
 _PLAIN_PORTS = (5672, 15672, 15692)
 #: Succeeds if each quorum queue has some number of replicas, and all of them are online. Each call starts an Erlang
@@ -75,7 +77,10 @@ class _AmqpConnection(amqp091.Client):
         self._definitions = definitions
         self._published = 0
         self._is_persistent = settings.get("delivery_mode") == "2"
-        self._log_in("/", "", "", "EXTERNAL")
+        if stream.credentials is None:
+            self._log_in("/", "app", _OLD_PASSWORD)
+        else:
+            self._log_in("/", "", "", "EXTERNAL")
 
     def is_admitted(self, method: tuple[int, int], *names: str, flags: bytes = b"\0") -> bool:
         """Call a method, and return False only if the broker refuses it for lack of a permission."""
@@ -161,7 +166,7 @@ class _AmqpConnection(amqp091.Client):
 
 
 class RabbitClients(SocketClients):
-    port = 5671
+    port, plain_port = 5671, 5672
     uses_tls = True
     patience_seconds = 150.0
 
@@ -177,11 +182,22 @@ class RabbitClients(SocketClients):
         nodes = self.services_of(cluster)
         stated = [entry.replicas for entry in self.promises.entries if (entry.replicas or 1) > 1]
         needed = min(len(nodes), *stated or [1])
+        return self._controls(nodes[0], "eval", _HAS_REPLICAS % needed)
+
+    def _controls(self, node: str, *arguments: str) -> bool:
+        """Run ``rabbitmqctl``, and return whether it succeeds."""
         with self.project.log_path("rabbitmqctl").open("a") as log:
-            process = self.project.run(
-                nodes[0], ["rabbitmqctl", "eval", _HAS_REPLICAS % needed], stdout=log, stderr=log
-            )
+            process = self.project.run(node, ["rabbitmqctl", *arguments], stdout=log, stderr=log)
         return process.wait(HANG_SECONDS) == 0
+
+    def old_logins(self) -> Iterator[Attempt]:
+        yield from super().old_logins()
+        for broker in self.promises.brokers:
+            node = self.services_of(broker)[0]
+            yield Attempt(f"{node} lists its users", partial(self._controls, node, "list_users"), is_allowed=True)
+            for user in _OLD_USERS:
+                logs_in = partial(self._controls, node, "authenticate_user", user, _OLD_PASSWORD)
+                yield Attempt(f"{user} has its old password at {broker}", logs_in)
 
     def attempts(self) -> Iterator[Attempt]:
         yield from super().attempts()

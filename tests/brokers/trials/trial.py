@@ -30,6 +30,7 @@ from tests.brokers.trials.nats_clients import NatsClients
 from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import (
     Failure,
+    Flow,
     NotProvedError,
     Promises,
     backlog,
@@ -64,11 +65,11 @@ class Fault(NamedTuple):
     detail: str
 
 
-class _BrokenPromiseError(Exception):
+class BrokenPromiseError(Exception):
     """The arguments are the kind and the detail of a `Fault`."""
 
 
-class _Route(NamedTuple):
+class Route(NamedTuple):
     """A flow, by its position among the promises' flows, and the usual broker of one of its subscribers."""
 
     flow: int
@@ -76,10 +77,11 @@ class _Route(NamedTuple):
 
 
 class _Message(NamedTuple):
-    """A message of a flow. `broker` is where it was published."""
+    """A message of a flow. `broker` is where it was published, and no copy may reach those in `forbidden`."""
 
-    flow: int
+    flow: Flow
     broker: str
+    forbidden: set[str]
 
 
 class Trial:
@@ -87,8 +89,8 @@ class Trial:
 
     def __init__(self, promises: Promises, clients: Clients) -> None:
         self.stage = "start"
-        self._promises, self._clients, self._project = promises, clients, clients.project
-        self._flows = promises.flows
+        self._clients, self._project = clients, clients.project
+        self._follow(promises)
         self._failure = Failure()
         self._generation = 0
         self._numbers = itertools.count()
@@ -98,23 +100,19 @@ class Trial:
         #: The usual brokers of the subscribers that each reader stands for.
         self._homes: dict[Reader, set[str]] = {}
         #: The durable messages that have not arrived yet.
-        self._owed: list[tuple[_Route, str]] = []
+        self._owed: list[tuple[Route, str]] = []
         #: The number of received messages that no client of the trial has sent.
         self._foreign_messages = 0
-        self._forbidden = [promises.forbidden(flow) for flow in self._flows]
 
     def start(self) -> None:
         """Start the project, and try normal operation with early and with late subscribers."""
         self._begin("start")
-        project = self._project
-        if not project.up(2 * self._clients.patience_seconds):
-            raise _BrokenPromiseError("no start", str(project.last_lines()))
-        # The promises begin now, so no probe may come before these messages.
-        self._subscribe()
-        self._owed += self._publish(self._durable_routes(), _MESSAGES)
-        self._try_routes()
-        self._collect_owed()
-        self._settle()
+        self._up()
+        self._try_first_messages()
+        self.try_late_subscribers()
+
+    def try_late_subscribers(self) -> None:
+        """Deliver to new subscribers."""
         self._begin("late subscribers")
         self._generation += 1
         self._try_routes()
@@ -122,12 +120,7 @@ class Trial:
     def try_refusals(self) -> None:
         """Make each attempt of the product's clients. None may leave a route broken."""
         self._begin("refusals")
-        for attempt in self._clients.attempts():
-            _log.info("%s", attempt.description)
-            if not attempt.is_allowed and _succeeds(attempt):
-                raise _BrokenPromiseError("admitted", attempt.description)
-            if attempt.is_allowed and not self._wait(partial(_succeeds, attempt)):
-                raise _BrokenPromiseError("refused", attempt.description)
+        self._try_attempts(self._clients.attempts())
         self._subscribe()
         self._probe(self._routes())
 
@@ -138,7 +131,24 @@ class Trial:
         earlier = self._foreign_messages
         result = self._project.run_on_host(line)
         if result.returncode or not self._wait(lambda: self._foreign_messages > earlier):
-            raise _BrokenPromiseError("undelivered", f"{line}: exit code {result.returncode}: {result.stdout}")
+            raise BrokenPromiseError("undelivered", f"{line}: exit code {result.returncode}: {result.stdout}")
+
+    def try_faults(self, draw: random.Random, most: int | None, *, every: bool = False, restarts: bool = False) -> None:
+        """Try the tolerated failures, and an outage of each kind of link. `run_trial` describes the arguments."""
+        promises = self._promises
+        failures = promises.failures(draw, every=every)
+        links = draw.sample(promises.links, len(promises.links))
+        durable = [flow for flow in promises.flows if flow.entry.durable]
+        held = {kind_of(*link): link for link in links if any(promises.crosses(flow, link) for flow in durable)}
+        for failure in failures[:most]:
+            self.try_failure(failure)
+        for link in list(held.values())[:most]:
+            self.try_outages(link, restarts=restarts)
+
+    def fault_of(self, broken: BrokenPromiseError) -> Fault:
+        """Return a broken promise with its stage, and with the errors of the clients."""
+        kind, detail = broken.args
+        return Fault(self.stage, kind, f"{detail} {self._clients.errors or ''}".strip())
 
     def try_failure(self, failure: Failure) -> None:
         """Kill servers and cut links, move the clients, deliver, and repair the failure."""
@@ -158,7 +168,7 @@ class Trial:
         self._join(failure.links)
         self._failure = Failure()
         if not self._wait(self._clients.is_settled):
-            raise _BrokenPromiseError(
+            raise BrokenPromiseError(
                 "no start", f"a server, a replica or a link is missing: {self._project.last_lines()}"
             )
         self._move_links_back()
@@ -188,6 +198,30 @@ class Trial:
             self._collect_owed()
             self._deliver(self._routes())
 
+    def _follow(self, promises: Promises) -> None:
+        self._promises, self._flows = promises, promises.flows
+        self._forbidden = [promises.forbidden(flow) for flow in self._flows]
+
+    def _up(self, *, awaits_jobs: bool = False, interrupts: bool = False) -> None:
+        if not self._project.up(2 * self._clients.patience_seconds, awaits_jobs=awaits_jobs, interrupts=interrupts):
+            raise BrokenPromiseError("no start", str(self._project.last_lines()))
+
+    def _try_first_messages(self) -> None:
+        """Publish as soon as the start has returned. The promises begin then, so no probe may come earlier."""
+        self._subscribe()
+        self._owed += self._publish(self._durable_routes(), _MESSAGES)
+        self._try_routes()
+        self._collect_owed()
+        self._settle()
+
+    def _try_attempts(self, attempts: Iterable[Attempt]) -> None:
+        for attempt in attempts:
+            _log.info("%s", attempt.description)
+            if not attempt.is_allowed and _succeeds(attempt):
+                raise BrokenPromiseError("admitted", attempt.description)
+            if attempt.is_allowed and not self._wait(partial(_succeeds, attempt)):
+                raise BrokenPromiseError("refused", attempt.description)
+
     def _try_standbys(self, failure: Failure) -> None:
         """Move only the subscribers. Their failover target must get the durable messages before anything fails."""
         routes = [
@@ -205,16 +239,16 @@ class Trial:
         self.stage = stage
         _log.info("%s", stage)
 
-    def _routes(self) -> list[_Route]:
+    def _routes(self) -> list[Route]:
         """Return the routes that must deliver now."""
         return [
-            _Route(number, subscriber)
+            Route(number, subscriber)
             for number, flow in enumerate(self._flows)
             for subscriber in self._promises.names(flow.entry.subscribers)
             if self._promises.requires(flow, subscriber, self._failure)
         ]
 
-    def _durable_routes(self) -> list[_Route]:
+    def _durable_routes(self) -> list[Route]:
         return [route for route in self._routes() if self._flows[route.flow].entry.durable]
 
     def _try_routes(self) -> None:
@@ -249,11 +283,14 @@ class Trial:
             if broker:
                 needed.add(Reader(broker, subscribed(self._flows[route.flow].entry), self._generation))
         needed.update(Reader(broker, None) for broker in watched if self._promises.is_up(broker, failure))
-        if not self._wait(lambda: self._clients.subscribe(sorted(needed, key=str))):
-            kind = "no start" if self.stage == "start" else "undelivered"
-            raise _BrokenPromiseError(kind, f"a client cannot subscribe: {self._project.last_lines()}")
+        self._open_readers(needed)
 
-    def _deliver(self, routes: Sequence[_Route]) -> None:
+    def _open_readers(self, readers: Collection[Reader]) -> None:
+        if not self._wait(lambda: self._clients.subscribe(sorted(readers, key=str))):
+            kind = "no start" if self.stage == "start" else "undelivered"
+            raise BrokenPromiseError(kind, f"a client cannot subscribe: {self._project.last_lines()}")
+
+    def _deliver(self, routes: Sequence[Route]) -> None:
         """Wait until the routes work. Then require a round in which each message arrives, and only once."""
         self._probe(routes)
         for _ in range(_ROUNDS):
@@ -263,9 +300,9 @@ class Trial:
             if not lossy and not doubled:
                 return
             _log.info("copies of each message: %s", counts)
-        raise _BrokenPromiseError("lossy" if lossy else "duplicated", self._describe(lossy or doubled))
+        raise BrokenPromiseError("lossy" if lossy else "duplicated", self._describe(lossy or doubled))
 
-    def _round(self, routes: Sequence[_Route]) -> dict[_Route, list[int]]:
+    def _round(self, routes: Sequence[Route]) -> dict[Route, list[int]]:
         """Publish some messages for each route, and count the copies of each that arrive."""
         sent = self._publish(routes, _MESSAGES)
         # Later messages show that the earlier ones have had their time.
@@ -277,10 +314,10 @@ class Trial:
             counts[route].append(self._count(route, text))
         return counts
 
-    def _has_one_path(self, route: _Route) -> bool:
+    def _has_one_path(self, route: Route) -> bool:
         return not self._flows[route.flow].entry.allows_duplicates
 
-    def _probe(self, routes: Iterable[_Route]) -> None:
+    def _probe(self, routes: Iterable[Route]) -> None:
         """Send messages until each route has delivered one of them."""
         waiting, probes = list(routes), defaultdict(list)
         deadline, pause = self._project.now() + self._clients.patience_seconds, 0.5
@@ -293,7 +330,7 @@ class Trial:
 
         while waiting:
             if self._project.now() > deadline:
-                raise _BrokenPromiseError("undelivered", self._describe(waiting))
+                raise BrokenPromiseError("undelivered", self._describe(waiting))
             for number in {route.flow for route in waiting}:
                 probes[number] += self._send(number, 1)
             self._pause(pause, have_arrived)
@@ -306,7 +343,7 @@ class Trial:
         if broker is None:
             return []
         texts = [f"trial-{next(self._numbers)}" for _ in range(count)]
-        self._sent.update(dict.fromkeys(texts, _Message(number, broker)))
+        self._sent.update(dict.fromkeys(texts, _Message(flow, broker, self._forbidden[number])))
         return self._clients.publish(Batch(broker, flow.entry.filter, flow.topic, texts), seconds)
 
     def _send_until_accepted(self, number: int, count: int, seconds: float = ANSWER_SECONDS) -> list[str]:
@@ -315,18 +352,18 @@ class Trial:
         self._wait(lambda: texts.extend(self._send(number, count, seconds)) or texts)
         return texts
 
-    def _publish(self, routes: Sequence[_Route], count: int) -> list[tuple[_Route, str]]:
+    def _publish(self, routes: Sequence[Route], count: int) -> list[tuple[Route, str]]:
         """Publish up to `count` messages of each flow. Return each route with each accepted message of its flow."""
         sent = []
         for number in sorted({route.flow for route in routes}):
             own = [route for route in routes if route.flow == number]
             texts = self._send_until_accepted(number, count)
             if not texts:
-                raise _BrokenPromiseError("undelivered", f"no write succeeds: {self._describe(own)}")
+                raise BrokenPromiseError("undelivered", f"no write succeeds: {self._describe(own)}")
             sent += itertools.product(own, texts)
         return sent
 
-    def _fill(self, routes: Sequence[_Route], seconds: float) -> None:
+    def _fill(self, routes: Sequence[Route], seconds: float) -> None:
         """Publish what each publisher sends in an outage. The entries that promise to survive it must lose nothing."""
         # Overlapping entries share their publishers, whose messages count once.
         flows: dict[tuple[str, str], int] = {}
@@ -341,13 +378,13 @@ class Trial:
             while accepted < amount:
                 texts = self._send_until_accepted(number, min(_CHUNK, amount - accepted), _FILL_ANSWER_SECONDS)
                 if not texts and promised:
-                    raise _BrokenPromiseError("not durable", f"refused after {accepted}: {self._describe(promised)}")
+                    raise BrokenPromiseError("not durable", f"refused after {accepted}: {self._describe(promised)}")
                 if not texts:
                     break
                 accepted += len(texts)
                 self._owed += itertools.product(promised, texts)
 
-    def _unpaid(self) -> list[tuple[_Route, str]]:
+    def _unpaid(self) -> list[tuple[Route, str]]:
         self._owed = [(route, text) for route, text in self._owed if not self._count(route, text)]
         return self._owed
 
@@ -358,7 +395,7 @@ class Trial:
             self._receive(linger_seconds=0.2)
             if not self._wait(lambda: len(self._unpaid()) < missing):
                 routes = dict.fromkeys(route for route, _ in self._owed)
-                raise _BrokenPromiseError("not durable", f"{missing} messages are missing: {self._describe(routes)}")
+                raise BrokenPromiseError("not durable", f"{missing} messages are missing: {self._describe(routes)}")
 
     def _restart(self, brokers: Iterable[str]) -> None:
         """Recreate one server of each broker in turn, after an orderly stop."""
@@ -416,18 +453,18 @@ class Trial:
 
     def _record(self, reader: Reader, topic: str, text: str) -> None:
         message = self._sent[text]
-        flow = self._flows[message.flow]
-        if reader.broker in self._forbidden[message.flow] and reader.broker != message.broker:
-            raise _BrokenPromiseError("leaked", f"{flow.topic} from {message.broker} is at {reader.broker} as {topic}")
+        flow = message.flow
+        if reader.broker in message.forbidden and reader.broker != message.broker:
+            raise BrokenPromiseError("leaked", f"{flow.topic} from {message.broker} is at {reader.broker} as {topic}")
         # Without `arrives_as`, only a copy that has kept its name counts.
         if reader.filter == subscribed(flow.entry) and (flow.entry.arrives_as or topic == flow.topic):
             for home in self._homes.get(reader, ()):
                 self._copies[home, reader.filter][text] += 1
 
-    def _count(self, route: _Route, text: str) -> int:
+    def _count(self, route: Route, text: str) -> int:
         return self._copies[route.subscriber, subscribed(self._flows[route.flow].entry)][text]
 
-    def _describe(self, routes: Iterable[_Route]) -> str:
+    def _describe(self, routes: Iterable[Route]) -> str:
         flows = ((self._flows[route.flow], route.subscriber) for route in routes)
         return "; ".join(f"{flow.topic} from {flow.publisher} to {subscriber}" for flow, subscriber in flows)
 
@@ -440,14 +477,20 @@ def _succeeds(attempt: Attempt) -> bool:
         return False
 
 
-def write_files(design: Path, folder: Path) -> str:
-    """Run ``momlint render --to compose``, and return its command that publishes. Raises `NotProvedError`."""
+def run_render(design: Path, folder: Path, *options: str) -> tuple[int, str]:
+    """Run ``momlint render --to compose``, and return its exit code and its output."""
     output = io.StringIO()
     with redirect_stdout(output), redirect_stderr(output):
-        status = main(["render", str(design), "--to", "compose", "-o", str(folder)])
+        status = main(["render", str(design), "--to", "compose", "-o", str(folder), *options])
+    return status, output.getvalue()
+
+
+def write_files(design: Path, folder: Path) -> str:
+    """Write the files of a design, and return the printed command that publishes. Raises `NotProvedError`."""
+    status, output = run_render(design, folder)
     if status:
-        raise NotProvedError(output.getvalue())
-    return output.getvalue().partition("To try one")[2].partition("\n")[2].partition("\n")[0].strip()
+        raise NotProvedError(output)
+    return output.partition("To try one")[2].partition("\n")[2].partition("\n")[0].strip()
 
 
 def run_trial(
@@ -473,11 +516,6 @@ def run_trial(
     if written is None:
         written = folder / "written"
         write_files(design, written)
-    draw = random.Random(seed)
-    failures = promises.failures(draw, every=every)
-    links = draw.sample(promises.links, len(promises.links))
-    durable = [flow for flow in promises.flows if flow.entry.durable]
-    held = {kind_of(*link): link for link in links if any(promises.crosses(flow, link) for flow in durable)}
     with ExitStack() as stack:
         clients = (client_kind or PRODUCTS[promises.product])(promises, Project(written, folder, stack))
         stack.callback(clients.close)
@@ -487,11 +525,7 @@ def run_trial(
             trial.try_refusals()
             if command:
                 trial.try_command(command)
-            for failure in failures[:most]:
-                trial.try_failure(failure)
-            for link in list(held.values())[:most]:
-                trial.try_outages(link, restarts=restarts)
-        except _BrokenPromiseError as broken:
-            kind, detail = broken.args
-            return Fault(trial.stage, kind, f"{detail} {clients.errors or ''}".strip())
+            trial.try_faults(random.Random(seed), most, every=every, restarts=restarts)
+        except BrokenPromiseError as broken:
+            return trial.fault_of(broken)
     return None
