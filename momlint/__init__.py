@@ -3,10 +3,7 @@
 `check`, `check_text` and `inventory` are the Python API (see docs/python.md). Modules are imported on first use.
 """
 
-from momlint.compat import moved as _moved
 from momlint.version import __version__
-
-_moved.install()
 
 # Importing this from `typing` would slow down `momlint --version`.
 TYPE_CHECKING = False

@@ -9,7 +9,6 @@ Needs the extra `docs`. Neither the build nor the pages use the network.
 from __future__ import annotations
 
 import argparse
-import html
 import json
 import posixpath
 import re
@@ -38,17 +37,6 @@ _LINK = re.compile(r"\[((?:[^\[\]]|\[[^\[\]]*\])*)\]\(([^)\s:#]+)(#[^)\s]*)?\)")
 _ROW = re.compile(r"^\|.*$", re.MULTILINE)
 _CODE = re.compile(r"`[^`\n]+`")
 _TITLE = re.compile(r"^# (.+)$", re.MULTILINE)
-#: The whole text of a page that only keeps an old address working.
-MOVED = re.compile(r"# .+\n\nThis page has moved to \[(?P<title>.+)\]\((?P<path>[^)#]+)(?P<anchor>#[^)]+)?\)\.\n")
-_REDIRECT = """<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="robots" content="noindex">
-<meta http-equiv="refresh" content="0; url={url}">
-<title>{title}</title>
-<p>This page has moved to <a href="{url}">{title}</a>.</p>
-</html>
-"""
 
 
 def lay_out(folder: Path) -> None:
@@ -61,11 +49,7 @@ def lay_out(folder: Path) -> None:
     for page in sorted(docs.rglob("*.md")):
         path = page.relative_to(docs).as_posix()
         markdown = page.read_text(encoding="utf-8")
-        if moved := MOVED.fullmatch(markdown):
-            page.unlink()
-            _write(docs / _address(path) / "index.html", _redirect(path, moved))
-        else:
-            _write(page, site_markdown(markdown, path, "docs/" + posixpath.dirname(path)))
+        _write(page, site_markdown(markdown, path, "docs/" + posixpath.dirname(path)))
     for name, path in COPIED.items():
         _write(docs / path, site_markdown((ROOT / name).read_text(encoding="utf-8"), path, ""))
     for name in KINDS:
@@ -79,20 +63,6 @@ def lay_out(folder: Path) -> None:
 def _write(path: Path, text: str) -> None:
     path.parent.mkdir(exist_ok=True)
     path.write_text(text, encoding="utf-8", newline="\n")
-
-
-def _address(path: str) -> str:
-    """Return the folder in which the site serves the page `path`."""
-    if posixpath.basename(path) == "index.md":
-        return posixpath.dirname(path) or "."
-    return path.removesuffix(".md")
-
-
-def _redirect(path: str, moved: re.Match[str]) -> str:
-    """Return the HTML that sends a browser from the address of the page `path` to its successor."""
-    successor = posixpath.normpath(posixpath.join(posixpath.dirname(path), moved["path"]))
-    url = posixpath.relpath(_address(successor), _address(path)) + "/" + (moved["anchor"] or "")
-    return _REDIRECT.format(url=html.escape(url), title=html.escape(moved["title"]))
 
 
 def build(source: Path, folder: Path) -> int:

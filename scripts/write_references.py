@@ -108,7 +108,7 @@ def _cell(text: str) -> str:
 
 def topology_keys() -> str:
     """Return the reference page for topology files, which starts with the core keys."""
-    schema = schema_of("estate")
+    schema = schema_of("topology")
     models = {"": schema, **schema["$defs"]}
     lines = [
         "# Topology keys\n",
@@ -138,7 +138,7 @@ def topology_keys() -> str:
 
 def model_keys() -> str:
     """Return the reference page for the sections `pubsub`, `sites`, `delivery`, `clients` and `simulation`."""
-    models = schema_of("estate")["$defs"]
+    models = schema_of("topology")["$defs"]
     lines = [
         "# Keys of client models, sites and simulation\n",
         "These sections of a [topology file](topology-keys.md) serve [client models](../routed/check-clients.md), "

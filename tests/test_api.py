@@ -151,8 +151,7 @@ def test_importing_momlint_loads_nothing() -> None:
         env={"PYTHONPATH": str(CHECKOUT)},
     )
     assert done.stdout.splitlines() == [
-        "['momlint', 'momlint.compat', 'momlint.compat.moved', 'momlint.compat.old_definitions', "
-        "'momlint.compat.old_modules', 'momlint.version']",
+        "['momlint', 'momlint.version']",
         "True False",
     ]
 

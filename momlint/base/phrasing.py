@@ -18,7 +18,7 @@ class Phrase(str):
     """A message, or a part of one, that keeps its `reason` and the `fields` that were filled in.
 
     It equals its text. String operations return a plain `str`, so pass a phrase as a field to make it part of another.
-    `recorded` replaces the fields of a phrase that was masked or read from a file; see `momlint.compat.wording`.
+    `recorded` replaces the fields of a phrase that was masked or read from a file; see `momlint.findings.wording`.
     """
 
     __slots__ = ("fields", "reason", "recorded")

@@ -59,9 +59,6 @@ _SECTIONS: dict[str, dict[str, Callable[..., None] | typer.Typer]] = {
     },
 }
 
-#: Hidden names of commands and options: those of earlier releases, and ruff's `rule`.
-_ALIASES = {"estate": "topology", "estates-only": "inputs-only", "rule": "explain"}
-
 
 class _Program(Group):
     sections = _SECTIONS
@@ -76,7 +73,6 @@ app = typer.Typer(
     no_args_is_help=True,
     rich_markup_mode=None,
     pretty_exceptions_enable=False,
-    context_settings={"token_normalize_func": lambda name: _ALIASES.get(name, name)},
 )
 for _commands in _SECTIONS.values():
     for _name, _command in _commands.items():

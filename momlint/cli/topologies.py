@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
 from momlint.cli.console import Output, complain, read_stdin, refuse_input
-from momlint.compat.part_names import current_part_name, is_kafka_part
 from momlint.model.opened import Opened
 from momlint.readers.inputs.discovery import discover
 from momlint.run import config
@@ -74,7 +73,8 @@ def _has_routes(loaded: LoadedTopology) -> bool:
 
 
 def _is_kafka_part(loaded: LoadedTopology) -> bool:
-    return loaded.topology is not None and is_kafka_part(loaded.topology.name)
+    """Return whether a topology has the Kafka clusters beside other brokers. The others are the default."""
+    return loaded.topology is not None and loaded.topology.name.endswith("/kafka")
 
 
 def title(name: str) -> str:
@@ -230,7 +230,6 @@ def choose(loaded: Sequence[LoadedTopology], name: str | None, file: str) -> Loa
         if len(loaded) > 1:
             raise UsageError(f"{file}: found several topologies; choose one with --topology: {', '.join(names)}")
         return loaded[0]
-    name = current_part_name(name, names)
     if name not in names:
         raise UsageError(f"{file}: there is no topology `{name}`{did_you_mean(name, names)}")
     if names.count(name) > 1:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import cache
 
 from momlint.base.old_files import is_old, old_name, plain_name
-from momlint.findings import Finding, Position, Related, Span
+from momlint.findings import RENAMED_RULES, Finding, Position, Related, Span
 from momlint.lint.options import covers
 from momlint.lint.selection import CHANGE_RULES
 from momlint.model.network.comments import suppressions_of
@@ -58,7 +58,9 @@ class FileVersions:
         if text is None or finding.code not in CHANGE_RULES:
             return False
         for comment in suppressions_of(text, _COMMENT_SIGNS):
-            is_named = any(code == finding.rule or covers(code, finding.code) for code in comment.codes)
+            is_named = any(
+                RENAMED_RULES.get(code, code) == finding.rule or covers(code, finding.code) for code in comment.codes
+            )
             is_placed = finding.span.start.line in (comment.line, comment.target)
             if is_named and is_placed and _wording(comment, text) not in self._old_comments(finding, comment):
                 return True

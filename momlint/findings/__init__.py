@@ -171,7 +171,7 @@ class Draft:
     duplicated: frozenset[str] = field(default=frozenset(), hash=False, compare=False)
 
 
-#: The released names of some rules, which `Finding.rule` keeps, and their names in text and in the manual.
+#: The former names of some rules, which stored settings and suppressions may have, and their present names.
 RENAMED_RULES = {
     "invalid-estate": "invalid-topology",
     "colour-clash": "scenario-clash",
@@ -284,8 +284,8 @@ class Finding:
 
     @property
     def rule_name(self) -> str:
-        """Return the name of the kind or rule for people to read. `rule` keeps the name that programs know."""
-        return self.kind or RENAMED_RULES.get(self.rule, self.rule)
+        """Return the name of the kind, or else that of the rule."""
+        return self.kind or self.rule
 
     @property
     def reason(self) -> str:

@@ -1,7 +1,7 @@
 """Read and write baselines: lists of existing findings that do not fail a check.
 
 A finding's key is its file, its code and its ``data``. A finding without data uses the reason and fields of its
-message, which `momlint.compat.wording` renders. A key therefore survives moved lines and reworded messages. A finding
+message, which `momlint.findings.wording` renders. A key therefore survives moved lines and reworded messages. A finding
 that gets worse, such as a wrong route that gains a destination, has a new key and is reported.
 
 One finding can stand for many topics and routes, of which its key names one. An entry lists them all under ``faults``
@@ -24,8 +24,8 @@ from momlint.base.access import MAX_MEGABYTES, MEGABYTE, Access, read_regular, r
 from momlint.base.drives import relative_path
 from momlint.base.errors import UsageError
 from momlint.base.rule_files import codes_in
-from momlint.compat.wording import without_lines, without_suggestion, wordings
 from momlint.findings import Draft, Finding, Witness
+from momlint.findings.wording import without_lines, without_suggestion, wordings
 
 if TYPE_CHECKING:
     from momlint.findings.shown_faults import ShownFaults
@@ -251,7 +251,7 @@ def _stored(text: str) -> str:
 
 
 def _key_text(about: str | Mapping[str, Any]) -> str:
-    from momlint.compat.addresses import normalise_addresses
+    from momlint.findings.stored_addresses import normalise_addresses
 
     return _text(normalise_addresses(without_suggestion(about) if isinstance(about, str) else about))
 

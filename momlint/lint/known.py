@@ -17,11 +17,11 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from functools import partial
 
-from momlint.compat.addresses import credentials_in
 from momlint.findings import Finding, Report
 from momlint.findings.baseline import NEVER, Baseline, Key, is_digest
 from momlint.findings.masking import mask_finding, unmasked
 from momlint.findings.masking.reports import as_printed
+from momlint.findings.stored_addresses import credentials_in
 from momlint.lint.results import FormerNames
 
 

@@ -10,7 +10,6 @@ from momlint.analysers.catalogue import kind_of, rule_name, selector_of
 from momlint.base.credentials import SourceLines
 from momlint.base.phrasing import reason_of
 from momlint.findings import (
-    RENAMED_RULES,
     CheckedRequirement,
     Draft,
     Finding,
@@ -174,7 +173,7 @@ def make_finding(
         meaning = meaning._replace(is_uncertain=True)
     return Finding(
         code,
-        rule=next((old for old, new in RENAMED_RULES.items() if new == rule.id), rule.id),
+        rule=rule.id,
         kind=kind,
         severity=severity or rule.kind(kind).severity,
         file=file,

@@ -11,7 +11,6 @@ from momlint.analysers.catalogue import built_in_names, selector_named, selector
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.phrasing import phrase
 from momlint.base.rule_files import codes_in
-from momlint.compat.wording import quotable, replaced_code
 from momlint.findings import (
     OWN_FAULT,
     Draft,
@@ -21,6 +20,7 @@ from momlint.findings import (
     Span,
 )
 from momlint.findings.baseline import NEVER
+from momlint.findings.wording import quotable, replaced_code
 from momlint.lint.options import Options, covers
 from momlint.lint.results import FileResult, Suppressions, add_problem, make_finding
 from momlint.source import Source

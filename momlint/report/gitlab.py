@@ -1,7 +1,7 @@
 """Render a GitLab Code Quality report.
 
 GitLab compares the fingerprints of two branches to show the findings that a merge request adds. A fingerprint therefore
-contains no line number and uses the released wording (see `momlint.compat.wording`). A counter separates identical
+contains no line number and uses the released wording (see `momlint.findings.wording`). A counter separates identical
 findings.
 
 Format: https://docs.gitlab.com/ci/testing/code_quality/#code-quality-report-format
@@ -16,9 +16,9 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from momlint.base.escaping import json_printable, printable
-from momlint.compat.wording import released, without_lines
 from momlint.findings import Severity
 from momlint.findings.verdict import BASE_RUNS
+from momlint.findings.wording import released, without_lines
 from momlint.report.causes import by_cause
 from momlint.report.json import data_object
 from momlint.report.wording import details
@@ -45,7 +45,7 @@ def _entry(finding: Finding, seen: Counter[str], *, has_base: bool) -> dict[str,
     start, end = shown.span
     code, message = released(finding.code, finding.phrase)
     about = data_object(finding.data) if finding.data else without_lines(message)
-    name = finding.kind or finding.rule
+    name = finding.rule_name
     return {
         "description": f"{finding.code} {name}: {printable(finding.message.removeprefix(f'{name}: '))}",
         "content": {"body": "\n".join(details(shown))},

@@ -68,7 +68,7 @@ def _case(finding: Finding, fails: bool) -> str:
     first = f"{place(finding)}: {finding.severity}: {printable(finding.message)}"
     body = _text("\n".join((first, *details(finding))))
     start = finding.span.start
-    name = f"{finding.code} {finding.kind or finding.rule} at {start.line}:{start.column}"
+    name = f"{finding.code} {finding.rule_name} at {start.line}:{start.column}"
     if fails:
         kind = f"type={_attribute(finding.severity.value)}"
         inner = f"<failure message={_attribute(finding.message)} {kind}>{body}</failure>"

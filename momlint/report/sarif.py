@@ -17,10 +17,10 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from momlint.base.escaping import json_printable, printable
-from momlint.compat.wording import released
 from momlint.findings import OWN_FAULT, Severity
 from momlint.findings.masking import MASK
 from momlint.findings.masking.understood import excerpt_lines
+from momlint.findings.wording import released
 from momlint.report.json import finding_object, requirement_object, verdict_object
 from momlint.report.line_hash import BLOCK, line_hashes
 from momlint.report.requirements import worst_first

@@ -39,7 +39,7 @@ class ComparisonArguments(NamedTuple):
     paths: Sequence[str]
     base: str | None
     changed: bool
-    estates_only: bool
+    inputs_only: bool
     force_exclude: bool
     values: Sequence[str]
     var: Sequence[str]

@@ -82,7 +82,7 @@ class BaseCopy:
                     [path],
                     workspace.excludes,
                     force=arguments.force_exclude,
-                    estates_only=arguments.changed or arguments.estates_only,
+                    inputs_only=arguments.changed or arguments.inputs_only,
                     most=workspace.max_bytes,
                     gitignore=False,
                     root=workspace.root,

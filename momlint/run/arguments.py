@@ -42,7 +42,7 @@ class Arguments(NamedTuple):
     root: str | None = None
     max_file_mb: int | None = None
     force_exclude: bool = False
-    estates_only: bool = False
+    inputs_only: bool = False
     notes: str | None = None
     baseline: str | None = None
     stdin_filename: str | None = None

@@ -177,7 +177,7 @@ class Inputs:
         """Search the paths for inputs. With ``--changed``, add the other inputs of the current folder."""
         arguments, max_bytes = self._arguments, self.options.max_bytes
         excluded = exclusion(arguments.exclude, self._settings)
-        inputs_only = arguments.estates_only or arguments.changed
+        inputs_only = arguments.inputs_only or arguments.changed
         search = partial(
             discover.discover,
             excluded=excluded,
@@ -185,7 +185,7 @@ class Inputs:
             gitignore=self.options.gitignore,
             root=self.options.root,
         )
-        inputs = search(paths_of(arguments), force=arguments.force_exclude, estates_only=inputs_only)
+        inputs = search(paths_of(arguments), force=arguments.force_exclude, inputs_only=inputs_only)
         self._named_inputs = inputs.files
         folders = [os.curdir, *_hidden_folders(paths_of(arguments))] if arguments.changed else paths_of(arguments)
         key = "index", folders, self.options.workspace()

@@ -59,7 +59,7 @@ def config_of(arguments: Arguments) -> Config:
         return config.load(named)
     if arguments.changed:
         # A fragment is not recognised as an input, but needs the same configuration as the file that includes it.
-        paths = discover.discover(paths, estates_only=True, root=arguments.root or os.curdir).files or paths
+        paths = discover.discover(paths, inputs_only=True, root=arguments.root or os.curdir).files or paths
         return next((settings for settings in map(config.find, paths) if settings.file is not None), config.Config())
     if paths[0] == discover.STDIN:
         return config.find(stdin_filename or ".")
@@ -159,7 +159,7 @@ def comparison_arguments_of(arguments: Arguments) -> ComparisonArguments:
         paths=paths_of(arguments),
         base=arguments.base,
         changed=arguments.changed,
-        estates_only=arguments.estates_only,
+        inputs_only=arguments.inputs_only,
         force_exclude=arguments.force_exclude,
         values=arguments.values,
         var=arguments.var,

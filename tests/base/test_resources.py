@@ -31,8 +31,7 @@ def test_a_missing_file_is_an_internal_error() -> None:
 def installed(folder: Path, *, packed: bool) -> Path:
     """Create an installed package layout next to an unrelated `templates` folder."""
     package = folder / "momlint"
-    for name in ("base", "compat"):
-        shutil.copytree(CHECKOUT / "momlint" / name, package / name)
+    shutil.copytree(CHECKOUT / "momlint" / "base", package / "base")
     for name in ("__init__.py", "version.py"):
         shutil.copy(CHECKOUT / "momlint" / name, package / name)
     (folder / "templates").mkdir()

@@ -54,8 +54,8 @@ def test_a_zone_is_one_scenario_for_all_products(run: Run) -> None:
     assert zone["says"] == "Requirements: 1 route does not deliver and 1 route delivers."
 
 
-@pytest.mark.parametrize("part", ["prod/kafka", "prod/kafka-clusters"])
-def test_the_name_of_a_part_selects_only_that_part(run: Run, part: str) -> None:
+def test_the_name_of_a_part_selects_only_that_part(run: Run) -> None:
+    part = "prod/kafka"
     platform()
     assert as_json(run, f"trace {BOOKINGS} --deployment {part}", 0)["estate"] == "prod"
     assert run("trace", "new", "--from", "mailer", "--deployment", part).code == 2
@@ -105,7 +105,7 @@ def test_a_cluster_that_no_mirror_reaches_fails_a_pattern(run: Run) -> None:
     topology = Path("repo/topology.yaml")
     topology.write_text(topology.read_text().replace("[B], arrives_as: A.orders", '["*"], arrives_as: "*orders"'))
     assert states(run, "repo", 1) == {"orders": "fails", "audit": "holds"}
-    assert as_json(run, "trace repo --from logs --topic audit --deployment repo/kafka-clusters", 0)["estate"] == "repo"
+    assert as_json(run, "trace repo --from logs --topic audit --deployment repo", 0)["estate"] == "repo"
 
 
 def test_a_topology_file_joins_the_projects_that_it_names(run: Run) -> None:

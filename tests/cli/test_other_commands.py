@@ -151,7 +151,7 @@ def test_a_recovery_route_over_a_failed_link(run: Run) -> None:
         (("--from", "1", "--to", "22"), "--to: there is no broker `22`; did you mean `2`?"),
         (("--from", "1", "--to", "2", "--scenario", "x"), "--scenario: this topology declares no failure scenarios"),
         (
-            ("--from", "1", "--to", "2", "--estate", "triangel"),
+            ("--from", "1", "--to", "2", "--topology", "triangel"),
             "there is no topology `triangel`; did you mean `triangle`?",
         ),
     ],
@@ -166,14 +166,14 @@ def test_one_of_several_topologies(run: Run) -> None:
     both = (GOOD + "---\n" + LOOP).encode()
     ran = run("trace", "-", "--from", "1", "--to", "3", stdin=both)
     assert (ran.code, "choose one with --topology: triangle, loop" in ran.err) == (2, True)
-    assert run("trace", "-", "--from", "1", "--to", "3", "--estate", "loop", stdin=both).code == 1
+    assert run("trace", "-", "--from", "1", "--to", "3", "--topology", "loop", stdin=both).code == 1
 
 
 def test_two_topologies_with_the_same_name(run: Run, tmp_path: Path) -> None:
     path = tmp_path / "two.mom.yaml"
     document = "momlint: 1\nname: A\nbrokers: {1: , 2: }\nlinks: [{between: [1, 2]}]\n"
     path.write_text(f"{document}---\n{document}")
-    ran = run("trace", str(path), "--estate", "A", "--from", "1", "--to", "2")
+    ran = run("trace", str(path), "--topology", "A", "--from", "1", "--to", "2")
     assert ran.code == 2
     assert "2 topologies are called `A`; give each a unique `name`" in ran.err
 

@@ -306,7 +306,7 @@ def test_in_place_changes_only_the_selected_topology(run: Run, folder: Path) -> 
     """The other document in the file stays unchanged."""
     other = TOPOLOGY.replace("triangle", "other") + "# end of other\n"
     (folder / "a.yaml").write_text(other + "---\n" + TOPOLOGY + PROMISE)
-    assert run("plan", "a.yaml", "--in-place", "--estate", "triangle").code == 0
+    assert run("plan", "a.yaml", "--in-place", "--topology", "triangle").code == 0
     assert (folder / "a.yaml").read_text() == other + "---\n" + TOPOLOGY + IN_PLACE + ROWS + RECORD
 
 

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 import momlint
-from momlint.compat.addresses import credentials_in
 from momlint.findings import Report
+from momlint.findings.stored_addresses import credentials_in
 from tests.support.commands import Run
 
 CASES = Path(__file__).parent / "releases/baselines"

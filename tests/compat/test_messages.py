@@ -1,4 +1,4 @@
-"""Check that today's findings, rendered by `momlint.compat.wording`, equal the findings of release bb19cf7.
+"""Check that today's findings, rendered by `momlint.findings.wording`, equal the findings of release bb19cf7.
 
 ``releases/bb19cf7/messages.jsonl`` holds one small input for each message shape, and the findings that the release
 reported for it. Select cases by code or file type: ``-k MOM3``, ``-k xml``.
@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 
 import momlint
-from momlint.compat.wording import released
+from momlint.findings.wording import released
 from tests.compat.recorded_messages import HERE, RECORDING
 
 

@@ -13,7 +13,7 @@ import momlint
 from momlint.analysers.routed.certificate import form
 from momlint.analysers.routed.recovery.colours import FailedElements
 from momlint.analysers.routed.recovery.read import read_recovery
-from momlint.compat.addresses import normalise_addresses
+from momlint.findings.stored_addresses import normalise_addresses
 from tests.analysers.routed.recovery.topologies import expand, oracle_tables, triangle
 from tests.support.commands import Run
 

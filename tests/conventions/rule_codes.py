@@ -23,7 +23,7 @@ _OTHER_CALLS = {
     "collect codes": ("frozenset", "fromkeys", "sorted", "update"),
 }
 #: These modules only handle the findings of others, or have codes in their examples.
-_OTHER_MODULES = ("compat/", "tools/fixing/", "model/topology/keys/examples.py")
+_OTHER_MODULES = ("findings/wording.py", "tools/fixing/", "model/topology/keys/examples.py")
 #: A code passes through these expressions on its way to the one that uses it.
 _CARRIERS = (ast.IfExp, ast.Tuple, ast.Set, ast.List, ast.BoolOp, ast.BinOp, ast.Starred, ast.keyword)
 

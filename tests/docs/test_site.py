@@ -140,15 +140,6 @@ def test_the_site_has_all_rules_commands_and_keys(site: Path) -> None:
         )
 
 
-@pytest.mark.slow
-def test_the_address_of_a_moved_page_leads_to_its_successor(site: Path) -> None:
-    address = urljoin(BASE, "guides/suppress-a-finding/")
-    (link,) = pages(site)[address].links
-    assert urljoin(address, link).startswith(urljoin(BASE, "guides/fix-findings/"))
-    redirect = (site / "guides/suppress-a-finding/index.html").read_text("utf-8")
-    assert f'<meta http-equiv="refresh" content="0; url={link}">' in redirect
-
-
 @pytest.mark.parametrize("link", ["[x](nowhere.md)", "[x](index.md#nothing-is-called-so)"])
 @pytest.mark.release
 def test_a_broken_link_is_an_error(link: str, tmp_path: Path) -> None:

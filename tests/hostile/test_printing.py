@@ -46,7 +46,7 @@ COMMANDS = [
     ["plan", "{}", "--names"],
     ["plan", "{}", "--broker", EVIL],
     ["plan", "{}", "--show", EVIL],
-    ["plan", "{}", "--estate", EVIL + "2"],
+    ["plan", "{}", "--topology", EVIL + "2"],
     ["plan", "{}", EVIL],
     ["trace", "{}", "--from", EVIL, "--to", "b"],
     ["trace", "{}", "--from", "::error::c", "--to", EVIL],

@@ -18,8 +18,8 @@ import pytest
 
 import momlint
 from momlint.base.phrasing import fields_of, phrase, reason_of, templates
-from momlint.compat.wording import released, rewritten, table
 from momlint.findings.masking import mask
+from momlint.findings.wording import released, rewritten, table
 
 PACKAGE = Path(momlint.__file__).parent
 #: The packages that create no findings.

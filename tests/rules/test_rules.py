@@ -19,7 +19,7 @@ from momlint.analysers.catalogue import RuleName, load_rules, rule_name, rule_na
 from momlint.analysers.clients.analyser import FAMILY as PUBSUB
 from momlint.analysers.routed.analyser import FAMILIES
 from momlint.analysers.sites.analyser import FAMILY as DELIVERY
-from momlint.compat.wording import table
+from momlint.findings.wording import table
 from momlint.lint import Options
 from tests.analysers.routed.engines.nusmv import nusmv
 from tests.support.checking import lint_files

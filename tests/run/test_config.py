@@ -337,6 +337,6 @@ def test_the_schema_agrees_with_the_reader(tmp_path: Path, run: Run, text: str) 
 
 @pytest.mark.slow
 def test_schemas(run: Run) -> None:
-    assert run("schema").out == run("schema", "--of", "estate").out
+    assert run("schema").out == run("schema", "--of", "topology").out
     assert json.loads(run("schema", "--of", "report").out)["$id"] == "urn:momlint:report:1"
     assert run("schema", "--of", "estates").code == 2

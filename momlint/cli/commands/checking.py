@@ -83,7 +83,7 @@ CHECK_SECTIONS = {
         "explain_transients",
         "certificate",
     ),
-    "Hooks and CI": ("fail_on", "baseline", "allow_empty", "changed", "deletions", "force_exclude", "estates_only"),
+    "Hooks and CI": ("fail_on", "baseline", "allow_empty", "changed", "deletions", "force_exclude", "inputs_only"),
     "Engines": ("timeout", "engine", "solver", "nusmv", "bound", "protocol"),
     "Cache and workers": (
         "no_cache",
@@ -120,7 +120,7 @@ def check(
     force_exclude: Annotated[
         bool, typer.Option("--force-exclude", help="Skip excluded files even if they are named explicitly.")
     ] = False,
-    estates_only: Annotated[
+    inputs_only: Annotated[
         bool,
         typer.Option("--inputs-only", help="Skip named files that are neither topologies nor broker configuration."),
     ] = False,

@@ -73,8 +73,6 @@ TopologyName = Annotated[
     str | None,
     typer.Option("--topology", "--deployment", metavar="NAME", help="Select one of several topologies or deployments."),
 ]
-#: The former name of `TopologyName`.
-EstateName = TopologyName
 Source = Annotated[str, typer.Option("--from", metavar="NAME", help="The broker or client that publishes the message.")]
 Destination = Annotated[str, typer.Option("--to", metavar="NAME", help="The destination broker or client.")]
 Colour = Annotated[

@@ -10,11 +10,8 @@ KINDS = ("topology", "config", "rule", "report", "statistics", "diff", "simulati
 
 
 def schema_of(name: str) -> dict[str, Any]:
-    """Return the JSON Schema called `name`. Raise `UsageError` if the name is not in `KINDS`.
-
-    ``estate`` is the former name of ``topology``.
-    """
-    match config.choice("--of", "topology" if name == "estate" else name, KINDS):
+    """Return the JSON Schema called `name`. Raise `UsageError` if the name is not in `KINDS`."""
+    match config.choice("--of", name, KINDS):
         case "config":
             return config.json_schema()
         case "rule":

@@ -15,7 +15,6 @@ from momlint.cli import exits
 from momlint.cli.console import Progress, complain, read_stdin, refuse_input, write
 from momlint.cli.outputs import note_printer
 from momlint.cli.topologies import full_name, index_of, input_files
-from momlint.compat.part_names import current_part_name
 from momlint.readers.inputs.discovery import discover
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
@@ -142,7 +141,7 @@ def _chosen(pictures: list[Picture], drawing: Drawing) -> Picture:
         if len(drawn) > 1:
             raise UsageError(f"found several topologies; choose one with --topology: {', '.join(names)}")
         return drawn[0]
-    name = current_part_name(drawing.topology, names)
+    name = drawing.topology
     if name not in names:
         raise UsageError(f"there is no topology `{name}` to draw{did_you_mean(name, names)}")
     return drawn[names.index(name)]

@@ -16,10 +16,10 @@ from momlint.comparison.causes.subjects import Subject
 from momlint.comparison.causes.wording import cause_of
 from momlint.comparison.opened_files import OpenedFiles
 from momlint.comparison.proofs.losses import PROOF_LOST
-from momlint.compat.wording import without_lines
 from momlint.findings import Finding, Severity
 from momlint.findings.baseline import NEVER
 from momlint.findings.root_causes import RootCause
+from momlint.findings.wording import without_lines
 from momlint.lint.merging import reported_alone
 from momlint.lint.options import Options
 from momlint.lint.precedence import identity_of

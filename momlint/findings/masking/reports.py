@@ -9,13 +9,13 @@ from functools import cache
 from typing import Any
 
 from momlint.base.rule_files import traits_of
-from momlint.compat.wording import rewritten
 from momlint.findings import Finding, Problem, Related, Report
 from momlint.findings.masking.text import MASK, WORD_PATTERN, MaskedLines, map_strings, mask, mask_data, mask_lines
 from momlint.findings.meaning import FindingRole
 from momlint.findings.root_causes import CutExtent, RootCause
 from momlint.findings.settings import Acknowledgement, with_names
 from momlint.findings.verdict import RequirementState, Verdict
+from momlint.findings.wording import rewritten
 
 #: The number of characters on each side of a finding that are searched for the text that it quotes.
 _NEARBY = 2000

@@ -162,7 +162,7 @@ def _topologies(record: Mapping[str, Any], folder: str) -> Iterator[tuple[Opened
     root = join(folder, root)
     files = [_unchanged(root, entry) for entry in sources]
     workspace = Workspace(root)
-    inputs = discover(files, estates_only=True, root=root).files if record.get("deployment") else files[:1]
+    inputs = discover(files, inputs_only=True, root=root).files if record.get("deployment") else files[:1]
     certified = {os.path.realpath(file) for file in files}
     for unit in units_of(inputs, workspace):
         opened = open_unit(unit, workspace)

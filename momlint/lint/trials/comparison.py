@@ -11,9 +11,9 @@ from collections.abc import Callable, Hashable, Iterable, Sequence
 from fractions import Fraction
 from typing import Final, TypeAlias
 
-from momlint.compat.wording import without_lines
 from momlint.findings import Finding, Severity
 from momlint.findings.meaning import FindingRole
+from momlint.findings.wording import without_lines
 from momlint.model.topology.written_nodes import requirement_path
 
 UNDELIVERED: Final = "MOM803"

@@ -16,8 +16,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from momlint.base.access import Access
-from momlint.compat.wording import rewritten
 from momlint.findings import Draft, Place, Problem, Related, Severity, SharedEntry, Span
+from momlint.findings.wording import rewritten
 from momlint.model.topology.configuration import DesignedNetwork, LoweredConfiguration
 from momlint.model.topology.resolved import Broker, Topology
 from momlint.model.topology.rows import USED_BY_ENTRY

@@ -16,7 +16,15 @@ from typing import NamedTuple
 from momlint import version
 from momlint.base import resources
 
-_PATTERNS = ("**/*.py", "**/*.toml", "**/*.tpl", "**/*.txt", "messages/*.json", "compat/*/*.json", "readers/**/*.json")
+_PATTERNS = (
+    "**/*.py",
+    "**/*.toml",
+    "**/*.tpl",
+    "**/*.txt",
+    "messages/*.json",
+    "findings/*/*.json",
+    "readers/**/*.json",
+)
 _FOLDERS: tuple[resources.Folder, ...] = ("rules", "templates")
 #: A fixed timestamp makes the archive reproducible. This is the earliest that zip supports.
 _TIMESTAMP = (1980, 1, 1, 0, 0, 0)

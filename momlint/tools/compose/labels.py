@@ -49,14 +49,13 @@ def _overrides(files: Mapping[str, bytes]) -> dict[str, list[str]]:
     words: dict[str, list[str]] = defaultdict(list)
     for name in OVERRIDE_NAMES:
         for document in yaml.compose_all(files.get(name, b"")):
-            for key, services in _pairs(document):
-                for service, definition in _pairs(services) if key == "services" else ():
-                    words[service] += _scalars(definition)
+            for service, definition in _entries(_entries(document).get("services")).items():
+                words[service] += _scalars(definition)
     return words
 
 
-def _pairs(node: yaml.Node) -> list[tuple[str, yaml.Node]]:
-    return [(str(key.value), value) for key, value in node.value] if isinstance(node, yaml.MappingNode) else []
+def _entries(node: yaml.Node | None) -> dict[str, yaml.Node]:
+    return {str(key.value): value for key, value in node.value} if isinstance(node, yaml.MappingNode) else {}
 
 
 def _scalars(top: yaml.Node) -> Iterator[str]:

@@ -6,7 +6,6 @@ from collections.abc import Iterable, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.compat.part_names import current_part_name
 from momlint.findings.masking.understood import excerpt_lines
 from momlint.model.opened import gaps, real_location
 from momlint.model.read_names import Understanding
@@ -56,10 +55,7 @@ class OpenedTopology:
 
     def is_called(self, name: str) -> bool:
         """Return whether `name` is the name of this part, of its network or of its deployment."""
-        parts = [loaded.topology.name for loaded in self.opened.topologies if loaded.topology is not None]
-        if current_part_name(name, parts) == self.topology.name:
-            return True
-        return name in (self.name, self.opened.deployment and self.opened.deployment.name)
+        return name in (self.topology.name, self.name, self.opened.deployment and self.opened.deployment.name)
 
     @cached_property
     def failure_lists(self) -> dict[str, Sequence[str]]:

@@ -21,8 +21,7 @@ from momlint.analysers.answers import Damage
 from momlint.base.nouns import BROKER, Noun
 from momlint.model.opened import real_location
 from momlint.source.node_names import NO_NAMES, NodeNames
-from momlint.tools.view.results import RequirementSummary  # noqa: F401  the target of the old name `Summary`
-from momlint.tools.view.sheets import DrawnBox, DrawnConnector, Sheet  # noqa: F401  the targets of old names
+from momlint.tools.view.sheets import Sheet
 
 if TYPE_CHECKING:
     from momlint.findings import Finding, Place, Position, Witness

@@ -27,7 +27,6 @@ from momlint.base.access import reason
 from momlint.base.errors import InputTooLarge
 from momlint.base.read_cache import caching
 from momlint.base.table_limit import unless_large
-from momlint.compat.part_names import current_part_name
 from momlint.findings.masking.reports import as_printed
 from momlint.findings.verdict import State
 from momlint.lint import FileResult, Options, Unit, analyse_and_adjust, merge
@@ -200,7 +199,6 @@ def redraw(gathered: PageContent, number: int, options: Options, looking: PageOp
 def _networks(opened: Opened, part: str | None) -> Iterator[list[LoadedTopology]]:
     """Yield the topologies of each diagram. A network is split if `part` names only one of its parts."""
     topologies = [loaded.topology for loaded in opened.topologies if loaded.topology is not None]
-    part = part and current_part_name(part, [topology.name for topology in topologies])
     is_split = any(topology.name == part and opened.network_name(topology) != part for topology in topologies)
     for loaded in opened.topologies:
         parts = [loaded] if is_split else opened.network_of(loaded)

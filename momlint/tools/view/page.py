@@ -28,7 +28,6 @@ from momlint.tools.view.damage import described, harms_of
 from momlint.tools.view.designs.marks import marks_of
 from momlint.tools.view.finding_cases import BROKEN, RISK, FindingCase, case_of
 from momlint.tools.view.grouping import common_text
-from momlint.tools.view.image import svg  # noqa: F401  earlier releases have it here
 from momlint.tools.view.masking import masked
 from momlint.tools.view.showing import Index
 from momlint.version import __version__

@@ -8,7 +8,7 @@ import pytest
 
 from momlint.analysers.sites.reporting import describe_causes
 from momlint.base.phrasing import phrase
-from momlint.compat.wording import released
+from momlint.findings.wording import released
 
 RELEASED_CAUSES = {
     "counters": "without `counters` in `replicate`",

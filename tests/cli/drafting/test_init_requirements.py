@@ -87,8 +87,8 @@ def test_each_deployment_gets_a_document(run: Run) -> None:
     ]
     write({"topology.yaml": text})
     assert check().proof.required_routes == 2
-    assert run("init", "--requirements", "deploy", "--estate", "prod").out.count("deployment:") == 1
-    assert run("init", "--requirements", "deploy", "--estate", "test").code == 2
+    assert run("init", "--requirements", "deploy", "--topology", "prod").out.count("deployment:") == 1
+    assert run("init", "--requirements", "deploy", "--topology", "test").code == 2
 
 
 @pytest.mark.slow

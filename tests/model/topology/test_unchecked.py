@@ -74,7 +74,7 @@ def test_the_registry_alone_defines_the_kinds(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setitem(PRODUCTS, "new", PRODUCTS["mosquitto"])
     idle = ("MOM102", "`kind` has no effect, because the broker has no `config`")
     assert findings(BRIDGED.replace("a: ,", "a: {kind: new},")) == [idle]
-    assert "new" in schema_of("estate")["$defs"]["BrokerEntry"]["properties"]["kind"]["anyOf"][0]["enum"]
+    assert "new" in schema_of("topology")["$defs"]["BrokerEntry"]["properties"]["kind"]["anyOf"][0]["enum"]
 
 
 def test_an_imported_mirrormaker_loop_is_a_valid_topology() -> None:

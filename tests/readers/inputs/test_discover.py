@@ -181,8 +181,8 @@ def test_a_folder_wholly_excluded(run: Run, folder: Path) -> None:
 
 def test_unrelated_named_files_can_be_skipped(tree: Path) -> None:
     paths = ["z.mom.yml", "other.yaml", "sub/keyed.yml", "notes.txt", "gone.yaml", "-"]
-    found = discover(paths, estates_only=True)
+    found = discover(paths, inputs_only=True)
     assert found.files == ["-", "sub/keyed.yml", "z.mom.yml"]
     assert found.failures == ["gone.yaml: no such file or folder"]
     assert discover(["other.yaml"]).files == ["other.yaml"]
-    assert discover(["sub"], estates_only=True).files == discover(["sub"]).files
+    assert discover(["sub"], inputs_only=True).files == discover(["sub"]).files

@@ -27,7 +27,7 @@ def test_the_archive_is_a_complete_installation(tmp_path: Path) -> None:
         "from momlint.analysers.catalogue import load_rules\n"
         "from momlint.base.resources import read_text\n"
         "assert 'there' in momlint.__file__, momlint.__file__\n"
-        "from momlint.compat.wording import table\n"
+        "from momlint.findings.wording import table\n"
         "assert table('0.1.0')['MOM801']\n"
         "assert read_text('templates', 'starter.yaml')\n"
         "(finding,) = momlint.check('a.mom.yaml', select=['MOM1']).findings\n"

@@ -14,7 +14,8 @@ from momlint.model.network.lowering import Lowered
 from momlint.run.arguments import Arguments
 from momlint.run.checking import Run
 from momlint.tools.view.gathering import PageContent, gather
-from momlint.tools.view.page import page, svg
+from momlint.tools.view.image import svg
+from momlint.tools.view.page import page
 from tests.cli.client_deployments import PARCELS, PLANT, acl, kafka, kafka_client, user
 from tests.run.changed_files import write_files
 from tests.tools.view.browsers import needed, open_browser

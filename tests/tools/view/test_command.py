@@ -70,7 +70,7 @@ def test_an_svg_shows_the_scenario_and_the_path(tmp_path: Path) -> None:
         (("--scenario", "9"), "--scenario: there is no scenario `9`"),
         (("--from", "1"), "--from and --to must be used together"),
         (("--from", "1", "--to", "4"), "--to: there is no broker `4`"),
-        (("--estate", "triangel"), "there is no topology `triangel` to draw; did you mean `triangle`?"),
+        (("--topology", "triangel"), "there is no topology `triangel` to draw; did you mean `triangle`?"),
     ],
 )
 def test_invalid_options_are_reported(options: tuple[str, ...], said: str, capsys: pytest.CaptureFixture[str]) -> None:

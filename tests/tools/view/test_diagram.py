@@ -11,7 +11,8 @@ import pytest
 from momlint.lint import Options
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import gather
-from momlint.tools.view.page import data_of, page, svg
+from momlint.tools.view.image import svg
+from momlint.tools.view.page import data_of, page
 from tests.support.paths import CHECKOUT
 from tests.tools.view.topologies import bridge, mosquitto, ring
 

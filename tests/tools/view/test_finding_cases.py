@@ -8,7 +8,8 @@ import pytest
 from momlint.lint import Options
 from momlint.tools.view import routed_samples
 from momlint.tools.view.gathering import gather
-from momlint.tools.view.page import page, svg
+from momlint.tools.view.image import svg
+from momlint.tools.view.page import page
 from tests.support.budget import SCALE
 from tests.support.timing import HANG_SECONDS
 from tests.tools.view.browsers import find, needed, open_browser, text

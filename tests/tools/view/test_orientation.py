@@ -16,7 +16,8 @@ from momlint.tools.view.connecting import Board, Request
 from momlint.tools.view.curves import points_of
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import gather
-from momlint.tools.view.page import page, svg
+from momlint.tools.view.image import svg
+from momlint.tools.view.page import page
 from momlint.tools.view.sheets import Sheet
 from tests.support.commands import Run
 from tests.tools.view.browsers import Browser, choose, find, needed, open_browser

@@ -12,7 +12,8 @@ import pytest
 from momlint.lint import Options
 from momlint.tools.view import routed
 from momlint.tools.view.gathering import PageContent, gather
-from momlint.tools.view.page import page, svg
+from momlint.tools.view.image import svg
+from momlint.tools.view.page import page
 from tests.support.paths import CHECKOUT
 from tests.tools.view.browsers import Browser, find, needed, open_browser, text
 from tests.tools.view.legibility import FLAWS

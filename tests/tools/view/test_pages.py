@@ -18,7 +18,8 @@ import pytest
 from momlint.base.escaping import printable
 from momlint.lint import Options
 from momlint.tools.view.gathering import gather
-from momlint.tools.view.page import data_of, in_script, page, svg
+from momlint.tools.view.image import svg
+from momlint.tools.view.page import data_of, in_script, page
 from tests.support.paths import CHECKOUT
 from tests.tools.view.pages import Page
 

@@ -14,7 +14,7 @@ from momlint.analysers.bridged.answers import scenarios
 from momlint.lint import Options
 from momlint.tools.view.form import Picture
 from momlint.tools.view.gathering import gather
-from momlint.tools.view.page import svg
+from momlint.tools.view.image import svg
 from tests.support.budget import seeds
 from tests.tools.view.deployments import TAKEOVER, fleet, gathered
 from tests.tools.view.random_bridges import random_topology

@@ -7,7 +7,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from momlint.tools.view.page import page, svg
+from momlint.tools.view.image import svg
+from momlint.tools.view.page import page
 from tests.tools.view.deployments import gathered, journey
 
 pytestmark = pytest.mark.slow

@@ -25,9 +25,6 @@ from momlint.analysers.bridged.search.arrivals import Arrivals, bit_set
 from momlint.analysers.bridged.search.classes import Classes, Rewritten, TopicClass
 from momlint.analysers.bridged.search.scope import FilterIndex
 from momlint.base.clock import with_timer_paused
-from momlint.compat.retired import CoverageGap
-
-__all__ = ["CoverageGap", "Deliveries", "Expectation", "PublicationCoverage"]
 
 #: The CPU seconds of a topic class, for the decision to use workers.
 _SECONDS_PER_CLASS = 0.0005

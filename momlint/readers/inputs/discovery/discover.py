@@ -75,14 +75,14 @@ def discover(
     excluded: Callable[[str], bool] = lambda _path: False,
     *,
     force: bool = False,
-    estates_only: bool = False,
+    inputs_only: bool = False,
     most: int = MAX_MEGABYTES * MEGABYTE,
     gitignore: bool = True,
     root: str | None = None,
 ) -> DiscoveredFiles:
     """Find the inputs among `paths`: files, folders, globs or `STDIN`. Results use ``/`` as the separator.
 
-    `excluded` applies to what a folder or glob contains, and with `force` also to named files. `estates_only` skips
+    `excluded` applies to what a folder or glob contains, and with `force` also to named files. `inputs_only` skips
     named files that are not inputs. At most `most` bytes of each file are inspected. With `gitignore`, the search of
     a folder skips the files that Git ignores. A symbolic link is opened only if its target is below `root`, which
     defaults to the searched folder.
@@ -98,7 +98,7 @@ def discover(
         elif os.path.isdir(path):
             search.add_folder(path)
         else:
-            search.add_file(path, inputs_only=estates_only)
+            search.add_file(path, inputs_only=inputs_only)
     search.replace_fragments(paths)
     unique: dict[tuple[str, str], str] = {}
     for file in sorted(search.kinds):

@@ -41,10 +41,6 @@ print(sorted({name.partition(".")[0] for name in loaded} - set(sys.stdlib_module
         "momlint.analysers.routed.certificate.form",
         "momlint.analysers.routed.certificate.given",
         "momlint.analysers.routed.certificate.verify",
-        "momlint.compat",
-        "momlint.compat.moved",
-        "momlint.compat.old_definitions",
-        "momlint.compat.old_modules",
         "momlint.version",
     ]
     assert [name for name in ast.literal_eval(others) if not name.startswith("_")] == []

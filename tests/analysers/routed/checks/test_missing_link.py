@@ -1,6 +1,6 @@
 """Test that the path in a MOM304 finding matches the direction in its message."""
 
-from momlint.compat.wording import released
+from momlint.findings.wording import released
 from tests.analysers.routed.checks.random_graphs import check
 
 #: Brokers b and c route to each other, but only a is linked to both. The route at b comes first.
