@@ -11,6 +11,8 @@ COMPOSE_FILE: Final = "compose.yaml"
 LIST_FILE: Final = "momlint-files.json"
 #: The script of the job that waits for the links of Mosquitto and NATS.
 WAITING_SCRIPT: Final = "wait-for-links.sh"
+#: No client can publish below this local prefix. An ``out`` line with it only makes a Mosquitto bridge unsubscribe.
+UNSUBSCRIBING_PREFIX: Final = "$SYS/unsubscribe/"
 LIST_VERSION: Final = 2
 
 

@@ -12,15 +12,19 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from momlint.analysers.bridged.plan.design import Design
+from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, server_login
-from momlint.analysers.bridged.plan.mosquitto.brokers import MosquittoPlan, NamedBridge, PlannedBroker, mosquitto_plan
+from momlint.analysers.bridged.plan.mosquitto.brokers import MosquittoPlan, PlannedBroker, mosquitto_plan
+from momlint.analysers.bridged.plan.mosquitto.client_ids import default_local_id
+from momlint.analysers.bridged.plan.mosquitto.named_bridges import NamedBridge
 from momlint.base.phrasing import counted, listed
 from momlint.base.progress import counting_in_step
 from momlint.base.versions import parse_version
 from momlint.model.facts.nats_names import UniqueNames
 from momlint.model.facts.product_settings import MOSQUITTO_SAVE_SECONDS
-from momlint.model.written_files import WAITING_SCRIPT
+from momlint.model.written_files import UNSUBSCRIBING_PREFIX, WAITING_SCRIPT
+from momlint.tools.compose.mosquitto_items import items_of, kinds_of, reminders
+from momlint.tools.compose.mosquitto_of_0_11 import plan_of_files
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
@@ -36,6 +40,8 @@ from momlint.tools.compose.project import (
 )
 from momlint.tools.compose.start_order import start_order
 from momlint.tools.compose.text import rendered
+
+__all__ = ["plan_of_files", "project"]
 
 CLIENT_PORT, LINK_PORT = 8883, 8884
 #: The port without TLS of an external broker whose ``hosts`` state none.
@@ -68,11 +74,13 @@ class _PrintedLine(NamedTuple):
 def project(design: Design, numbers: Numbers) -> Project:
     """Return the services and files of a design. Raises `Refused` and `TooLarge`."""
     plan = mosquitto_plan(design)
-    if plan.refusals:
-        raise Refused(plan.refusals)
+    if refusals := plan.refusals or [*_stale_refusals(plan)]:
+        raise Refused(refusals)
     own = [broker for broker in plan.brokers if not broker.server.is_external]
     links = sum(len(named.bridge.links) for broker in own for named in broker.bridges)
     result = Project(f"{counted(len(own), 'Mosquitto broker')} and {counted(links, 'link')}")
+    result.items, result.kinds = [*items_of(plan)], kinds_of(plan)
+    result.notes += reminders(plan.old_sessions)
     if plan.left_out:
         left_out = listed([link.shown_id for link in plan.left_out])
         result.notes.append(f"The files leave out the links that another program makes: {left_out}.")
@@ -102,6 +110,7 @@ def project(design: Design, numbers: Numbers) -> Project:
             operator=OPERATOR,
             client_grants=plan.client_grants,
             bridges=broker.dialled_by,
+            patterns=plan.old_sessions.filters.get(host, ()),
         )
         result.services.append(_service(broker, secrets, numbers, started_after.get(host, {})))
         result.clients.append(_client(secrets.application, numbers.port(host)))
@@ -210,17 +219,38 @@ def _printed_bridge(named: NamedBridge, plan: MosquittoPlan) -> dict[str, object
     remotes = [plan.brokers[remote].server for remote in bridge.remotes]
     external_port = _PLAIN_PORT if named.login is None else CLIENT_PORT
     lines = _merged_lines(named)
-    remote_filters: dict[str, set[str]] = defaultdict(set)
-    for line in lines:
-        remote_filters[line.direction].add(line.remote_prefix + line.pattern)
     return {
         "named": named,
         "addresses": [server.addresses(external_port if server.is_external else LINK_PORT)[0] for server in remotes],
         "certificate": named.login and Certificate(named.login).path,
         "topics": [line.value() for line in lines],
-        # A bridge unsubscribes from the remote filter of each outgoing line.
-        "keeps_subscriptions": bool(remote_filters["out"] & (remote_filters["in"] | remote_filters["both"])),
+        "keeps_subscriptions": _keeps_subscriptions(lines),
+        "cancellations": [
+            _PrintedLine(stale, "out", 0, UNSUBSCRIBING_PREFIX, "").value() for stale in named.stale_filters
+        ],
+        "has_own_local_id": named.local_id != default_local_id(named.name),
+        "has_local_backlog": any(line.qos and line.direction != "in" for line in lines),
     }
+
+
+def _keeps_subscriptions(lines: Sequence[_PrintedLine]) -> bool:
+    """Return whether a bridge must not unsubscribe from the remote filter of each outgoing line."""
+    remote_filters: dict[str, set[str]] = defaultdict(set)
+    for line in lines:
+        remote_filters[line.direction].add(line.remote_prefix + line.pattern)
+    return bool(remote_filters["out"] & (remote_filters["in"] | remote_filters["both"]))
+
+
+def _stale_refusals(plan: MosquittoPlan) -> Iterator[Refusal]:
+    """Yield a refusal for each bridge that must cancel one subscription and keep another."""
+    for named in (named for broker in plan.brokers for named in broker.bridges):
+        if named.stale_filters and _keeps_subscriptions(_merged_lines(named)):
+            reason = (
+                f"this bridge sends and receives under one filter, "
+                f"so it cannot cancel its earlier subscription to {listed(named.stale_filters)}"
+            )
+            advice = "keep that filter, or give each direction a link with its own `connection`"
+            yield Refusal(named.bridge.links[0].place, reason, advice)
 
 
 def _merged_lines(named: NamedBridge) -> list[_PrintedLine]:

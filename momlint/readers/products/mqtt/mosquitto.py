@@ -16,6 +16,7 @@ from momlint.findings import Fix
 from momlint.model.network.addresses import Address
 from momlint.model.network.hop_facts import Prerequisite
 from momlint.model.network.locations import At, Token
+from momlint.model.written_files import UNSUBSCRIBING_PREFIX
 from momlint.readers.formats.containers import Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.certificates import name_in
@@ -296,7 +297,7 @@ class _Reader:
         topic = read_topic(self.broker, line, self.report)
         if topic is None:
             bridge.doubt = BridgeDoubt.UNUSABLE_TOPIC
-        else:
+        elif topic.inward or topic.local_prefix != UNSUBSCRIBING_PREFIX or not bridge.topics:
             bridge.topics.append(topic)
 
     def option(self, line: MosquittoLine) -> None:

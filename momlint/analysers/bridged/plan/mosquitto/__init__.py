@@ -14,5 +14,8 @@
 4. `grants` lets the bridge's login write ``shop/pos/#`` at both hubs, and read nothing.
 5. `brokers` collects the bridges, the access list and the limits of each broker, for its files.
 
+In a folder of an earlier run, `client_ids` lets each bridge continue the sessions that `recorded` describes. `backlogs`
+finds the waiting messages that would still be stranded, and `old_sessions` plans the upgrade from release 0.11.
+
 `settings` lists the parts that differ from Mosquitto's defaults.
 """

@@ -65,9 +65,12 @@ def _written_links(design: Design) -> Iterator[Link]:
             yield link
 
 
-def bridge_of(design: Design, links: Sequence[Link]) -> Bridge:
-    """Return the bridge for the links of a connection, at the first end that can open it. Raises `Unbridgeable`."""
-    *preferred, last = _possible_openers(design, links)
+def bridge_of(design: Design, links: Sequence[Link], opener: int | None = None) -> Bridge:
+    """Return the bridge for the links of a connection, at the first end that can open it. Raises `Unbridgeable`.
+
+    `opener` is the end to try first.
+    """
+    *preferred, last = sorted(_possible_openers(design, links), key=lambda end: end != opener)
     for local in preferred:
         try:
             return _opened_by(design, links, local)

@@ -2,49 +2,37 @@
 
 from __future__ import annotations
 
-import hashlib
-import math
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from itertools import product
-from typing import Final, NamedTuple
+from itertools import chain, product
+from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.foreign_keys import broker_refusals, foreign_keys, is_left_out
-from momlint.analysers.bridged.plan.logins import OPERATOR, Login, is_login_name, link_login
+from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, is_login_name, server_login
+from momlint.analysers.bridged.plan.mosquitto.backlogs import Backlog, Backlogs, DurableRoute
 from momlint.analysers.bridged.plan.mosquitto.bridges import Bridge, bridge_of, connections_of
-from momlint.analysers.bridged.plan.mosquitto.grants import Grant, bridge_grants, unrestricted_grants
+from momlint.analysers.bridged.plan.mosquitto.client_ids import client_ids
+from momlint.analysers.bridged.plan.mosquitto.grants import Grant, unrestricted_grants
+from momlint.analysers.bridged.plan.mosquitto.named_bridges import (
+    NamedBridge,
+    link_name,
+    named_bridge,
+    sessions_of_bridge,
+)
+from momlint.analysers.bridged.plan.mosquitto.old_sessions import OldSessions, old_sessions
+from momlint.analysers.bridged.plan.mosquitto.queue_limits import queue_limits
+from momlint.analysers.bridged.plan.mosquitto.recorded import DATABASE, Session, recorded_sessions, session_host
 from momlint.analysers.bridged.plan.mosquitto.sessions import Sessions, sessions_of
 from momlint.analysers.bridged.plan.mosquitto.topic_lines import Unbridgeable
 from momlint.analysers.bridged.plan.servers import Server, servers_of
-from momlint.analysers.bridged.storage.placements import addresses_of
-from momlint.model.facts.queue_limits import QUEUE_RULES, Amount
 from momlint.model.network.topics import MQTT_FILTERS
 from momlint.model.topology.resolved import Link
 
 #: Mosquitto splits a line at spaces. Release 2.1 also reads quotes, and `%` starts a variable of an access list.
 _UNWRITABLE: Final = re.compile(r'\s|^"|^\$[^/]*%')
-
-
-class NamedBridge(NamedTuple):
-    """A bridge with its `name`, which is also its client id. A clean session keeps no backlog."""
-
-    name: str
-    bridge: Bridge
-    #: The ids of its links that need QoS 1.
-    with_qos: frozenset[str]
-    #: The session at the remote broker holds the incoming messages, and the local one the outgoing messages.
-    has_clean_remote_session: bool
-    has_clean_local_session: bool
-    #: It is None if the bridge dials only external brokers, and so uses no TLS.
-    login: Login | None
-
-    @property
-    def grants(self) -> list[Grant]:
-        """Return the lines of its login at each broker that it dials."""
-        return bridge_grants(self.bridge, self.name)
 
 
 @dataclass(slots=True)
@@ -69,6 +57,11 @@ class MosquittoPlan:
     refusals: list[Refusal] = field(default_factory=list)
     #: The lines of the applications and of the operator, which are the same at each broker.
     client_grants: list[Grant] = field(default_factory=list)
+    #: The sessions of each bridge, by its name.
+    sessions: dict[str, list[Session]] = field(default_factory=dict)
+    #: The backlogs of the last run that these bridges would not deliver.
+    stranded: list[Backlog] = field(default_factory=list)
+    old_sessions: OldSessions = field(default_factory=lambda: OldSessions({}))
 
 
 def mosquitto_plan(design: Design) -> MosquittoPlan:
@@ -76,22 +69,82 @@ def mosquitto_plan(design: Design) -> MosquittoPlan:
     sessions = sessions_of(design)
     plan = MosquittoPlan([], refusals=[*broker_refusals(design, implemented=("transit",))])
     for number in range(len(design.topology.brokers)):
-        plan.brokers.append(PlannedBroker(servers_of(design, number)[0], number in sessions.persistent))
-    names: set[str] = set()
-    for links in connections_of(design):
-        bridge = _bridge_or_none(design, links, sessions, plan)
-        if bridge is None:
-            continue
-        named = _named(design, bridge, sessions, names)
-        plan.brokers[bridge.local].bridges.append(named)
-        if named.login is not None:
-            for remote in bridge.remotes:
-                plan.brokers[remote].dialled_by.append(named)
+        server = servers_of(design, number)[0]
+        # A broker keeps its database, because its applications' sessions and retained messages are there too.
+        has_database = not server.is_external and server.host in design.earlier.get(DATABASE, {})
+        plan.brokers.append(PlannedBroker(server, has_database or number in sessions.persistent))
+    earlier = [*recorded_sessions(design.earlier)]
+    _add_bridges(design, plan, [*_new_bridges(design, plan, sessions, earlier)], earlier)
+    plan.old_sessions = old_sessions(design, chain.from_iterable(plan.sessions.values()))
     plan.client_grants = unrestricted_grants(_used_filters(design, plan))
     plan.refusals += _transit_refusals(design, plan)
-    for broker, limit in _queue_limits(design).items():
+    for broker, limit in queue_limits(design).items():
         plan.brokers[broker].queue_limit = limit
     return plan
+
+
+def _new_bridges(
+    design: Design, plan: MosquittoPlan, sessions: Sessions, earlier: Sequence[Session]
+) -> Iterator[NamedBridge]:
+    """Yield the bridges with the client ids of a new folder. A durable one keeps its dialling end if it can."""
+    numbers = {session_host(broker.server): number for number, broker in enumerate(plan.brokers)}
+    retired_first = sorted(earlier, key=lambda old: not old.is_retired)
+    openers = {old.link: numbers.get(old.host) for old in retired_first if old.is_local}
+    names: set[str] = set()
+    for links in connections_of(design):
+        opener = openers.get(link_name(links[0], names)) if any(link.durable for link in links) else None
+        bridge = _bridge_or_none(design, links, sessions, plan, opener)
+        if bridge is not None:
+            names.add(name := link_name(bridge.links[0], names))
+            has_login = not all(plan.brokers[remote].server.is_external for remote in bridge.remotes)
+            yield named_bridge(bridge, name, sessions, has_login=has_login)
+
+
+def _add_bridges(
+    design: Design, plan: MosquittoPlan, bridges: Sequence[NamedBridge], earlier: Sequence[Session]
+) -> None:
+    """Add some bridges to the plan, with the sessions of `earlier` runs that they continue."""
+    servers = [broker.server for broker in plan.brokers]
+    hosts = [*map(session_host, servers)]
+    saving = {number for number, broker in enumerate(plan.brokers) if broker.is_persistent or broker.server.is_external}
+    by_name = {old.name: old for old in earlier}
+    backlogs = Backlogs(earlier, [*_durable_routes(design, hosts)])
+    logins = [OPERATOR, *(application_login(server.name) for server in servers)]
+    other_logins = {login.name.lower() for login in (*logins, *(server_login(server.host) for server in servers))}
+    with_login = {named.link for named in bridges if named.has_login}
+
+    def can_have(session: Session, client_id: str) -> bool:
+        if session.is_local or session.link not in with_login:
+            return True
+        return is_login_name(client_id) and client_id.lower() not in other_logins
+
+    wanted = [session for named in bridges for session in sessions_of_bridge(named, hosts, saving, {})]
+    ids = client_ids(wanted, earlier, backlogs, can_have)
+    for new in bridges:
+        named = new._replace(name=ids[new.link].remote, local_id=ids[new.link].local)
+        plan.sessions[named.name] = sessions = [*sessions_of_bridge(named, hosts, saving, by_name)]
+        named = named._replace(stale_filters=_stale_filters(sessions))
+        plan.brokers[named.bridge.local].bridges.append(named)
+        for remote in named.bridge.remotes if named.has_login else ():
+            plan.brokers[remote].dialled_by.append(named)
+    plan.stranded += backlogs.stranded_by([*chain.from_iterable(plan.sessions.values())])
+
+
+def _durable_routes(design: Design, hosts: Sequence[str]) -> Iterator[DurableRoute]:
+    for ends in design.routes:
+        topic = ends.requirement.topic
+        if topic.durable:
+            subscribers = frozenset(hosts[broker] for broker in ends.subscribers)
+            yield DurableRoute(ends.filter, [hosts[broker] for broker in ends.publishers], subscribers, topic.place.key)
+
+
+def _stale_filters(sessions: Sequence[Session]) -> list[str]:
+    """Return the subscriptions that remote sessions must lose. A bridge renews its local ones when it starts."""
+    stale: set[str] = set()
+    for session in sessions:
+        if session.is_saved and not session.is_local:
+            stale |= {*session.subscriptions} - {line.filter for line in session.lines}
+    return sorted(stale)
 
 
 def _used_filters(design: Design, plan: MosquittoPlan) -> Iterator[str]:
@@ -102,7 +155,9 @@ def _used_filters(design: Design, plan: MosquittoPlan) -> Iterator[str]:
             yield from (line.sent_filter, line.received_filter)
 
 
-def _bridge_or_none(design: Design, links: Sequence[Link], sessions: Sessions, plan: MosquittoPlan) -> Bridge | None:
+def _bridge_or_none(
+    design: Design, links: Sequence[Link], sessions: Sessions, plan: MosquittoPlan, opener: int | None
+) -> Bridge | None:
     """Return the bridge of a connection. Add the links that it lacks to the plan's `left_out` or `refusals`."""
     own = []
     for link in links:
@@ -116,7 +171,7 @@ def _bridge_or_none(design: Design, links: Sequence[Link], sessions: Sessions, p
     if not own:
         return None
     try:
-        bridge = bridge_of(design, own)
+        bridge = bridge_of(design, own, opener)
     except Unbridgeable as error:
         if is_left_out(design, own[0], [error.refusal]):
             plan.left_out += own
@@ -168,48 +223,3 @@ def _session_clashes(bridge: Bridge, sessions: Sessions) -> Iterator[Refusal]:
         if line.link.shown_id in sessions.clean and line.direction in keeping:
             reason = "this link is not `durable`, and shares the session of a link that is"
             yield Refusal(line.link.place.below("connection"), reason, "give it a `connection` of its own")
-
-
-def _named(design: Design, bridge: Bridge, sessions: Sessions, taken: set[str]) -> NamedBridge:
-    """Name a bridge after its first link, so that it keeps its sessions when other links change."""
-    link_id = bridge.links[0].shown_id
-    spelt = link_id.replace("->", "-to-").replace("--", "-with-")
-    name = re.sub(r"[^A-Za-z0-9_.-]+", "-", spelt)
-    if name != spelt or name in taken:
-        name = f"{name.strip('-')}-{hashlib.sha256(repr(link_id).encode()).hexdigest()[:6]}"
-    taken.add(name)
-    clean = {line.direction for line in bridge.lines if line.link.shown_id in sessions.clean}
-    keeping = {line.direction for line in bridge.lines if line.link.durable}
-    return NamedBridge(
-        name,
-        bridge,
-        with_qos=frozenset(link.shown_id for link in bridge.links if link.shown_id in sessions.with_qos),
-        has_clean_remote_session=bool(clean) and "in" not in keeping,
-        has_clean_local_session=bool(clean) and "out" not in keeping,
-        login=None if all(design.topology.brokers[remote].external for remote in bridge.remotes) else _login(name),
-    )
-
-
-def _login(client_id: str) -> Login:
-    """Return the login of a bridge. The dialled broker uses it as the client id, so it is that id if possible."""
-    is_free = client_id.lower() != OPERATOR.name and not client_id.lower().startswith(("app-", "server-", "link-"))
-    return Login(client_id, "link", client_id) if is_free and is_login_name(client_id) else link_login(client_id)
-
-
-def _queue_limits(design: Design) -> dict[int, str]:
-    """Return the limit of each broker: the highest that its links state or the proof needs."""
-    net = design.net
-    setting = QUEUE_RULES["mosquitto"].max_messages
-    assert setting is not None
-    stated: dict[int, Amount] = {}
-    for arc in net.arcs:
-        backlog = design.topology.links[arc.link].backlog_from(net.names[arc.tail])
-        if backlog is not None and (amount := backlog.amount("max_messages")) is not None:
-            for sender in addresses_of(net, arc, arc.tail):
-                stated[sender] = max(stated.get(sender, 0), amount)
-    for listed in design.listed:
-        if listed.name == setting.name:
-            amount = math.inf if listed.value == setting.unlimited else int(listed.value)
-            for name in listed.where.names:
-                stated[net.numbers[name]] = max(stated.get(net.numbers[name], 0), amount)
-    return {broker: setting.text(amount) for broker, amount in stated.items()}
