@@ -13,6 +13,7 @@ from momlint.base.phrasing import counted, joined, listed
 from momlint.cli.console import columns
 from momlint.findings import Finding, Position, Report, Severity, Span
 from momlint.findings.masking import mask, mask_lines
+from momlint.findings.settings import Setting, merged_settings
 from momlint.model.topology.load import LoadedTopology
 from momlint.model.written_files import COMPOSE_FILE, FileList
 from momlint.report import snippet
@@ -53,7 +54,7 @@ class Written(NamedTuple):
 
 def summary(written: Written, report: Report, confirmation: Confirmation) -> str:
     """Return the output of a successful run. `report` concerns the design, and `confirmation` its files."""
-    of_clients = [setting for setting in report.verdict.settings if setting.where.kind in _CLIENTS]
+    of_clients = _client_settings(report, written.rendering.project)
     of_design = shown_verdict(report)
     lists = [
         TitledList("Not checked", tuple(Item(text) for text in _unchecked_parts(confirmation))),
@@ -66,6 +67,13 @@ def summary(written: Written, report: Report, confirmation: Confirmation) -> str
     # The command names the file of a key, which must not be masked like a key.
     command = f"  {written.rendering.project.publish_command}"
     return _text([*(printable(line) if line == command else _shown(line) for line in lines), *list_lines])
+
+
+def _client_settings(report: Report, project: Project) -> Sequence[Setting]:
+    """Return what the clients must set, with the names that the folder keeps."""
+    replaced = {setting.name for setting in project.client_settings}
+    listed_ones = (setting for setting in report.verdict.settings if setting.where.kind in _CLIENTS)
+    return merged_settings([*(each for each in listed_ones if each.name not in replaced), *project.client_settings])
 
 
 def _changes(written: Written, confirmation: Confirmation) -> Iterator[str]:

@@ -6,6 +6,7 @@ These names become tokens of subjects and names of files, so they have only lett
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from typing import Final
 
 #: A stream's name has up to three parts, and must fit into a file name of 255 bytes.
@@ -18,10 +19,10 @@ def token_of(name: str) -> str:
 
 
 class UniqueNames:
-    """Gives out names that differ in more than their case."""
+    """Gives out names that differ in more than their case, from each other and from the `reserved` ones."""
 
-    def __init__(self) -> None:
-        self._taken: set[str] = set()
+    def __init__(self, reserved: Iterable[str] = ()) -> None:
+        self._taken = {name.lower() for name in reserved}
 
     def take(self, wanted: str) -> str:
         """Return a name, with a number after it if it was taken before."""

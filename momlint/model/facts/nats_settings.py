@@ -57,3 +57,8 @@ CONSUMER_FILTER: Final = _nats(
 )
 INBOX_PREFIX: Final = _nats("inbox_prefix", None, CLIENTS, "a link blocks the replies, or passes them to other clients")
 CONSUMER_DOMAIN: Final = _nats("domain", None, CLIENTS, "the request stays on this side of the leaf link")
+
+
+def for_stream(name: str) -> str:
+    """Return the `Setting.only_with` of a value that holds for one of several streams."""
+    return f"the stream `{name}`"

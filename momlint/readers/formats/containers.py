@@ -56,6 +56,8 @@ class ApiRequest(NamedTuple):
     is_certain: bool = True
     #: Set if the call comes from a container whose settings are all known.
     client: ClientCall | None = None
+    #: Set if the call also updates an existing object: the values that it then gives to keys which `body` lacks.
+    resets: Mapping[str, str] | None = None
 
 
 class WorkloadKind(enum.Enum):

@@ -16,12 +16,15 @@ from momlint.analysers.bridged.plan.nats.connections import Connection, Directio
 from momlint.analysers.bridged.plan.nats.permissions import Grant, deliver_prefix
 from momlint.analysers.bridged.plan.nats.plan import Cluster, NatsPlan, Supercluster, rack_tag
 from momlint.analysers.bridged.plan.nats.refusals import left_out_connections, nats_refusals
+from momlint.analysers.bridged.plan.nats.settings import client_settings
 from momlint.analysers.bridged.plan.servers import Server, is_host_name, servers_of
 from momlint.analysers.bridged.storage.stream_layout import Source, Stream
 from momlint.base.phrasing import counted, joined, listed
 from momlint.model.facts.nats_names import UniqueNames, token_of
 from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
-from momlint.tools.compose.nats_jobs import Awaited, Creation, add_jobs
+from momlint.tools.compose.nats_format_1 import plan_of_files
+from momlint.tools.compose.nats_items import NatsItems
+from momlint.tools.compose.nats_jobs import Awaited, StreamLine, add_jobs
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
@@ -36,6 +39,8 @@ from momlint.tools.compose.project import (
 )
 from momlint.tools.compose.start_order import start_order
 from momlint.tools.compose.text import rendered
+
+__all__ = ["plan_of_files", "project"]
 
 RELEASE: Final = "2.15.3"
 CLIENT_PORT, ROUTE_PORT, GATEWAY_PORT, LEAF_PORT = 4222, 6222, 7222, 7422
@@ -116,7 +121,7 @@ class _Printer:
         self._streams: dict[str, list[Stream]] = defaultdict(list)
         for stream in plan.layout.streams:
             self._streams[plan.domains[stream.broker]].append(stream)
-        self._awaited = Awaited([], [])
+        self._awaited = Awaited([], [], [])
         self._logins = UniqueNames()
         self._left_out = set(left_out_connections(plan))
         for connection in plan.connections:
@@ -130,14 +135,18 @@ class _Printer:
                 self._add_cluster(supercluster, cluster)
             self._await_servers(supercluster)
         parts = [counted(len(self.project.services), "NATS server")]
-        creations = [*self._add_streams()]
+        definitions = {stream: self._definition(stream) for stream in plan.layout.streams}
+        items = NatsItems(plan, definitions)
+        self.project.items, self.project.kinds = items.items, items.kinds
+        self.project.client_settings = [*client_settings(plan)]
+        planned = [*self._add_streams(definitions)]
         if self.project.services:
             self._add_operator_and_owner()
-            add_jobs(self.project, creations, self._awaited)
+            add_jobs(self.project, [*self._retired_streams(), *planned], self._awaited)
         if leaves := len(plan.connections) - len(self._left_out):
             parts.append(counted(leaves, "leaf connection"))
-        if self.project.stored:
-            parts.append(counted(len(self.project.stored), "stream"))
+        if planned:
+            parts.append(counted(len(planned), "stream"))
         self.project.summary = joined(parts)
 
     def _add_operator_and_owner(self) -> None:
@@ -287,21 +296,32 @@ class _Printer:
 
     # Streams
 
-    def _add_streams(self) -> Iterator[Creation]:
-        """Add the file of each stream, and yield the command that creates it."""
-        for stream in self._plan.layout.streams:
-            path, definition = f"streams/{stream.name}.json", self._definition(stream)
+    def _add_streams(self, definitions: Mapping[Stream, Mapping[str, object]]) -> Iterator[StreamLine]:
+        """Add the file of each stream, and yield its line for the job."""
+        for stream, definition in definitions.items():
+            path = f"streams/{stream.name}.json"
             servers = _own(servers_of(self._plan.design, stream.broker))
             if not servers:
                 broker = self._plan.names[stream.broker]
                 self.project.notes.append(f"The external `{broker}` needs the stream `{json.dumps(definition)}`.")
                 continue
             self.project.files[path] = json.dumps(definition, indent=2, ensure_ascii=False) + "\n"
-            self.project.stored.append(json.dumps(definition))
             urls = _urls("nats", servers, CLIENT_PORT)
             if stream.sources and all(map(self._starts_with_project, stream.sources)):
                 self._awaited.sources.append((",".join(urls), stream.name))
-            yield Creation(self._purpose(stream), urls, path)
+            if stream.replicas > 1:
+                self._awaited.replicated.append((",".join(urls), stream.name))
+            yield StreamLine("copy" if stream.sources else "origin", urls, stream.name, self._purpose(stream))
+
+    def _retired_streams(self) -> Iterator[StreamLine]:
+        """Yield a line for each stream of an earlier run that the design has lost, unless its servers are gone too."""
+        plan = self._plan
+        planned = {stream.name for stream in plan.layout.streams}
+        for name, values in sorted(plan.earlier.streams.items()):
+            broker = plan.design.net.numbers.get(values["broker"])
+            if name not in planned and broker is not None and (servers := _own(servers_of(plan.design, broker))):
+                purpose = f"{values['broker']} no longer needs this stream"
+                yield StreamLine("retired", _urls("nats", servers, CLIENT_PORT), name, purpose)
 
     def _starts_with_project(self, source: Source) -> bool:
         """Return whether a source copies in normal operation, without an external broker or an omitted link."""

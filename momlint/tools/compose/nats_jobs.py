@@ -1,28 +1,29 @@
-"""Prints the two jobs of a NATS project. The first creates the streams, and the second waits for the links."""
+"""Prints the two jobs of a NATS project. The first applies the streams, and the second waits for the links."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from momlint.analysers.bridged.plan.logins import OPERATOR
 from momlint.model.facts.nats_names import UniqueNames
 from momlint.model.written_files import WAITING_SCRIPT
 from momlint.tools.compose.project import AUTHORITY_PATH, Certificate, Mount, Project, Service
-from momlint.tools.compose.text import rendered
+from momlint.tools.compose.text import comment, rendered
 
 #: It has the ``nats`` command, and its entry point runs its arguments.
 TOOLS_IMAGE: Final = "natsio/nats-box:0.19.5"
-_CREATION_SCRIPT, _LINK_LIST = "create-streams.sh", "links.txt"
+_CREATION_SCRIPT, _STREAM_LIST, _LINK_LIST = "create-streams.sh", "streams.txt", "links.txt"
 
 
-class Creation(NamedTuple):
-    """The command that creates a stream from a `file`."""
+class StreamLine(NamedTuple):
+    """A stream in the list of the first job. The job's program describes each `kind`."""
 
-    purpose: str
+    kind: Literal["origin", "copy", "retired"]
     urls: Sequence[str]
-    file: str
+    name: str
+    purpose: str
 
 
 class Awaited(NamedTuple):
@@ -32,9 +33,11 @@ class Awaited(NamedTuple):
     servers: list[tuple[str, int, int]]
     #: The URLs and the name of each stream whose sources must be active.
     sources: list[tuple[str, str]]
+    #: The URLs and the name of each stream whose replicas must have its messages.
+    replicated: list[tuple[str, str]]
 
 
-def add_jobs(project: Project, creations: Sequence[Creation], awaited: Awaited) -> None:
+def add_jobs(project: Project, streams: Sequence[StreamLine], awaited: Awaited) -> None:
     """Add the jobs and their files to a project that has all its servers."""
     names = UniqueNames()
     for service in project.services:
@@ -42,6 +45,7 @@ def add_jobs(project: Project, creations: Sequence[Creation], awaited: Awaited) 
     operator = Certificate(OPERATOR)
     lines = [f"server {host} {servers} {leaves}\n" for host, servers, leaves in awaited.servers]
     lines += (f"source {urls} {stream}\n" for urls, stream in awaited.sources)
+    lines += (f"replicas {urls} {stream}\n" for urls, stream in awaited.replicated)
     project.files[_LINK_LIST] = "".join(lines)
     project.files[WAITING_SCRIPT] = rendered("nats/wait-for-links.sh.j2", links=_LINK_LIST)
     waiting = Service(
@@ -56,14 +60,18 @@ def add_jobs(project: Project, creations: Sequence[Creation], awaited: Awaited) 
         depends_on=dict.fromkeys((service.name for service in project.services), "service_started"),
         runs_once=True,
     )
-    if creations:
-        project.files[_CREATION_SCRIPT] = rendered("nats/create-streams.sh.j2", commands=creations)
+    if streams:
+        project.files[_CREATION_SCRIPT] = rendered("nats/create-streams.sh.j2")
+        project.files[_STREAM_LIST] = "".join(
+            f"# {comment(line.purpose)}.\n{line.kind} {','.join(line.urls)} {line.name}\n" for line in streams
+        )
+        definitions = ["streams"] if any(line.kind != "retired" for line in streams) else []
         creating = replace(
             waiting,
             name=names.take("create-streams"),
-            comment="Creates the streams, and ends.",
+            comment="Brings the streams to their plan, and ends.",
             command=["sh", f"/setup/{_CREATION_SCRIPT}"],
-            mounts=_mounts(_CREATION_SCRIPT, "streams"),
+            mounts=_mounts(_CREATION_SCRIPT, _STREAM_LIST, *definitions),
         )
         project.services.append(creating)
         waiting = replace(waiting, depends_on={creating.name: "service_completed_successfully"})

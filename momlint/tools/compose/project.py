@@ -8,6 +8,7 @@ from typing import Final, Literal, NamedTuple, TypeAlias
 
 from momlint.analysers.bridged.plan.design import Refusal
 from momlint.analysers.bridged.plan.logins import Login
+from momlint.findings.settings import Setting
 from momlint.tools.compose.items import Item, Kind
 
 #: What a service waits for in another one.
@@ -185,6 +186,8 @@ class Project:
     #: What outlasts a restart, and every kind of such items that the product knows.
     items: list[Item] = field(default_factory=list)
     kinds: Sequence[Kind] = ()
+    #: These take the place of the verdict's settings with the same names, which know nothing of an earlier plan.
+    client_settings: Sequence[Setting] = ()
     #: Sentences for the user, such as the links that were left out.
     notes: list[str] = field(default_factory=list)
     #: The applications, the operator, and the external brokers that dial in.

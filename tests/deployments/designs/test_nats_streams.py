@@ -62,7 +62,7 @@ topics:
   prices: {{publishers: [hub], subscribers: ["depot-*"], replicas: 3, durable: true, max_outage: 10min, rate: 1/min}}
 """
 ASSUMED = SHOPS.replace("{max_age: 1d}}", "{max_age: 1d}, id: wan, assumed: true}")
-HUB, SCRIPT = "servers/hub-1.conf", "create-streams.sh"
+HUB, LIST = "servers/hub-1.conf", "streams.txt"
 
 
 @pytest.fixture(scope="module")
@@ -171,31 +171,31 @@ MISTAKES = {
     ),
     "missing origin": (
         SHOPS,
-        (SCRIPT, r"until nats .*RETURNS_hub.json.*\n", ""),
+        (LIST, r"\w+ nats:\S+ RETURNS_hub\n", ""),
         ("MOM855", "topology.yaml"),
         "create a stream that listens to `returns.>`, with 1 replica at `hub`",
     ),
     "missing origin of a source": (
         SHOPS,
-        (SCRIPT, r"until nats .*SALES_shop-1.json.*\n", ""),
+        (LIST, r"\w+ nats:\S+ SALES_shop-1\n", ""),
         ("MOM855", "topology.yaml"),
         "create a stream that listens to `sales.>`, with 1 replica at `shop-1`",
     ),
     "missing source": (
         BOTH_PUBLISH,
-        (SCRIPT, r"until nats .*LOG_shop_hub.json.*\n", ""),
+        (LIST, r"\w+ nats:\S+ LOG_shop_hub\n", ""),
         ("MOM855", "topology.yaml"),
         "create a stream that copies `log.>` from `LOG_shop`, with 3 replicas at `hub`",
     ),
     "missing standby source": (
         STANDBY,
-        (SCRIPT, r"until nats .*TRIP_van_dr.json.*\n", ""),
+        (LIST, r"\w+ nats:\S+ TRIP_van_dr\n", ""),
         ("MOM855", "topology.yaml"),
         "copies `trip.>` from `TRIP_van`, with 1 replica at `dr`",
     ),
     "missing source across an assumed link": (
         ASSUMED,
-        (SCRIPT, r"until nats .*SALES_shop-1_hub.json.*\n", ""),
+        (LIST, r"\w+ nats:\S+ SALES_shop-1_hub\n", ""),
         ("MOM855", "topology.yaml"),
         "copies `sales.>` from `SALES_shop-1`",
     ),
@@ -207,17 +207,17 @@ MISTAKES = {
     ),
     "one of two standby sources": (
         LINKED_STANDBY,
-        (SCRIPT, r"until nats .*TRIP_van_dr.json.*\n", ""),
+        (LIST, r"\w+ nats:\S+ TRIP_van_dr\n", ""),
         ("MOM855", "topology.yaml"),
         "copies `trip.>` from `TRIP_van_main`, with 1 replica at `dr`",
     ),
     "unpublished port": (TWO_LINKS, ("servers/plant.conf", "4222", "4223"), ("MOM855", "plant.conf"), "`port: 4222`"),
     "one fixed reply": (SHOPS, (HUB, r"JSC\.R\.>", "JSC.R.x"), ("MOM803", "hub-1.conf"), "add `$JSC.R.>`"),
-    "job without a certificate": (SHOPS, ("compose.yaml", r" *NATS_CERT.*\n", ""), ("MOM813", SCRIPT), "`--tlscert`"),
+    "job without a certificate": (SHOPS, ("compose.yaml", r" *NATS_CERT.*\n", ""), ("MOM813", LIST), "`--tlscert`"),
     "no user of the job": (
         SHOPS,
         ("servers/shop-1.conf", r".*CN=operator.*\n", ""),
-        ("MOM813", SCRIPT),
+        ("MOM813", LIST),
         "give the server the user `CN=operator`",
     ),
     "no user of the waiting job": (

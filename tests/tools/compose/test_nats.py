@@ -187,7 +187,7 @@ def test_an_added_shop_changes_no_file_of_another():
 
     before, after = files(2), files(3)
     changed = {path for path in before if before[path] != after[path]}
-    assert changed == {"compose.yaml", "create-streams.sh", "links.txt", "servers/hub-1.conf"}
+    assert changed == {"compose.yaml", "streams.txt", "links.txt", "servers/hub-1.conf"}
 
 
 PLAIN = "x.a: {publishers: [shop], subscribers: [hub]}"

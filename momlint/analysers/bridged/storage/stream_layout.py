@@ -15,7 +15,7 @@ The checks of ``max_outage`` and the plan both read these records. `stream_route
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import pairwise, product
@@ -63,6 +63,14 @@ class Stream:
         """Return the subjects that it holds."""
         return [source.filter for source in self.sources] or [self.subject]
 
+    def sources_of(self, subject: str) -> Iterator[Source]:
+        """Yield the sources through which it gets a subject that it holds, from its own back to the origin."""
+        stream = self
+        while stream.sources:
+            source = next(source for source in stream.sources if covers(source.filter, subject, "nats"))
+            yield source
+            stream = source.stream
+
 
 class Source(NamedTuple):
     """An item of a stream's ``sources``. The messages of `stream` that match `filter` come over some `hops`."""
@@ -97,6 +105,16 @@ class Writing(NamedTuple):
     hops: Collection[Hop]
 
 
+class StoredRoute(NamedTuple):
+    """The `streams` that the messages of a `filter` pass in normal operation. The `subscriber` reads the last."""
+
+    requirement: Requirement
+    publisher: int
+    subscriber: int
+    filter: str
+    streams: Sequence[Stream]
+
+
 @dataclass(eq=False, slots=True)
 class _Copy:
     """The messages of one origin at a broker. Partly overlapping filters need several `streams` there."""
@@ -126,9 +144,17 @@ class _Offer:
 
 
 class StreamLayout:
-    """The streams of one design with some `routes`. Brokers are numbers in the `BridgedNetwork`. Raises `TooLarge`."""
+    """The streams of one design with some `routes`. Brokers are numbers in the `BridgedNetwork`. Raises `TooLarge`.
 
-    def __init__(self, finder: RouteFinder, routes: Sequence[RouteEnds]) -> None:
+    `renamed` gets the streams and the names of the brokers, and returns the streams that have another name.
+    """
+
+    def __init__(
+        self,
+        finder: RouteFinder,
+        routes: Sequence[RouteEnds],
+        renamed: Callable[[Sequence[Stream], Sequence[str]], Mapping[Stream, str]] = lambda *_: {},
+    ) -> None:
         self._stores = finder.stores
         self.net = finder.net
         self._topology = finder.net.topology
@@ -139,6 +165,8 @@ class StreamLayout:
         #: What the subscribers at a broker with a subscription could read of one origin.
         self._offers: dict[tuple[int, str, _Copy], dict[_Copy, _Offer]] = defaultdict(dict)
         self._denied: set[tuple[StoredSubject, StreamRoutes]] = set()
+        #: Each durable route of normal operation, still without its streams, and the copy that its subscriber reads.
+        self._durable: list[tuple[StoredRoute, _Copy]] = []
         self.normal = finder.stores.stream_routes
         #: Each source comes after the stream that it copies.
         self.streams: list[Stream] = []
@@ -150,6 +178,8 @@ class StreamLayout:
             self._add_routes([ends for ends in routes if self._stores.subject_of(ends.requirement)])
         for copy in self._copies.values():
             self._add_sources(copy)
+        for stream, name in renamed(self.streams, self.net.names).items():
+            stream.name = name
         self.readings = [reading for key in self._offers for reading in self._readings(*key)]
 
     def consumers(self) -> Iterator[Source | Reading]:
@@ -157,6 +187,16 @@ class StreamLayout:
         for stream in self.streams:
             yield from stream.sources
         yield from self.readings
+
+    def durable_routes(self) -> Iterator[StoredRoute]:
+        """Yield the route of each ``durable`` requirement from each of its publishers."""
+        for route, copy in self._durable:
+            read = copy.stream_with(route.filter)
+            streams = [read, *(source.stream for source in read.sources_of(route.filter))][::-1]
+            regions = self.normal.regions(read.stored).numbers
+            for publisher in route.requirement.publishers:
+                if regions[publisher] == regions[route.publisher]:
+                    yield route._replace(publisher=publisher, streams=streams)
 
     def rereads(self, key: str, home: int, target: int) -> bool:
         """Return whether the subscribers of a requirement find its earlier messages in a stream at their `target`."""
@@ -273,6 +313,8 @@ class StreamLayout:
                 offer.filters[wanted] = None
                 offer.hops.update(self._with_detours(legs[-1] or (), wanted, routes))
                 offer.requirements[ends.requirement.topic.name] = ends.requirement
+                if ends.requirement.topic.durable and not only_with:
+                    self._durable.append((StoredRoute(ends.requirement, publisher, subscriber, topics, ()), copy))
         self._add_writings(ends, routes, entries, stored)
 
     def _with_detours(self, hops: Sequence[Hop], subject: str | None, routes: StreamRoutes) -> dict[Hop, None]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
+from itertools import product
 
 from momlint.analysers.bridged.plan.logins import OPERATOR
 from momlint.analysers.bridged.plan.nats.plan import NatsPlan
@@ -67,13 +68,15 @@ class _ListedSettings:
         self._open_denials = comparison.denials.open
         self._designed = {stream.name: stream for stream in comparison.counterparts}
         self._counterparts = {stream.name: found for stream, found in comparison.counterparts.items()}
+        self._qualified = {facts.for_stream(name): name for name in self._designed}
         self._has_all_streams = all(map(self._is_deployed, self._designed))
 
     def remaining(self, setting: Setting) -> Iterator[Setting]:
         """Yield a setting as far as the user must still make it."""
         kind = setting.where.kind
         if kind in ("producer", "consumer"):
-            yield from (setting._replace(value=value) for value in self._values(setting))
+            for value, only_with in product(self._values(setting), self._conditions(setting)):
+                yield setting._replace(value=value, only_with=only_with)
         elif kind == "stream":
             yield from without_shown(setting, self._is_deployed)
         elif setting.name in (facts.UNIQUE_TAG.name, facts.SERVER_TAGS.name):
@@ -112,6 +115,11 @@ class _ListedSettings:
         if setting.name == facts.INBOX_PREFIX.name and self._has_all_streams:
             return [self._inbox(setting)]
         return [setting.value]
+
+    def _conditions(self, setting: Setting) -> list[str]:
+        """Return the `only_with` of a client's setting, with the deployed names of the stream that it names."""
+        found = self._read(self._qualified.get(setting.only_with, ""), setting)
+        return [facts.for_stream(each.store.name) for each in found] or [setting.only_with]
 
     def _read(self, name: str, setting: Setting) -> list[DeployedStream]:
         """Return the counterparts of a designed stream that hold what some subscribers read."""

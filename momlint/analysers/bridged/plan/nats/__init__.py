@@ -16,5 +16,6 @@ The plan of this design has:
 | `limits` | No limit for either stream, because the link has no ``backlog`` |
 | `plan` | The clusters ``hub`` and ``shop``, each with JetStream and a domain of its name |
 
+In a folder that has run before, `earlier` keeps the names of the streams and domains.
 `settings` lists the parts that the design's keys do not state, and `refusals` finds the keys that no file can have.
 """

@@ -38,11 +38,8 @@ def conflicts_of(plan: NatsPlan) -> Iterator[Conflict]:
 
 def _hops_from_origin(reading: Reading) -> Iterator[Hop]:
     yield from reading.hops
-    stream = reading.stream
-    while stream.sources:
-        source = next(source for source in stream.sources if covers(source.filter, reading.filter, "nats"))
+    for source in reading.stream.sources_of(reading.filter):
         yield from source.hops
-        stream = source.stream
 
 
 def _wider_than_link(plan: NatsPlan, reading: Reading) -> Iterator[Conflict]:

@@ -8,11 +8,11 @@ from typing import NamedTuple
 
 from momlint.analysers.bridged.plan.design import Design
 from momlint.analysers.bridged.plan.nats.connections import Connection, connections_of
+from momlint.analysers.bridged.plan.nats.earlier import EarlierPlan
 from momlint.analysers.bridged.plan.nats.limits import Limits, stream_limits
 from momlint.analysers.bridged.plan.nats.permissions import Permissions
 from momlint.analysers.bridged.plan.servers import Server, servers_of
 from momlint.analysers.bridged.storage.stream_layout import Stream, StreamLayout
-from momlint.model.facts.nats_names import UniqueNames, token_of
 
 
 class Cluster(NamedTuple):
@@ -55,7 +55,8 @@ class NatsPlan:
     def __init__(self, design: Design, layout: StreamLayout | None = None) -> None:
         self.design = design
         self.names = design.net.names
-        self.layout = layout or StreamLayout(design.finder, design.routes)
+        self.earlier = EarlierPlan(design.earlier)
+        self.layout = layout or StreamLayout(design.finder, design.routes, self.earlier.stream_names)
         self._routes = self.layout.normal
 
     @cached_property
@@ -74,9 +75,10 @@ class NatsPlan:
 
     @cached_property
     def domains(self) -> list[str]:
-        """Return the domain of each broker. It is named after the first broker of its supercluster."""
-        unique = UniqueNames()
-        names = {number: unique.take(token_of(self.names[own[0]])) for number, own in self._routes.members.items()}
+        """Return the domain of each broker. It is that of its whole supercluster."""
+        members = self._routes.members
+        brokers = [[self.names[broker] for broker in own] for own in members.values()]
+        names = dict(zip(members, self.earlier.domain_names(brokers), strict=True))
         return [names[number] for number in self._routes.superclusters]
 
     @cached_property
@@ -123,6 +125,7 @@ class NatsPlan:
         """Return the superclusters, in the order of the file."""
         numbers = self._routes.superclusters
         with_streams = {numbers[stream.broker] for stream in self.layout.streams}
+        with_streams.update(numbers[each] for each in self.cluster_of if self.earlier.has_jetstream(self.names[each]))
         with_leaves = {numbers[end] for connection in self.connections for end in (connection.leaf, *connection.hubs)}
         members: dict[int, list[Cluster]] = {}
         for broker, cluster in self.cluster_of.items():

@@ -20,6 +20,11 @@ def nats_settings(plan: NatsPlan) -> Iterator[Setting]:
     yield from _of_connections(plan)
     for stream in plan.layout.streams:
         yield from _of_stream(plan, stream)
+    yield from client_settings(plan)
+
+
+def client_settings(plan: NatsPlan) -> Iterator[Setting]:
+    """Yield the settings of the publishers and consumers. Raises `TooLarge`."""
     yield from _of_publishers(plan)
     yield from _of_consumers(plan)
 
@@ -92,7 +97,7 @@ def _of_stream(plan: NatsPlan, stream: Stream) -> Iterator[Setting]:
 
 def _for_stream(setting: ProductSetting, stream: Stream, values: int) -> ProductSetting:
     """Return the setting, qualified by the name of `stream` if there are several `values`."""
-    return setting if values == 1 else setting._replace(only_with=f"the stream `{stream.name}`")
+    return setting if values == 1 else setting._replace(only_with=facts.for_stream(stream.name))
 
 
 def _of_publishers(plan: NatsPlan) -> Iterator[Setting]:

@@ -28,7 +28,7 @@ from momlint.readers.formats.storage import FixedValues
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
 from momlint.readers.products.managed import BrokerImports, as_bytes, field_of
 from momlint.source.template_variables import unknown_names
-from momlint.source.values import text_at
+from momlint.source.values import Table, text_at
 
 NODE_NAME: Final = "node name"
 #: The name of each part of `FixedValues`.
@@ -164,18 +164,26 @@ def _fixed_fields(fixed: FixedValues, project: Project) -> dict[str, FieldValue]
 
 
 def _call_fields(runner: _Runner) -> dict[str, FieldValue]:
-    """Return a field for each object that commands set up. Resources and imports are objects of their own."""
+    """Return a field for each object that commands set up, or for each key of one that they also update.
+
+    Resources and imports are objects of their own.
+    """
     resources = {resource.name.source.file for resource in runner.project.custom_resources}
     fields: dict[str, FieldValue] = {}
     if runner.service is None:
         return fields
     for request in runner.service.container.requests:
-        file, path = request.at.source.file, "/".join(segment.value for segment in request.path)
-        if file not in resources and not file.endswith(MODULE_SUFFIXES) and not path.startswith("definitions"):
-            name = f"set-up of {path}"
+        file, path = request.at.source.file, "/".join(segment.value for segment in request.path if segment.value)
+        if file in resources or file.endswith(MODULE_SUFFIXES) or path.startswith("definitions"):
+            continue
+        name, at = f"set-up of {path}", location_in(runner.project, request.at)
+        if request.resets is not None and isinstance(request.body, Table):
+            fields |= {f"{name}.{key}": FieldValue(text, at, text) for key, text in request.resets.items()}
+            for key, value in request.body.items():
+                fields[f"{name}.{key}"] = field_value(field_of(value), runner.project)
+        else:
             earlier = fields.get(name, FieldValue("")).value
-            content = digest(f"{earlier} {request.method} {field_of(request.body).written}")
-            fields[name] = FieldValue(content, location_in(runner.project, request.at))
+            fields[name] = FieldValue(digest(f"{earlier} {request.method} {field_of(request.body).written}"), at)
     return fields
 
 

@@ -28,6 +28,9 @@ from momlint.readers.products.nats.packaging.signatures import SIGNATURES
 #: What follows the word ``nats`` in a script that creates a stream. A variable may hold the start of the command.
 _STREAM_COMMAND = r"(?s:.{0,2000}?)[ \"'](?:stream|str|s)[\s\"',-]+(?:add|create|new|edit|update)\b"
 
+#: The SHA-256 of ``create-streams.sh`` in each release that has written it as a fixed program.
+_WRITTEN_JOBS = ("c79471fffe607e3fd1dd907c2cd40c56f803629365187c3a6b04f27dbc9ac343",)
+
 
 def _has_chart_values(name: str, data: bytes) -> bool:
     """Return whether a file may hold values of the official Helm chart."""
@@ -57,6 +60,7 @@ PACKAGING = Packaging(
         tools={"nats": f"{__name__}.cli:translate"},
         tool_presets={"nats": f"{__name__}.cli:Contexts"},
         tool_mentions={"nats": f"nats{_STREAM_COMMAND}"},
+        written_programs=dict.fromkeys(_WRITTEN_JOBS, f"{__name__}.written_job:apply_listed_streams"),
         queries=r"\bnats\b.* (?:stream|str|s) (?:info|ls|list)\b",
         succeeding=r"(?:command -v|which|type|hash) nats|nc .*\b4222\b|(?:curl|wget) .*:8222\b"
         r"|nats .*\b(?:server (?:check|ping)|account info|rtt|stream (?:ls|list))\b",

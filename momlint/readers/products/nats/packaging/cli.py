@@ -36,6 +36,7 @@ _METHODS: Final = {
     **dict.fromkeys(("edit", "update"), "PATCH"),
     **dict.fromkeys(("rm", "delete", "del"), "DELETE"),
 }
+_NO_LIMITS: Final = {"max_msgs": "-1", "max_age": "0"}
 _HELP: Final = "save the output of `nats stream info --json`, and create the stream from it with `--config`"
 
 
@@ -138,8 +139,9 @@ def translate(words: Sequence[Scalar], read: Callable[[Scalar], Scalar | None]) 
             if name is None:
                 raise Invalid(command.at, phrase("stream-without-name"))
             domain = command.at.with_value(command.text("js-domain", "domain"))
+            resets = _NO_LIMITS if method == "PATCH" and command.get("config") else None
             method = "PUT" if command.get("config") else method
-            setup.requests.append(ApiRequest(method, (login, domain, name), body, command.at))
+            setup.requests.append(ApiRequest(method, (login, domain, name), body, command.at, resets=resets))
         except Invalid as error:
             setup.problems.append(replace(error.problem, message=phrase("stream-not-read", why=error), help=_HELP))
         sources = [*command.options.get("mirror", ()), *command.options.get("source", ())]
