@@ -108,21 +108,12 @@ def _shows_progress(arguments: list[str]) -> bool:
 
 
 def _dispatch(arguments: list[str]) -> int:
-    """Run a command. A simple ``check`` avoids importing typer."""
-    if arguments[:1] == ["check"]:
-        from momlint.cli.quick import plain_check
-
-        if "--deletions" in arguments:
-            from momlint.cli.checking.hook import with_plain_paths
-
-            arguments = ["check", *with_plain_paths(arguments[1:])]
-        plain = plain_check(arguments[1:])
-        if plain is not None:
-            from momlint.cli.checking.check import check
-
-            return check(plain)
     from momlint.cli.app import run
 
+    if arguments[:1] == ["check"] and "--deletions" in arguments:
+        from momlint.cli.checking.hook import with_plain_paths
+
+        arguments = ["check", *with_plain_paths(arguments[1:])]
     return run(arguments)
 
 

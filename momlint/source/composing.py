@@ -57,39 +57,12 @@ def compose(text: Text, file: str, limits: ReadingLimits) -> list[DocumentRegion
     return composer.regions
 
 
-def compose_part(text: Text, start: int, stop: int, limits: ReadingLimits, *, under_key: bool) -> DocumentRegion | None:
-    """Parse the whole lines from offset `start` to `stop` as one document, keeping their positions in `text`.
-
-    With `under_key`, the lines are list items at the same indentation as their parent key, and the root is that list.
-    Return None unless the lines form exactly one valid document within `limits`.
-    """
-    composer = _Composer(text, "", limits, stop)
-    if under_key:
-        line_start = text.starts[text.place(start)[0]]
-        indentation = re.compile(" *").match(text.parsed, line_start)
-        composer.header = (indentation[0] if indentation else "") + "x:\n"
-    if composer.run(start) is not None or len(composer.regions) != 1:
-        return None
-    (region,) = composer.regions
-    if not region.readable or region.problems or region.explicit_end:
-        return None
-    if under_key:
-        root = region.root
-        if not isinstance(root, MappingNode) or len(root.children) != 2 or isinstance(root.children[1], AliasUse):
-            return None
-        region.root = root.children[1]
-    return region
-
-
 class _Composer:
-    def __init__(self, text: Text, file: str, limits: ReadingLimits, stop: int | None = None) -> None:
+    def __init__(self, text: Text, file: str, limits: ReadingLimits) -> None:
         self.text = text
         self.file = file
         self.limits = limits
         self.regions: list[DocumentRegion] = []
-        #: A synthetic line that is parsed before the text.
-        self.header = ""
-        self._stop = len(text.text) if stop is None else stop
         self._yaml = load_libyaml()
         self._alias_nodes = 0
         # The first line number and character offset of the current chunk.
@@ -114,9 +87,9 @@ class _Composer:
 
     def run(self, index: int) -> int | None:
         """Parse from the line that starts at offset `index`. Return the offset to resume at after an error, or None."""
-        self._base_index = index - len(self.header)
-        self._base_line = (self.text.place(index)[0] if index else 0) - bool(self.header)
-        get_event = self._yaml.cyaml.CParser(LibyamlStream(self.text.parsed, index, self._stop, self.header)).get_event
+        self._base_index = index
+        self._base_line = self.text.place(index)[0] if index else 0
+        get_event = self._yaml.cyaml.CParser(LibyamlStream(self.text.parsed, index)).get_event
         restore = self.text.restore
         if restore is not None:
             get_event = self._restoring(get_event, restore)
@@ -297,7 +270,6 @@ class _Composer:
     def _adjust_scalar(self, node: ScalarNode, event: Any, parent: SequenceNode | MappingNode | None) -> None:
         """Handle the rare cases of a scalar: anchors, tags, missing values and block style."""
         if event.anchor is not None or event.tag is not None:
-            self._region.tied = True
             tag_span = self._skip_properties(node, event)
             if event.tag is not None:
                 self._apply_scalar_tag(node, event.tag, tag_span)
@@ -345,7 +317,6 @@ class _Composer:
             if anchor is not None and text.startswith("&", index):
                 end = index + 1 + len(anchor)
                 self._anchors[anchor] = node
-                self._region.anchored.append(node)
                 self._anchor_places[anchor] = self.text.span(index, end)
                 anchor = None
             elif wants_tag and (tag := _TAG.match(text, index)) is not None:
@@ -380,7 +351,6 @@ class _Composer:
             self._unknown_tag(short, tag_span or node.span, collection=None)
 
     def _adjust_collection(self, node: SequenceNode | MappingNode, event: Any) -> None:
-        self._region.tied = True
         tag_span = self._skip_properties(node, event)
         if event.tag is not None and event.tag != "!":
             expected = "!!map" if isinstance(node, MappingNode) else "!!seq"
@@ -404,7 +374,6 @@ class _Composer:
         Abandon the document if the expanded alias exceeds the node or depth limit.
         """
         name = event.anchor
-        self._region.tied = True
         start, end = event.start_mark, event.end_mark
         base = self._base_line
         place = (start.line + base, start.column, end.line + base, end.column)

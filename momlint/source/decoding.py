@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import bisect
+import json
 import re
 from array import array
 from collections.abc import Callable, Sequence
@@ -40,20 +41,6 @@ _CONTROL_NAMES = {
     0x1B: "escape",
     0x7F: "delete",
 }
-
-# Detect the encoding from a byte order mark, or from the zero bytes of an ASCII first character. Longer patterns come
-# first (YAML 1.2.2, section 5.2).
-_ENCODINGS: tuple[tuple[re.Pattern[bytes], str, int], ...] = (
-    (re.compile(rb"\x00\x00\xfe\xff", re.S), "utf-32-be", 4),
-    (re.compile(rb"\x00\x00\x00[^\x00]", re.S), "utf-32-be", 0),
-    (re.compile(rb"\xff\xfe\x00\x00", re.S), "utf-32-le", 4),
-    (re.compile(rb"[^\x00]\x00\x00\x00", re.S), "utf-32-le", 0),
-    (re.compile(rb"\xfe\xff", re.S), "utf-16-be", 2),
-    (re.compile(rb"\x00[^\x00]", re.S), "utf-16-be", 0),
-    (re.compile(rb"\xff\xfe", re.S), "utf-16-le", 2),
-    (re.compile(rb"[^\x00]\x00", re.S), "utf-16-le", 0),
-    (re.compile(rb"\xef\xbb\xbf", re.S), "utf-8", 3),
-)
 
 
 class Text:
@@ -134,41 +121,29 @@ def decode(data: bytes) -> tuple[Text, list[Problem], bool]:
     characters become U+FFFD, and the first of each kind is reported. A file without a byte order mark is binary if it
     has both zero bytes and undecodable bytes.
     """
-    encoding, skip = _encoding_of(data)
-    body = data[skip:] if skip else data
+    encoding = json.detect_encoding(data)  # JSON and YAML 1.2 have the same rules.
     problems: list[Problem] = []
     try:
-        decoded = body.decode(encoding)
+        decoded = data.decode(encoding)
     except UnicodeDecodeError as error:
-        decoded = body.decode(encoding, "replace")
+        decoded = data.decode(encoding, "replace")
         text = Text(decoded)
-        if b"\x00" in body and (encoding == "utf-8" or not skip):
+        if b"\x00" in data and encoding not in ("utf-16", "utf-32"):
             shown = Text(_CONTROL_WIDE.sub(REPLACEMENT, decoded))
-            return shown, [_not_a_text(text, body, error)], False
-        problems.append(_undecodable(text, body, error, encoding))
+            return shown, [_not_a_text(text, error)], False
+        problems.append(_undecodable(text, data, error, encoding))
     else:
         text = Text(decoded)
-    forbidden = _find_forbidden(decoded, body, encoding)
+    forbidden = _find_forbidden(decoded, data, encoding)
     if forbidden is not None:
         problems.append(forbidden(text))
         text = Text(_CONTROL_WIDE.sub(REPLACEMENT, decoded))
     return text, problems, True
 
 
-def _encoding_of(data: bytes) -> tuple[str, int]:
-    """Return the encoding of a file, and the length of its byte order mark."""
-    starts_with_ascii = data[:2].isascii() and 0 not in data[:2]
-    if not starts_with_ascii:
-        for pattern, name, length in _ENCODINGS:
-            if pattern.match(data):
-                return name, length
-    return "utf-8", 0
-
-
 def with_control_characters(data: bytes) -> str:
     """Return the text that `decode` gives, but replace only the bytes that cannot be decoded."""
-    encoding, skip = _encoding_of(data)
-    return data[skip:].decode(encoding, "replace")
+    return data.decode(json.detect_encoding(data), "replace")
 
 
 def replaced_character(data: bytes, offset: int) -> str | None:
@@ -195,18 +170,18 @@ def _unused_characters(text: str, count: int) -> list[str]:
     return unused
 
 
-def _undecodable(text: Text, body: bytes, error: UnicodeDecodeError, encoding: str) -> Problem:
+def _undecodable(text: Text, data: bytes, error: UnicodeDecodeError, encoding: str) -> Problem:
     # A U+FFFD that the file itself contains decodes without an error, so it is not counted.
-    genuine = body.decode(encoding, "ignore").count(REPLACEMENT)
+    genuine = data.decode(encoding, "ignore").count(REPLACEMENT)
     more = text.text.count(REPLACEMENT) - genuine - 1
-    index = len(body[: error.start].decode(encoding))
+    index = len(error.object[: error.start].decode(encoding))
     also = ""
     if more > 1:
         also = phrase("more-invalid-bytes", more=more)
     elif more == 1:
         also = phrase("one-more-invalid-byte")
-    if encoding == "utf-8":
-        byte = body[error.start]
+    if error.encoding == "utf-8":
+        byte = error.object[error.start]
         guess = bytes([byte]).decode("cp1252", "replace")
         meant = phrase("latin1-guess", guess=guess) if guess.isprintable() and guess != REPLACEMENT else ""
         message = phrase("invalid-utf8", byte=byte, meant=meant, also=also)
@@ -220,21 +195,21 @@ def _shown(encoding: str) -> str:
     return encoding.upper().removesuffix("-LE").removesuffix("-BE")
 
 
-def _not_a_text(text: Text, body: bytes, error: UnicodeDecodeError) -> Problem:
-    index = len(body[: error.start].decode(error.encoding))
+def _not_a_text(text: Text, error: UnicodeDecodeError) -> Problem:
+    index = len(error.object[: error.start].decode(error.encoding))
     return Problem(
         "MOM101",
         text.span(index, index + 1),
-        phrase("binary-file", byte=body[error.start], encoding=_shown(error.encoding)),
+        phrase("binary-file", byte=error.object[error.start], encoding=_shown(error.encoding)),
         "give momlint the YAML source, or exclude this file",
     )
 
 
-def _find_forbidden(decoded: str, body: bytes, encoding: str) -> Callable[[Text], Problem] | None:
+def _find_forbidden(decoded: str, data: bytes, encoding: str) -> Callable[[Text], Problem] | None:
     """Return a function that reports the first control character in a text, or None if the text has none."""
-    if encoding == "utf-8" and body.isascii():
+    if encoding == "utf-8" and data.isascii():
         # Deleting all other bytes is many times faster than a search by pattern.
-        if not body.translate(None, _OTHER_BYTES):
+        if not data.translate(None, _OTHER_BYTES):
             return None
         pattern = _CONTROL
     else:

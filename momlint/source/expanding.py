@@ -82,10 +82,8 @@ class MappingResolver:
         if not merge_keys:
             mapping.settle(order)
             return
-        self.region.tied = True
         merged: dict[str, MappingEntry] = {}
         for place, source in self._merge_sources(merge_keys[0]):
-            self.region.merged += len(source.entries)
             self._merged_entries += len(source.entries)
             if self._merged_entries > self._most_merged:
                 message = phrase("merge-limit", limit=self._most_merged)

@@ -13,22 +13,17 @@ _LARGEST_PIECE = 1 << 16
 
 
 class LibyamlStream:
-    """A stream that feeds a range of the text to libyaml, after the optional line `header`."""
+    """A stream that feeds the text from `index` on to libyaml."""
 
-    def __init__(self, text: str, index: int, stop: int, header: str) -> None:
-        self._header = header
+    def __init__(self, text: str, index: int) -> None:
         self._text = text
         self._index = index
-        self._stop = stop
         self._size = _SMALLEST_PIECE
-        self._first = not header
+        self._first = True
 
     def read(self, _size: int) -> str:
         """Return the next chunk. Its size doubles with each call."""
-        header, self._header = self._header, ""
-        if header:
-            return header
-        piece = self._text[self._index : min(self._index + self._size, self._stop)]
+        piece = self._text[self._index : self._index + self._size]
         self._index += len(piece)
         self._size = min(self._size * 2, _LARGEST_PIECE)
         if self._first and piece.startswith("\ufeff"):

@@ -90,14 +90,13 @@ class AliasUse(Positioned):
 class SequenceNode(Positioned):
     """A sequence. The span runs to its closing bracket, or to the end of its last item."""
 
-    __slots__ = ("_items", "_moved", "children", "made")
+    __slots__ = ("_items", "children", "made")
 
     #: The items as written, with aliases unresolved.
     children: list[Node | AliasUse]
-    #: A cache for data derived from this node. It survives line shifts, so it must not depend on line numbers.
+    #: A cache for data derived from this node.
     made: Any
     _items: list[Node] | None
-    _moved: tuple[Any, int]
 
     def __init__(self, start_line: int, start_column: int) -> None:
         self.start_line = start_line
@@ -105,12 +104,6 @@ class SequenceNode(Positioned):
         self.children = []
         self._items = None
         self.made = None
-
-    if not TYPE_CHECKING:
-
-        def __getattr__(self, name: str) -> Any:
-            # Called only for unset attributes, to build the children of a shifted sequence on demand.
-            return _children_of(self, name)
 
     @property
     def items(self) -> list[Node]:
@@ -190,13 +183,12 @@ class MappingEntry:
 class MappingNode(Positioned):
     """A mapping. The span runs to its closing brace, or to the end of its last value."""
 
-    __slots__ = ("_entries", "_index", "_moved", "children", "made")
+    __slots__ = ("_entries", "_index", "children", "made")
 
     #: Alternating keys and values as written, including duplicates, merge keys and aliases.
     children: list[Node | AliasUse]
     #: See `SequenceNode.made`.
     made: Any
-    _moved: tuple[Any, int]
     _entries: list[MappingEntry] | None
     _index: dict[str, MappingEntry] | None
 
@@ -207,11 +199,6 @@ class MappingNode(Positioned):
         self._entries = None
         self._index = None
         self.made = None
-
-    if not TYPE_CHECKING:
-
-        def __getattr__(self, name: str) -> Any:
-            return _children_of(self, name)
 
     @property
     def entries(self) -> list[MappingEntry]:
@@ -268,43 +255,6 @@ class GeneratedMapping(MappingNode):
 
 
 Node: TypeAlias = ScalarNode | SequenceNode | MappingNode
-
-
-def moved(node: Node, lines: int) -> Node:
-    """Return a copy of `node` shifted down by `lines`. The node must not contain aliases.
-
-    Children are shifted on demand, because most of a large tree is never accessed.
-    """
-    if isinstance(node, ScalarNode):
-        return ScalarNode(
-            node.text,
-            node.style,
-            start_line=node.start_line + lines,
-            start_column=node.start_column,
-            end_line=node.end_line + lines,
-            end_column=node.end_column,
-        )
-    copy: SequenceNode | MappingNode
-    if isinstance(node, SequenceNode):
-        copy = SequenceNode(node.start_line + lines, node.start_column)
-    else:
-        copy = MappingNode(node.start_line + lines, node.start_column)
-    copy.end_line = node.end_line + lines
-    copy.end_column = node.end_column
-    copy.made = node.made
-    origin, before = getattr(node, "_moved", (node, 0))
-    copy._moved = (origin, before + lines)
-    del copy.children
-    return copy
-
-
-def _children_of(node: SequenceNode | MappingNode, name: str) -> list[Node | AliasUse]:
-    if name != "children":
-        raise AttributeError(name)
-    origin, lines = node._moved
-    # A race between threads is harmless, because both build equivalent lists.
-    node.children = [moved(cast("Node", child), lines) for child in origin.children]
-    return node.children
 
 
 class Located(NamedTuple):

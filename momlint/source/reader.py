@@ -32,8 +32,6 @@ class Source:
     problems: list[Problem]
     suppressions: list[Suppression]
     unreadable: int
-    #: Kept for incremental parsing.
-    _regions: Sequence[DocumentRegion] = ()
 
     @property
     def lines(self) -> list[str]:
@@ -45,35 +43,20 @@ class Source:
         """Return the text without a byte order mark."""
         return self._text.text
 
-    @property
-    def can_be_read_again(self) -> bool:
-        """Return whether this source can be the base for incremental parsing."""
-        from momlint.source.incremental import can_be_read_again
 
-        return bool(self._regions) and can_be_read_again(self._text, self._regions)
-
-
-def read_source(
-    data: bytes, file: str = "<input>", *, limits: ReadingLimits = _DEFAULT_LIMITS, before: Source | None = None
-) -> Source:
+def read_source(data: bytes, file: str = "<input>", *, limits: ReadingLimits = _DEFAULT_LIMITS) -> Source:
     """Parse a YAML file.
-
-    `before` is an earlier version of the file, parsed with the same `limits`. Its unchanged parts are reused, which is
-    faster and gives the same result.
 
     Invalid YAML and exceeded limits are reported as MOM101, duplicate keys as MOM103, and unrendered templates as
     MOM107. An unreadable document does not affect the others. Raises `MomlintError` only if PyYAML lacks libyaml.
     """
     from momlint.source.composing import compose
-    from momlint.source.incremental import compose_again
 
     text, problems, is_text = decode(data)
     if not is_text:
         return Source(file, text, documents=[], problems=problems, suppressions=[], unreadable=1)
     with collector_paused():
-        regions = None if before is None else compose_again(before._text, before._regions, text, limits)
-        if regions is None:
-            regions = compose(text, file, limits)
+        regions = compose(text, file, limits)
     comments = Comments(text, regions)
     templates, leftovers = _find_templates(text, comments, regions)
     documents: list[Document] = []
@@ -86,9 +69,7 @@ def read_source(
     problems.extend(leftovers)
     problems.sort(key=lambda problem: (problem.span, problem.code))
     suppressions = find_suppressions(text, comments)
-    return Source(
-        file, text, documents, problems, suppressions, unreadable=len(regions) - len(documents), _regions=regions
-    )
+    return Source(file, text, documents, problems, suppressions, unreadable=len(regions) - len(documents))
 
 
 def _find_templates(

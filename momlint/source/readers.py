@@ -35,11 +35,10 @@ def _reader_of(file: str) -> Reader | None:
 
 @dataclass(slots=True)
 class _Read:
-    """A file's latest content and parse result. `base` is the latest result that supports incremental parsing."""
+    """A file's latest content and parse result."""
 
     data: bytes
     source: Source
-    base: Source | None
 
 
 class Readings:
@@ -58,14 +57,8 @@ class Readings:
         before = self._read.get(file)
         if before is not None and before.data == data:
             return before.source
-        reader = _reader_of(file)
-        base = None if before is None else before.base
-        if reader is None:
-            source = read_source(data, file, before=base)
-            base = source if source.can_be_read_again else base
-        else:
-            source, base = reader(data, file), None
-        self._keep(file, _Read(data, source, base))
+        source = read_any(data, file)
+        self._keep(file, _Read(data, source))
         return source
 
     def _keep(self, file: str, read: _Read) -> None:

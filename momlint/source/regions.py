@@ -37,9 +37,6 @@ class DocumentRegion:
     - `sure_until`: the (line, column) up to which the tree is reliable.
     - `readable`: False if an error makes the document's meaning uncertain.
     - `explicit_end`: the document ends with ``...``.
-    - `tied`: the document contains anchors, tags, aliases or merge keys.
-    - `anchored`: the nodes that have anchors.
-    - `merged`: the number of entries that merge keys add.
     """
 
     first_line: int
@@ -48,9 +45,6 @@ class DocumentRegion:
     explicit_end: bool = False
     sure_until: tuple[int, int] = (0, 0)
     problems: list[Problem] = field(default_factory=list)
-    tied: bool = False
-    anchored: list[Node] = field(default_factory=list)
-    merged: int = 0
 
     def report(self, span: Span, message: str, advice: str, *related: Related) -> None:
         """Record a syntax error that does not end the document."""

@@ -67,7 +67,7 @@ def test_kafka_with_two_clients_loads_no_other_reader(tmp_path: Path) -> None:
     write(compose(kafka.broker, writer, reader), tmp_path)
     own = {name for name in loaded_by_check(tmp_path) if name.partition(".")[0] == "momlint"}
     assert {"momlint.readers.products.kafka.nodes.server_reader", "momlint.readers.checks.applications"} <= own
-    assert len(own) <= 535
+    assert len(own) <= 560
     # Discovery needs the description of each product: its package, its `Packaging` and its link signatures.
     folders = (
         name.split(".", 4)[3:] for name in own if name.startswith("momlint.readers.products.") and name.count(".") > 3
@@ -79,7 +79,7 @@ def test_kafka_with_two_clients_loads_no_other_reader(tmp_path: Path) -> None:
 def test_the_shop_loads_no_library_of_other_commands() -> None:
     loaded = loaded_by_check(SHOP)
     assert "z3" in loaded
-    assert loaded.isdisjoint({"numpy", "typer", "networkx", "rustworkx", "pygraphviz", "pysmt"})
+    assert loaded.isdisjoint({"numpy", "networkx", "rustworkx", "pygraphviz", "pysmt"})
 
 
 def test_the_hook_loads_readers_only_for_a_file_that_matters(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -94,7 +94,6 @@ def test_the_hook_loads_readers_only_for_a_file_that_matters(tmp_path: Path, mon
     hook = "--force-exclude", "--changed", "--deletions"
     readers = {
         "yaml",
-        "pydantic_core",
         "tree_sitter",
         "momlint.model.topology",
         "momlint.model.network.model",
@@ -106,5 +105,5 @@ def test_the_hook_loads_readers_only_for_a_file_that_matters(tmp_path: Path, mon
     Path("README.md").write_text("# Shop\n")
     for base in ([], ["--base", "HEAD"]):
         loaded = loaded_by(*hook, *base, "README.md")
-        assert not loaded & {*readers, "momlint.readers.formats.model", "numpy", "typer"}
+        assert not loaded & {*readers, "momlint.readers.formats.model", "numpy"}
     assert readers <= loaded_by(*hook, "kafka/create-topics.sh")

@@ -408,7 +408,7 @@ def modules_after(*arguments: str) -> set[str]:
 
 HEAVY = {"z3", "pysmt", "pyspark", "pandas", "networkx", "scipy", "rustworkx", "jinja2", "rich", "pyarrow"}
 #: Modules that a simple check must not import. bench/deployments/bench_startup.py measures the start-up time.
-SPARED = {"typer", "tomllib"}
+SPARED = {"tomllib"}
 #: Modules that only the broker configuration readers need.
 NATIVE = {"momlint.model.network.addresses"}
 

@@ -11,7 +11,7 @@ import pytest
 def test_the_import_is_cheap() -> None:
     code = "import sys, momlint.source; print(' '.join(sorted(sys.modules)))"
     loaded = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
-    heavy = {"yaml", "numpy", "pydantic", "typer", "z3", "jinja2", "networkx", "rustworkx", "json", "datetime"}
+    heavy = {"yaml", "numpy", "pydantic", "typer", "z3", "jinja2", "networkx", "rustworkx", "datetime"}
     assert not heavy & set(loaded)
 
 

@@ -288,7 +288,7 @@ class Folder:
         instead = contents or {}
         texts = _Texts({os.path.realpath(name): data for name, data in {**self.given(), **instead}.items()})
         workspace = self.options(first_file(unit)).workspace()._replace(contents=texts)
-        # Trial contents must not become the base of incremental parsing.
+        # Trial contents must not displace the parsed files.
         reader = self._readings if contents is None else read_any
         return _Opened(open_unit(unit, workspace, complete, reader), texts.asked)
 
