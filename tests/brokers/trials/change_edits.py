@@ -23,16 +23,51 @@ _LINK_KEYS = ("kind", "durable", "backlog")
 _SMALLEST_BACKLOG = 200
 
 
-class _Syntax(NamedTuple):
+class _Levels(NamedTuple):
+    """The filters of a product whose topics have levels. An *open* filter ends with a wildcard."""
+
     separator: str
     everything: str
 
+    def below(self, prefix: str) -> str:
+        return f"{prefix}{self.separator}{self.everything}"
+
+    def is_open(self, pattern: str) -> bool:
+        return pattern.endswith(self.everything)
+
+    def part(self, pattern: str, level: str) -> str:
+        """Return a part of an open filter: ``sales/eu/#`` for ``sales/#``."""
+        return self.below(pattern.removesuffix(self.everything) + level)
+
+    def wider(self, pattern: str) -> str:
+        """Return a filter without its last fixed level, or nothing if it has only one."""
+        kept = pattern.split(self.separator)[: -2 if self.is_open(pattern) else -1]
+        return self.below(self.separator.join(kept)) if kept else ""
+
+
+class _Globs:
+    """Kafka's filters. No entry can end with ``*``, because MirrorMaker skips some of its topics."""
+
+    everything = "*"
+
+    def below(self, prefix: str) -> str:
+        return f"{prefix}-?"
+
+    def is_open(self, pattern: str) -> bool:
+        return pattern.endswith(("?", "*"))
+
+    def part(self, pattern: str, level: str) -> str:
+        return pattern[:-1] + (level[0] if pattern.endswith("?") else level)
+
+    def wider(self, pattern: str) -> str:
+        return "" if self.is_open(pattern) else f"{pattern[:-1]}?"
+
 
 _SYNTAXES = {
-    "mosquitto": _Syntax("/", "#"),
-    "nats": _Syntax(".", ">"),
-    "rabbitmq": _Syntax(".", "#"),
-    "kafka": _Syntax(".", "*"),
+    "mosquitto": _Levels("/", "#"),
+    "nats": _Levels(".", ">"),
+    "rabbitmq": _Levels(".", "#"),
+    "kafka": _Globs(),
 }
 
 
@@ -86,22 +121,24 @@ class Editor:
         return f"remove the topic {name}"
 
     def widen_topic(self) -> str:
-        name = self._draw.choice([own for own in self._required() if self._wider(self._pattern(own))])
+        name = self._draw.choice([own for own in self._required() if self._syntax.wider(self._pattern(own))])
         old = self._pattern(name)
-        self._replace_pattern(name, self._wider(old))
-        return f"widen the topic {old} to {self._wider(old)}"
+        self._replace_pattern(name, self._syntax.wider(old))
+        return f"widen the topic {old} to {self._syntax.wider(old)}"
 
     def narrow_topic(self) -> str:
-        name = self._draw.choice([own for own in self._required() if self._is_open(self._pattern(own))])
+        name = self._draw.choice([own for own in self._required() if self._syntax.is_open(self._pattern(own))])
         old = self._pattern(name)
-        self._replace_pattern(name, self._part(old, "eu"))
-        return f"narrow the topic {old} to {self._part(old, 'eu')}"
+        self._replace_pattern(name, self._syntax.part(old, "eu"))
+        return f"narrow the topic {old} to {self._syntax.part(old, 'eu')}"
 
     def add_subscriber(self) -> str:
         name = self._draw.choice(self._required())
         entry = self._entries[name]
         unit = self._draw.choice([own for own in self._units() if own not in entry["subscribers"]])
         entry["subscribers"].append(unit)
+        if self._product == "kafka":
+            entry["arrives_as"] = f"*{self._pattern(name)}"
         self._carry(name)
         return f"subscribe to {name} at {unit}"
 
@@ -126,7 +163,7 @@ class Editor:
 
     def remove_edge(self) -> str:
         edge = self._draw.choice(self._edges())
-        del self._brokers[edge]
+        del self._brokers[self._members(edge)[0]]
         self._links[:] = [link for link in self._links if edge not in _ends(link)]
         for entry, role in itertools.product(self._entries.values(), _ROLES):
             if edge in entry.get(role, ()):
@@ -170,10 +207,10 @@ class Editor:
         if _is_denial(item):
             del link["topics"][position]
             self._entries.pop(item["filter"], None)
-        elif wider := self._wider(_filter_of(item)):
+        elif wider := self._syntax.wider(_filter_of(item)):
             link["topics"][position] = wider if isinstance(item, str) else {**item, "filter": wider}
         else:
-            link["topics"].append(self._below(self._unused("spare")))
+            link["topics"].append(self._syntax.below(self._unused("spare")))
         return f"widen the filter {_filter_of(item)} of {'--'.join(_ends(link))}"
 
     def narrow_filter(self) -> str:
@@ -190,21 +227,21 @@ class Editor:
         link = self._draw.choice(self._links)
         source, target = self._draw.choice(sorted(_pairs(link)))
         allowed = [_filter_of(item) for item in link.get("topics", ()) if not _is_denial(item)]
-        pattern = self._draw.choice([own for own in allowed or [self._syntax.everything] if self._is_open(own)])
+        pattern = self._draw.choice([own for own in allowed or [self._syntax.everything] if self._syntax.is_open(own)])
         if pattern in map(self._pattern, self._required()):
             raise IndexError("an entry requires all that the filter allows")
-        secret = self._part(pattern, self._unused("secret"))
+        secret = self._syntax.part(pattern, self._unused("secret"))
         self._ban(secret, [source], [target])
         return f"forbid {secret} at {target}"
 
     def ban_part(self) -> str:
         """Narrow a topic, and forbid another part of it."""
-        name = self._draw.choice([own for own in self._required() if self._is_open(self._pattern(own))])
+        name = self._draw.choice([own for own in self._required() if self._syntax.is_open(self._pattern(own))])
         entry, old = self._entries[name], self._pattern(name)
         target = self._draw.choice([own for own in entry["subscribers"] if own not in entry["publishers"]])
-        self._replace_pattern(name, self._part(old, "eu"))
-        self._ban(self._part(old, "us"), entry["publishers"], [target])
-        return f"narrow {old}, and forbid {self._part(old, 'us')} at {target}"
+        self._replace_pattern(name, self._syntax.part(old, "eu"))
+        self._ban(self._syntax.part(old, "us"), entry["publishers"], [target])
+        return f"narrow {old}, and forbid {self._syntax.part(old, 'us')} at {target}"
 
     def ban_subscriber(self) -> str:
         """Forbid a topic where it was required."""
@@ -318,31 +355,15 @@ class Editor:
         return [name for name, keys in self._brokers.items() if (keys or {}).get("cluster", name) == unit]
 
     def _edges(self) -> list[str]:
-        """Return the brokers outside clusters that no failure and no alternative names."""
+        """Return the units of one server that no failure and no alternative names."""
         special = json.dumps([self.document.get("failures"), [link.get("alternatives") for link in self._links]])
-        return [unit for unit in self._units() if unit in self._brokers and f'"{unit}"' not in special]
+        return [unit for unit in self._units() if len(self._members(unit)) == 1 and f'"{unit}"' not in special]
 
     def _required(self) -> list[str]:
         return [name for name, entry in self._entries.items() if entry.get("publishers") and entry.get("subscribers")]
 
     def _pattern(self, name: str) -> str:
         return self._entries[name].get("topic", name)
-
-    def _below(self, prefix: str) -> str:
-        return self._syntax.separator.join([prefix, self._syntax.everything])
-
-    def _is_open(self, pattern: str) -> bool:
-        return pattern.rsplit(self._syntax.separator, maxsplit=1)[-1] == self._syntax.everything
-
-    def _part(self, pattern: str, level: str) -> str:
-        """Return a part of an open filter: ``sales/eu/#`` for ``sales/#``."""
-        return self._below(pattern.removesuffix(self._syntax.everything) + level)
-
-    def _wider(self, pattern: str) -> str:
-        """Return a filter without its last fixed level, or nothing if it has only one."""
-        levels = pattern.split(self._syntax.separator)
-        kept = levels[: -2 if self._is_open(pattern) else -1]
-        return self._below(self._syntax.separator.join(kept)) if kept else ""
 
     def _graph(self) -> nx.DiGraph:
         graph = nx.DiGraph([pair for link in self._links for pair in _pairs(link)])
@@ -399,10 +420,10 @@ class Editor:
             self._block(pattern, target)
 
     def _add_entry(self, publishers: list[str], subscribers: list[str], model: dict[str, Any]) -> str:
-        name = self._part(self._below(self._unused("news")), "main")
+        name = self._syntax.part(self._syntax.below(self._unused("news")), "main")
         entry = {"publishers": [*publishers], "subscribers": [*subscribers]}
         self._entries[name] = entry | {key: model[key] for key in _STORAGE_KEYS if key in model}
-        if self._product == "kafka" and self._links:
+        if self._product == "kafka" and self._path(name):
             self._entries[name]["arrives_as"] = f"*{name}"
         self._carry(name)
         return name
@@ -420,6 +441,9 @@ class Editor:
         model = self._entries[self._draw.choice(self._required())]
         name = self._add_entry([source], [target], model)
         self._entries[name].pop("placement", None)
+        if self._product == "kafka":
+            # A new broker would get a server for each replica.
+            self._set_replicas(self._entries[name], 1)
         if "failures" in self.document and self._chance(0.5):
             self._entries[name]["tolerate"] = "none"
 
@@ -429,7 +453,7 @@ class Editor:
         if "arrives_as" in entry:
             shared = len(list(itertools.takewhile(lambda pair: pair[0] == pair[1], zip(old, new, strict=False))))
             entry["arrives_as"] = entry["arrives_as"].removesuffix(old[shared:]) + new[shared:]
-        if len(new) < len(old) or self._chance(0.7):
+        if new == self._syntax.wider(old) or self._chance(0.7):
             for link in self._path(name):
                 for position, item in enumerate(link.get("topics", ())):
                     if _filter_of(item) == old and not _is_denial(item):

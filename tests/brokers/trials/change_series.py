@@ -22,7 +22,7 @@ OLD_FOLDERS = {
 }
 #: How often one, two and three designs are rendered before a start.
 _RENDERINGS = {1: 6, 2: 3, 3: 1}
-_GOING_BACK, _RENAMING_FILE, _RELAXING = 0.2, 0.03, 0.4
+_GOING_BACK, _RENAMING_FILE, _RELAXING, _WITH_LINK = 0.2, 0.03, 0.4, 0.7
 _ATTEMPTS, _ATTEMPTS_OF_EDIT = 200, 4
 
 
@@ -96,13 +96,15 @@ def upgrade_series(history: History, files: dict[str, str]) -> None:
 
 
 def _first_design(product: str, draw: random.Random, most_servers: int) -> dict[str, Any]:
-    """Return a small design with a durable topic."""
+    """Return a small design with a durable topic. Most have a link, which few small Kafka designs do."""
+    needs_link = draw.random() < _WITH_LINK
     for _ in range(_ATTEMPTS):
         editor = Editor(random_design(product, draw), draw)
         if draw.random() < _RELAXING:
             editor.relax()
         document = {key: value for key, value in editor.document.items() if value}
-        if any(entry.get("durable") for entry in document["topics"].values()) and _is_usable(document, most_servers):
+        is_durable = any(entry.get("durable") for entry in document["topics"].values())
+        if is_durable and ("links" in document or not needs_link) and _is_usable(document, most_servers):
             return document
     raise NotProvedError(f"none of {_ATTEMPTS} designs is proved")
 
