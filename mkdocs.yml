@@ -49,6 +49,7 @@ nav:
       - Survive the loss of a zone or a region: guides/survive-the-loss-of-a-zone.md
       - Survive a long outage: guides/survive-a-long-outage.md
       - Write the brokers' files: guides/write-broker-files.md
+      - Change running brokers: guides/change-running-brokers.md
       - Check a repository: guides/check-a-repository.md
       - Gate a pull request: guides/run-in-ci.md
       - Fix or suppress a finding: guides/fix-findings.md
