@@ -7,7 +7,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import os
 from collections.abc import Callable
 from dataclasses import replace
@@ -60,9 +59,9 @@ def _shows_changed_design(compared: FileResult, listed: FileList, folder: str, o
     if listed.design_digest or not any(finding.code == "MOM855" for finding in compared.findings):
         return False
     access = options.workspace().access(os.path.join(folder, LIST_FILE))
-    for path, digest in listed.files.items():
+    for path in listed.files:
         content = attempt(partial(access.read, os.path.join(folder, path)))
-        if content is None or hashlib.sha256(content.replace(b"\r\n", b"\n")).hexdigest() != digest:
+        if content is None or not listed.is_unedited(path, content):
             return False
     return True
 

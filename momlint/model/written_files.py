@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import posixpath
 from dataclasses import asdict, dataclass, field
@@ -51,9 +52,15 @@ class FileList:
             del fields["earlier_files"]
         return json.dumps(fields, indent=2).encode() + b"\n"
 
-    def has(self, path: str, digest: str) -> bool:
-        """Return whether momlint wrote a file with this digest."""
-        return digest in (self.files.get(path), self.earlier_files.get(path))
+    def is_unedited(self, path: str, content: bytes) -> bool:
+        """Return whether momlint wrote a content. A checkout may have changed its line ends."""
+        known = self.files.get(path), self.earlier_files.get(path)
+        return digest(content) in known or digest(content.replace(b"\r\n", b"\n")) in known
+
+    def continues(self, earlier: FileList) -> bool:
+        """Return whether ``render`` has compared its plan with that of an `earlier` list. A plan loses no item."""
+        has_items = all(items.keys() <= self.plan.get(kind, {}).keys() for kind, items in earlier.plan.items())
+        return bool(self.plan) and self.project == earlier.project and has_items
 
 
 class WrittenFolder(NamedTuple):
@@ -68,6 +75,11 @@ class WrittenFolder(NamedTuple):
     def list_file(self) -> str:
         """Return the path of its list."""
         return posixpath.normpath(posixpath.join(self.folder, LIST_FILE))
+
+
+def digest(content: bytes) -> str:
+    """Return the digest that the list has for a file."""
+    return hashlib.sha256(content).hexdigest()
 
 
 def read_list(data: bytes) -> FileList:

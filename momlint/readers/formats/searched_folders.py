@@ -2,8 +2,10 @@
 
 import os
 
-#: Large files that only list packages, although their suffixes are those of inputs.
-LOCK_FILES = ("package-lock.json", "npm-shrinkwrap.json", "packages.lock.json", "pnpm-lock.yaml")
+from momlint.model.written_files import LIST_FILE
+
+#: Large files that only list packages or written files, although their suffixes are those of inputs.
+LOCK_FILES = ("package-lock.json", "npm-shrinkwrap.json", "packages.lock.json", "pnpm-lock.yaml", LIST_FILE)
 _SKIPPED_FOLDERS = {
     "node_modules", "bower_components", "jspm_packages", "__pycache__", "venv", "site-packages", "dist-packages",
     "Godeps", "vcpkg_installed", "ISSUE_TEMPLATE",

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import codecs
 import contextlib
-import hashlib
 import os
 import stat
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -21,7 +20,7 @@ from typing import Final
 
 from momlint.base.errors import InternalError, UsageError
 from momlint.base.writing import Rewrite, current_content, require_unchanged, rewrite_files
-from momlint.model.written_files import LIST_FILE, FileList, InvalidList, is_inside, read_list
+from momlint.model.written_files import LIST_FILE, FileList, InvalidList, digest, is_inside, read_list
 from momlint.tools.compose.project import SECRETS_FOLDER
 
 _ADVICE: Final = "write to another folder with `-o`, and compare the two"
@@ -74,7 +73,7 @@ class Folder:
             present = None if is_foreign else current_content(self.located(path))
             if present == content:
                 continue
-            if not is_foreign and (present is None or self._is_unedited(path, present)):
+            if not is_foreign and (present is None or self.list.is_unedited(path, present)):
                 update.written[path] = present
             elif self._is_as_listed(path, content):
                 update.kept.append(path)
@@ -89,7 +88,7 @@ class Folder:
                 update.abandoned.append(path)
             elif (present := current_content(self.located(path))) is None:
                 continue
-            elif self._is_unedited(path, present):
+            elif self.list.is_unedited(path, present):
                 update.removed[path] = present
             else:
                 update.abandoned.append(path)
@@ -118,7 +117,7 @@ class Folder:
         return {
             path: _with_lf(content).decode()
             for path, content in contents.items()
-            if content is not None and self._is_unedited(path, content)
+            if content is not None and self.list.is_unedited(path, content)
         }
 
     def kept_edits(self, files: Mapping[str, bytes]) -> list[str]:
@@ -126,7 +125,9 @@ class Folder:
         unchanged = (path for path, content in files.items() if self._is_as_listed(path, content))
         contents = {path: current_content(self.located(path)) for path in unchanged if not self._is_foreign(path)}
         return [
-            path for path, content in contents.items() if content is not None and not self._is_unedited(path, content)
+            path
+            for path, content in contents.items()
+            if content is not None and not self.list.is_unedited(path, content)
         ]
 
     def own_content(self, path: str) -> bytes | None:
@@ -171,10 +172,6 @@ class Folder:
         """Return whether the last run has written a content, and has completed that."""
         return self.list.files.get(path) == digest(content) and path not in self.list.earlier_files
 
-    def _is_unedited(self, path: str, content: bytes) -> bool:
-        """Return whether momlint wrote a content. A checkout may have changed its line ends."""
-        return self.list.has(path, digest(content)) or self.list.has(path, digest(_with_lf(content)))
-
     def _write_list(self, new_list: FileList) -> None:
         content = new_list.encoded()
         if content != self._list_content:
@@ -203,11 +200,6 @@ class Folder:
     def located(self, path: str) -> str:
         """Return the path on disk of a relative path."""
         return os.path.join(self.path, *path.split("/"))
-
-
-def digest(content: bytes) -> str:
-    """Return the digest that the list has for a file."""
-    return hashlib.sha256(content).hexdigest()
 
 
 def _with_lf(content: bytes) -> bytes:

@@ -48,13 +48,13 @@ def _service_clauses(changes: Sequence[Change], plan: RecordedPlan) -> list[str]
 
 
 def _job_clauses(changes: Sequence[Change]) -> list[str]:
-    names: dict[str, dict[str, dict[str, None]]] = {verb: defaultdict(dict) for verb in ("adds", "changes", "removes")}
+    names: dict[str, dict[str, dict[str, None]]] = {verb: defaultdict(dict) for verb in ("adds", "changes", "retires")}
     for change in changes:
         name, old, new = change.difference
         if not old:
             names["adds"][change.noun][name] = None
         elif not new:
-            names["removes"][change.noun][name] = None
+            names["retires"][change.noun][name] = None
         elif name not in names["adds"].get(change.noun, ()):
             names["changes"][change.noun][name] = None
     return [

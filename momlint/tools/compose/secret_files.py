@@ -25,9 +25,10 @@ from typing import Final
 from momlint.base.errors import UsageError
 from momlint.base.phrasing import listed
 from momlint.base.writing import atomic_replacement
+from momlint.model.written_files import digest
 from momlint.tools.compose import certificates
 from momlint.tools.compose.certificates import Authority, InvalidPem
-from momlint.tools.compose.folder import Folder, digest
+from momlint.tools.compose.folder import Folder
 from momlint.tools.compose.project import (
     AUTHORITY_FILE,
     SECRETS_FOLDER,

@@ -13,6 +13,7 @@ from momlint.deployments.changes.effects.findings import count_judged, needs_use
 from momlint.deployments.changes.effects.matching import compare
 from momlint.deployments.changes.effects.mentions import Mention, discards_of, surviving, uses_of
 from momlint.deployments.changes.effects.records import Change, ChangeEffect, ManagedObjects
+from momlint.deployments.changes.effects.written import rendered_files, settled
 from momlint.findings import Finding, Problem
 from momlint.lint.failures import guarded
 from momlint.lint.options import Options
@@ -66,6 +67,7 @@ class ChangeEffects:
         """Compare the revisions, and return the effects that ``changes.discard`` does not accept."""
         changes = [*self._terraform_changes(), *self._stack_changes(), *self._deployed_changes()]
         changes += [*self._supporting_changes(), *self._service_changes()]
+        changes = [*settled(changes, rendered_files(self.new_units, self._base, self._workspace))]
         self.judged_edits = count_judged(changes)
         changes = [change for change in changes if change.effect is not ChangeEffect.HARMLESS]
         places = {

@@ -1,0 +1,67 @@
+"""Settles the changes in a folder that ``render --to compose`` has written.
+
+``render`` has compared the plans, and its jobs and labels apply each change that it has accepted. So nothing in its
+unedited files is ignored, left behind or unchecked. A change that discards messages keeps its finding.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import replace
+from typing import Final
+
+from momlint.deployments.changes.effects.findings import locate
+from momlint.deployments.changes.effects.records import Change, ChangeEffect
+from momlint.model.units import Deployment, Unit
+from momlint.model.written_files import COMPOSE_FILE, LIST_FILE, FileList, InvalidList, read_list
+from momlint.revisions.base_copy import BaseCopy
+from momlint.source.workspace import Workspace, attempt
+
+_APPLIED_BY_THE_START: Final = (ChangeEffect.IGNORED, ChangeEffect.LEFT_BEHIND, ChangeEffect.UNCHECKED)
+
+
+def rendered_files(units: Iterable[Unit], base: BaseCopy, workspace: Workspace) -> set[str]:
+    """Return the files whose changes since the base are all those of ``render``. They include the removed ones."""
+    files: set[str] = set()
+    for folder in {unit.written_folder for unit in units if isinstance(unit, Deployment) and unit.written_folder}:
+        with base.entered():
+            old = _list_in(folder, base.workspace)
+        new = _list_in(folder, workspace)
+        if old is None or new is None or not new.continues(old):
+            continue
+        edited = {path for path in new.files if not new.is_unedited(path, _content(folder, path, workspace) or b"")}
+        if COMPOSE_FILE not in edited:
+            files.update(os.path.normpath(os.path.join(folder, path)) for path in {*old.files, *new.files} - edited)
+    return files
+
+
+def settled(changes: Iterable[Change], rendered: Collection[str]) -> Iterator[Change]:
+    """Yield the changes, with those as harmless that the next start applies from the `rendered` files."""
+    for change in changes:
+        if not rendered or change.effect not in _APPLIED_BY_THE_START:
+            yield change
+            continue
+        parts = [replace(change, edits=(edit,)) for edit in change.edits] or [change]
+        others = []
+        for part in parts:
+            if os.path.normpath(locate(part).file) in rendered:
+                yield replace(part, effect=ChangeEffect.HARMLESS)
+            else:
+                others.append(part)
+        if others:
+            yield replace(change, edits=tuple(edit for part in others for edit in part.edits))
+
+
+def _list_in(folder: str, workspace: Workspace) -> FileList | None:
+    """Return the list of a folder. The check of that revision reports one that cannot be used."""
+    content = _content(folder, LIST_FILE, workspace)
+    try:
+        return None if content is None else read_list(content)
+    except InvalidList:
+        return None
+
+
+def _content(folder: str, path: str, workspace: Workspace) -> bytes | None:
+    file = os.path.join(folder, path)
+    return attempt(lambda: workspace.access(file).read(file))

@@ -1,0 +1,63 @@
+"""Tests that `check --base` agrees with what `render` has applied to a written folder."""
+
+import json
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.brokers.trials.change_named import named_designs
+from tests.tools.compose.designs import render
+
+pytestmark = pytest.mark.slow
+#: The rules about edits that are ignored, left behind or not compared.
+UNSETTLED = {"MOM845", "MOM846", "MOM848"}
+
+
+@pytest.fixture(autouse=True)
+def _repository():
+    subprocess.run(["git", "init", "--quiet"], check=True)
+
+
+def commit():
+    subprocess.run(["git", "add", "--all"], check=True)
+    author = "-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false"
+    subprocess.run(["git", *author, "commit", "--quiet", "--message", "Render"], check=True)
+
+
+def compared(run):
+    code, output, _ = run("check", "--base", "HEAD", "--format", "json", "--engine", "graph")
+    return code, {(finding["code"], finding["file"]) for finding in json.loads(output)["findings"]}
+
+
+@pytest.mark.parametrize("product", ["mosquitto", "nats"])
+def test_an_ordinary_change_passes_without_a_note(run, product):
+    first, *later = named_designs(product)
+    render(run, first)
+    for design in later:
+        commit()
+        assert render(run, design, "--allow-loss").code == 0
+        code, findings = compared(run)
+        assert (code, UNSETTLED & {rule for rule, _ in findings}) == (0, set()), (design, findings)
+
+
+def test_an_edit_by_hand_is_still_not_compared(run):
+    first, second, *_ = named_designs("mosquitto")
+    render(run, first)
+    commit()
+    render(run, second)
+    with Path("deploy/hub/mosquitto.conf").open("a") as stream:
+        stream.write("max_inflight_messages 50\n")
+    assert compared(run) == (0, {("MOM848", "deploy/hub/mosquitto.conf")})
+
+
+def test_a_folder_that_was_written_anew_loses_its_volumes(run):
+    first, second, *_ = named_designs("mosquitto")
+    render(run, first)
+    commit()
+    shutil.rmtree("deploy")
+    render(run, second)
+    code, findings = compared(run)
+    assert code == 1
+    assert ("MOM843", "deploy/compose.yaml") in findings
