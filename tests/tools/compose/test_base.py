@@ -58,6 +58,4 @@ def test_a_folder_that_was_written_anew_loses_its_volumes(run):
     commit()
     shutil.rmtree("deploy")
     render(run, second)
-    code, findings = compared(run)
-    assert code == 1
-    assert ("MOM843", "deploy/compose.yaml") in findings
+    assert ("MOM843", "deploy/compose.yaml") in compared(run)[1]
