@@ -1,4 +1,9 @@
-"""Collects the result of each requirement (an entry of ``topics``) from all checks of one topology.
+"""Adds up the state of each requirement (an entry of ``topics``) from all checks of one topology.
+
+A check reports *states*, each for the keys of some entries. For example:
+
+    Violated("MOM803", ["orders"])                  `orders` fails
+    Undecided("it takes too long", ALL_ENTRIES)     every other entry is undecided
 
 A requirement is violated if a check refutes it, undecided if a check did not finish, and unchecked if a check does not
 apply to it. Otherwise it holds.
@@ -6,10 +11,12 @@ apply to it. Otherwise it holds.
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence, Set
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
+from dataclasses import dataclass, field
+from enum import Enum
 from itertools import islice
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from momlint.findings import CheckedRequirement
 from momlint.findings.verdict import MAX_EXEMPTIONS, ExemptRoute, RequiredClient
@@ -34,50 +41,145 @@ _NEEDED_SECTIONS: Final = (
 _NO_CODES: Final = frozenset[str]()
 
 
-class Ledger:
-    """The results by the key of each entry. Where a method takes `keys`, None stands for all entries."""
+class AllEntries(Enum):
+    """The type of `ALL_ENTRIES`."""
 
-    def __init__(self) -> None:
+    ALL = "all"
+
+
+#: Stands for the keys of all entries.
+ALL_ENTRIES: Final = AllEntries.ALL
+Keys: TypeAlias = Collection[str] | AllEntries
+_Reasons: TypeAlias = dict[str | AllEntries, str]
+
+
+@dataclass(frozen=True)
+class Violated:
+    """Some entries violate the rule with this `code`."""
+
+    code: str
+    keys: Collection[str]
+
+
+@dataclass(frozen=True)
+class Undecided:
+    """A check of some entries did not finish. An entry keeps its first reason."""
+
+    why: str
+    keys: Keys
+
+
+@dataclass(frozen=True)
+class Unchecked:
+    """A check does not apply to some entries. An entry keeps its first reason."""
+
+    why: str
+    keys: Keys
+
+
+@dataclass(frozen=True)
+class Exempted:
+    """Failures exempt some routes. `counts` is like `Ledger.exempt`, and `examples` names the first routes."""
+
+    counts: Mapping[str | None, int]
+    examples: Sequence[ExemptRoute]
+
+
+@dataclass(frozen=True)
+class SizeLimit:
+    """A number of `messages`, among them those of the entry with this `key`, must fit into a limit in bytes."""
+
+    key: str
+    most_bytes: Amount | None
+    messages: int
+
+
+@dataclass(frozen=True)
+class EntryClients:
+    """The clients that an entry names, with what the checks assume of them."""
+
+    key: str
+    clients: tuple[RequiredClient, ...]
+
+
+@dataclass(frozen=True)
+class SharedRoutes:
+    """What the entries share with each other, and with the lists of a bridged topology."""
+
+    #: For an entry, the further keys whose states count for it.
+    parts: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    #: For an entry, the number of routes that replaces its own.
+    routes: Mapping[str, int] = field(default_factory=dict)
+    #: The entries that need no route of their own.
+    heard: Set[str] = frozenset()
+
+
+EntryState: TypeAlias = Violated | Undecided | Unchecked | Exempted | SizeLimit | EntryClients | SharedRoutes
+
+
+class Ledger:
+    """The sum of some states, by the key of each entry.
+
+    A long search gets a ledger of its own. It looks up what is violated already, and records each new state at once.
+    If a time limit stops the search, its caller still has the `states`.
+    """
+
+    def __init__(self, states: Iterable[EntryState] = ()) -> None:
+        #: The codes of the rules that each entry violates.
         self.violated: dict[str, frozenset[str]] = {}
         #: The exempt routes, once for each scenario. None holds the routes that no entry requires.
         self.exempt: Counter[str | None] = Counter()
         self.exemptions: list[ExemptRoute] = []
-        #: The clients of each entry that has any, with what the checks assume of them.
-        self.clients: dict[str, tuple[RequiredClient, ...]] = {}
+        self._clients: dict[str, tuple[RequiredClient, ...]] = {}
         self._message_bytes: dict[str, int] = {}
-        self._undecided: dict[str | None, str] = {}
-        self._unchecked: dict[str | None, str] = {}
-        self._parts: Mapping[str, Sequence[str]] = {}
-        self._routes: Mapping[str, int] = {}
-        self._heard: Set[str] = frozenset()
+        self._undecided: _Reasons = {}
+        self._unchecked: _Reasons = {}
+        self._shared = SharedRoutes()
+        self.add(states)
 
-    def share(self, parts: Mapping[str, Sequence[str]], routes: Mapping[str, int], heard: Set[str]) -> None:
-        """Record what the entries share with each other and with the lists of a bridged topology.
+    def add(self, states: Iterable[EntryState]) -> None:
+        """Record some states, in their order."""
+        for state in states:
+            match state:
+                case Violated(code, keys):
+                    self.violate(code, keys)
+                case Undecided(why, keys):
+                    self.leave_undecided(why, keys)
+                case Unchecked(why, keys):
+                    self.leave_unchecked(why, keys)
+                case Exempted(counts, examples):
+                    self.exempt.update(counts)
+                    self.name_exempt(examples)
+                case SizeLimit(key, most_bytes, messages):
+                    self._limit_size(key, most_bytes, messages)
+                case EntryClients(key, clients):
+                    self._clients[key] = clients
+                case SharedRoutes():
+                    self._shared = state
 
-        The results under the keys in `parts` count for an entry, and `routes` replaces its own number of routes. An
-        entry that is `heard` needs no route of its own.
-        """
-        self._parts, self._routes, self._heard = parts, routes, heard
+    def states(self) -> Iterator[EntryState]:
+        """Yield what a search has recorded: the violated, undecided and unchecked entries, and the exempt routes."""
+        keys_by_code: dict[str, list[str]] = defaultdict(list)
+        for key, codes in self.violated.items():
+            for code in codes:
+                keys_by_code[code].append(key)
+        for code, keys in keys_by_code.items():
+            yield Violated(code, keys)
+        for scope, why in self._undecided.items():
+            yield Undecided(why, scope if scope is ALL_ENTRIES else [scope])
+        for scope, why in self._unchecked.items():
+            yield Unchecked(why, scope if scope is ALL_ENTRIES else [scope])
+        yield Exempted(self.exempt.copy(), tuple(self.exemptions))
 
     def routes_of(self, topic: Topic) -> int:
         """Return the number of routes that an entry requires."""
-        return self._routes.get(topic.name, topic.routes)
+        return self._shared.routes.get(topic.name, topic.routes)
 
     def violate(self, code: str, keys: Iterable[str]) -> None:
         """Record that some entries violate a rule."""
         codes = frozenset([code])
         for key in keys:
             self.violated[key] = self.violated[key] | codes if key in self.violated else codes
-
-    def add(self, other: Ledger) -> None:
-        """Record the results of a later check that has used its own ledger."""
-        for key, codes in other.violated.items():
-            self.violated[key] = self.violated.get(key, _NO_CODES) | codes
-        self.exempt.update(other.exempt)
-        self.name_exempt(other.exemptions)
-        self.clients |= other.clients
-        self._undecided = other._undecided | self._undecided
-        self._unchecked = other._unchecked | self._unchecked
 
     @property
     def has_undecided(self) -> bool:
@@ -92,17 +194,16 @@ class Ledger:
         """Record the names of exempt routes. Read no more of them than `MAX_EXEMPTIONS` allows."""
         self.exemptions += islice(routes, MAX_EXEMPTIONS - len(self.exemptions))
 
-    def limit_size(self, key: str, most_bytes: Amount | None, messages: int) -> None:
-        """Record that a number of messages, among them those of an entry, must fit into a limit in bytes."""
+    def _limit_size(self, key: str, most_bytes: Amount | None, messages: int) -> None:
         if most_bytes and messages:
             average = int(most_bytes // messages)
             self._message_bytes[key] = min(average, self._message_bytes.get(key, average))
 
-    def leave_undecided(self, why: str, keys: Iterable[str] | None = None) -> None:
+    def leave_undecided(self, why: str, keys: Iterable[str] | AllEntries = ALL_ENTRIES) -> None:
         """Record that a check of some entries did not finish. The first reason stays."""
         _record_reason(self._undecided, why, keys)
 
-    def leave_unchecked(self, why: str, keys: Iterable[str] | None = None) -> None:
+    def leave_unchecked(self, why: str, keys: Iterable[str] | AllEntries = ALL_ENTRIES) -> None:
         """Record that a check does not apply to some entries. The first reason stays."""
         _record_reason(self._unchecked, why, keys)
 
@@ -110,13 +211,13 @@ class Ledger:
         """Return a record for each entry of ``topics``, in file order."""
         topology = loaded.topology
         assert topology is not None
-        undecided = self._undecided.get(None, "")
-        unchecked = _unreadable(topology) or self._unchecked.get(None, "")
+        undecided = self._undecided.get(ALL_ENTRIES, "")
+        unchecked = _unreadable(topology) or self._unchecked.get(ALL_ENTRIES, "")
         records = []
         for topic in topology.topics:
             key, routes, forbidden = topic.name, self.routes_of(topic), topic.forbidden_routes
-            keys = (key, *self._parts.get(key, ()))
-            vacuous = _vacuous(topic, routes + forbidden + (key in self._heard))
+            keys = (key, *self._shared.parts.get(key, ()))
+            vacuous = _vacuous(topic, routes + forbidden + (key in self._shared.heard))
             file, span, _ = loaded.locate(topic.place.key)
             records.append(
                 CheckedRequirement(
@@ -129,7 +230,7 @@ class Ledger:
                     violated=_NO_CODES.union(*(self.violated.get(part, ()) for part in keys)),
                     undecided=_first_reason(self._undecided, keys) or undecided,
                     unchecked=vacuous or unchecked or _first_reason(self._unchecked, keys),
-                    clients=self.clients.get(key, ()),
+                    clients=self._clients.get(key, ()),
                     stated_filter=topic.stated_filter,
                     message_bytes=self._message_bytes.get(key),
                     row=loaded.origins.row_names.get(key),
@@ -138,13 +239,13 @@ class Ledger:
         return tuple(records)
 
 
-def _first_reason(reasons: Mapping[str | None, str], keys: Iterable[str]) -> str:
+def _first_reason(reasons: _Reasons, keys: Iterable[str]) -> str:
     return next((reasons[key] for key in keys if key in reasons), "")
 
 
-def _record_reason(reasons: dict[str | None, str], reason: str, keys: Iterable[str] | None) -> None:
-    if keys is None:
-        reasons.setdefault(None, str(reason))
+def _record_reason(reasons: _Reasons, reason: str, keys: Iterable[str] | AllEntries) -> None:
+    if keys is ALL_ENTRIES:
+        reasons.setdefault(ALL_ENTRIES, str(reason))
         return
     for key in keys:
         reasons.setdefault(key, str(reason))

@@ -4,7 +4,6 @@ title: A route with a latency limit may take a link without a latency
 severity: warning
 since: "0.4.0"
 reported_by:
-  - analysers/bridged/checks/find_budget_without_latencies.py
   - analysers/routed/checks/find_budget_without_latencies.py
   - analysers/bridged/deliveries/latency_summary.py
   - analysers/unmeasured_budgets.py

@@ -4,7 +4,6 @@ title: A requirement selects nothing to check
 severity: warning
 since: "0.6.0"
 reported_by:
-  - analysers/bridged/checks/find_empty_requirement.py
   - analysers/checks/misspelt_labels.py
   - analysers/temporal/premises.py
   - analysers/temporal/unmet_premises.py

@@ -4,7 +4,6 @@ title: A required queue, stream or topic stops when brokers of its cluster fail
 severity: error
 since: "0.3.0"
 reported_by:
-  - analysers/bridged/checks/find_store_unavailable.py
   - analysers/bridged/storage/domain_findings.py
   - analysers/bridged/storage/store_findings.py
   - analysers/bridged/storage/stream_findings.py

@@ -5,12 +5,12 @@ severity: note
 since: "0.2.0"
 file: mosquitto.conf
 reported_by:
-  - analysers/bridged/checks/contradictions.py
-  - analysers/bridged/checks/failure_premises.py
   - analysers/bridged/checks/find_wildcard_of_another_syntax.py
-  - analysers/bridged/checks/leaf_clusters.py
   - analysers/bridged/deliveries/requirement_findings.py
   - analysers/bridged/plan/nats/conflicts.py
+  - analysers/bridged/stages/failure_premises.py
+  - analysers/bridged/stages/leaf_clusters.py
+  - analysers/bridged/stages/premises.py
   - analysers/bridged/storage/domain_findings.py
   - analysers/bridged/storage/durability.py
   - analysers/bridged/storage/lossy_stores.py
@@ -27,8 +27,8 @@ reported_by:
   - model/topology/resolution/requirements.py
   - model/topology/resolution/scenarios.py
   - model/topology/resolution/topics.py
-  - source/gaps.py
   - run/unchecked_inputs.py
+  - source/gaps.py
 traits:
   leaves_setting_unread: true
   may_name_unknown_key: true

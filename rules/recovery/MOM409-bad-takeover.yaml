@@ -4,7 +4,6 @@ title: A failed broker's clients cannot fail over
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/checks/find_bad_takeover.py
   - analysers/routed/checks/find_bad_takeover.py
   - analysers/empty_scenarios.py
   - analysers/lost_clients.py

@@ -4,7 +4,6 @@ title: Messages loop forever between brokers
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/checks/find_relay_loop.py
   - analysers/bridged/loops/diagnosis.py
   - readers/products/aws/chains.py
   - readers/products/aws/destinations.py

@@ -4,7 +4,6 @@ title: Only the broker's loop prevention stops a cycle
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/checks/find_relay_loop_cut.py
   - analysers/bridged/loops/diagnosis.py
   - readers/products/nats/leaf_faults.py
 traits:

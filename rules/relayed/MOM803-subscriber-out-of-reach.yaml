@@ -4,7 +4,8 @@ title: Published messages do not reach a subscriber
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/checks/find_subscriber_out_of_reach.py
+  - readers/checks/find_refused_publishers.py
+  - readers/checks/find_unreachable_consumers.py
   - analysers/bridged/deliveries/client_findings.py
   - analysers/bridged/deliveries/contradictions.py
   - analysers/bridged/deliveries/reach.py
@@ -13,8 +14,6 @@ reported_by:
   - deployments/closed_topics.py
   - lint/concerns.py
   - model/topology/resolution/clients.py
-  - readers/checks/find_refused_publishers.py
-  - readers/checks/find_unreachable_consumers.py
   - readers/products/activemq/default_ttl.py
   - readers/products/artemis/diverts.py
   - readers/products/aws/chains.py

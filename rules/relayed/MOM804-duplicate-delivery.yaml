@@ -4,11 +4,10 @@ title: A broker receives the same message more than once
 severity: warning
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/checks/find_duplicate_delivery.py
+  - readers/checks/find_replicated_routes.py
   - analysers/bridged/loops/diagnosis.py
   - analysers/bridged/loops/renamed_duplicates.py
   - analysers/bridged/storage/replays.py
-  - readers/checks/find_replicated_routes.py
   - readers/products/activemq/duplicates.py
   - readers/products/activemq/virtual.py
   - readers/products/nats/accounts.py

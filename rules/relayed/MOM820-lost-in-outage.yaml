@@ -4,8 +4,7 @@ title: Messages are lost in an outage
 severity: error
 since: "0.3.0"
 reported_by:
-  - analysers/bridged/checks/find_lost_in_outage.py
-  - analysers/bridged/checks/contradictions.py
+  - analysers/bridged/stages/premises.py
   - analysers/bridged/storage/acknowledged_findings.py
   - analysers/bridged/storage/durability.py
   - analysers/bridged/storage/lossy_stores.py

@@ -4,7 +4,6 @@ title: A `never` requirement holds only because its key is misspelt
 severity: warning
 since: "0.3.0"
 reported_by:
-  - analysers/bridged/checks/find_mistyped_forbidden_topic.py
   - analysers/bridged/deliveries/mistyped.py
 verdict:
   fault: possibly mistyped topic

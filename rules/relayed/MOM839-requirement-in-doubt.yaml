@@ -4,7 +4,6 @@ title: The files suggest that no message takes a required route
 severity: warning
 since: "0.3.0"
 reported_by:
-  - analysers/bridged/checks/find_requirement_in_doubt.py
   - analysers/bridged/deliveries/doubts.py
 verdict:
   fault: doubtful requirement

@@ -6,7 +6,6 @@ since: "0.1.0"
 yields_to:
   MOM502: [element]
 reported_by:
-  - analysers/bridged/checks/find_single_point_of_failure.py
   - analysers/routed/checks/find_single_point_of_failure.py
   - analysers/bridged/fault_tolerance/resilience.py
 traits:

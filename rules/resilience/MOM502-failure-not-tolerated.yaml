@@ -4,7 +4,6 @@ title: A failure that `tolerate` covers interrupts a topic
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/checks/find_failure_not_tolerated.py
   - analysers/routed/checks/find_failure_not_tolerated.py
   - analysers/bridged/fault_tolerance/failures.py
   - analysers/bridged/fault_tolerance/lost_routes.py

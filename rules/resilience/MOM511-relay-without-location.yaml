@@ -5,7 +5,6 @@ severity: warning
 since: "0.12.0"
 reported_by:
   - analysers/routed/checks/find_relay_without_location.py
-  - analysers/bridged/checks/find_relay_without_location.py
   - analysers/unlocated_relays.py
 verdict:
   fault: relay without a location

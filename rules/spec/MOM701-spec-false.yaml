@@ -4,7 +4,6 @@ title: A temporal specification does not hold
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/checks/find_spec_false.py
   - analysers/routed/checks/find_spec_false.py
   - analysers/bridged/specifications/specs.py
 verdict:

@@ -4,7 +4,7 @@ title: The engines disagree, or momlint had an internal error
 severity: error
 since: "0.1.0"
 reported_by:
-  - analysers/bridged/unanswered.py
+  - analysers/bridged/proof.py
   - analysers/interface.py
   - analysers/routed/rule_limits.py
   - lint/failures.py

@@ -17,9 +17,9 @@ SOURCE = CHECKOUT / "momlint"
 #: These functions take a code and create no finding. Any other call with a code counts as a report.
 _OTHER_CALLS = {
     "select or run a rule": ("selects", "selects_in", "run_rule", "_run_unrelated", "is_undecided"),
-    "keep the ledger of violated requirements": ("violate", "violates", "_record", "_is_new", "_limited"),
+    "keep the ledger of violated requirements": ("Violated", "violate", "violates", "_record", "_is_new", "_limited"),
     "state a goal for the solver": ("ViolationGoal", "_replace"),
-    "look a code up": ("get", "isdisjoint", "startswith", "configured_severity"),
+    "look a code up": ("get", "has_error", "isdisjoint", "startswith", "configured_severity"),
     "collect codes": ("frozenset", "fromkeys", "sorted", "update"),
 }
 #: These modules only handle the findings of others, or have codes in their examples.

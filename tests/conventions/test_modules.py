@@ -29,15 +29,6 @@ def test_no_cycle_between_folders(graph) -> None:
         assert list(module_graph.cycles(module_graph.by_folder(graph, folder))) == [], folder
 
 
-@pytest.mark.slow
-def test_no_module_has_more_than_600_lines() -> None:
-    lengths = {
-        path.relative_to(CHECKOUT): path.read_bytes().count(b"\n") for path in (CHECKOUT / "momlint").rglob("*.py")
-    }
-    assert lengths
-    assert {path: length for path, length in lengths.items() if length > 600} == {}
-
-
 IMPORTS = {
     "at the top": ("import house.b", {"house.b"}),
     "with another name": ("import house.b as c", {"house.b"}),

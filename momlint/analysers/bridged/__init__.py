@@ -1,6 +1,6 @@
 """Analyses bridged topologies, in which a broker forwards a message over every link whose filter matches.
 
-Start with `analyser`, which runs the `checks`, and `model.form`, whose `BridgedNetwork` they all read. From the
+Start with `stages.pipeline`, which lists the stages, and `model.form`, whose `BridgedNetwork` they all read. From the
 lowest layer up:
 
 - `matching` compares topics with filters, and `model` describes the topology.
@@ -9,6 +9,7 @@ lowest layer up:
 - `solver` cross-checks the search, and `propagation` runs it for a whole topology.
 - `loops`, `deliveries`, `fault_tolerance`, `storage` and `specifications` produce the findings. `failure_search`
 selects the failures to check.
+- `stages`, `checks` and `policies` run those searches, and return `conclusions`. `proof` adds them up.
 - `answers` tells the commands what happens to a route or a message.
 - `suggestions` proposes requirements, and `certificate` proves results.
 

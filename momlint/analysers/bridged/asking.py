@@ -1,86 +1,68 @@
-"""Runs each check of a bridged topology under its time limit, and records those that give no answer."""
+"""Runs a query or a search of a bridged topology under a limit on its CPU time.
+
+Each function gives the work `seconds`, and pauses any enclosing limit meanwhile.
+
+    function    the work                    after a limit, the caller gets
+    `ask`       returns one value           an `Unanswered` in place of that value
+    `collect`   yields conclusions          those that were yielded, and an `Unanswered`
+    `hints`     yields likely mistakes      those that were yielded
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from typing import Literal, TypeAlias, TypeVar
+from typing import Final, TypeAlias, TypeVar
 
-from momlint.analysers.bridged.model.time_limits import RequirementLimits
-from momlint.analysers.ledger import Ledger
+from momlint.analysers.bridged.conclusions import Conclusion, Conclusions, Disagreement, Unanswered
+from momlint.analysers.ledger import Keys, Undecided
 from momlint.base.clock import limited
-from momlint.base.errors import ReplayError
+from momlint.base.errors import ReplayError, TooLarge
 from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
 from momlint.findings import Draft
 
 T = TypeVar("T")
-#: The keys of some requirements. None stands for all.
-Keys: TypeAlias = Iterable[str] | None
-DISAGREEMENT = "the engines disagree"
+NoAnswer: TypeAlias = Unanswered | Disagreement
+DISAGREEMENT: Final = "the engines disagree"
 
 
-class CheckRunner:
-    """Gives each check `seconds` of CPU time. `undecided` and `disagreements` hold (subject, reason) pairs."""
-
-    def __init__(self, seconds: float, ledger: Ledger) -> None:
-        self.undecided: list[tuple[str, str]] = []
-        self.disagreements: list[tuple[str, str]] = []
-        self.limits = RequirementLimits(seconds)
-        self._seconds = seconds
-        self._ledger = ledger
-
-    def ask(self, subject: str, question: Callable[[], T], needed_by: Keys | Callable[[], Keys] = ()) -> T | None:
-        """Run a query and return its result, or None if it exceeds a limit or the engines disagree.
-
-        A query without a result leaves the requirements with the keys `needed_by` undecided. If `needed_by` is None, it
-        leaves all requirements undecided. A function is asked for the keys when the query has ended.
-        """
-        from momlint.analysers.bridged.matching.patterns import TooLarge
-
-        announce_step(subject)
-        try:
-            answer = limited(self._seconds, question)
-            reason = phrase("search-timeout", seconds=self._seconds)
-        except TooLarge:
-            answer, reason = None, phrase("search-too-large")
-        except ReplayError as error:
-            self.disagreements.append((subject, str(error)))
-            self._ledger.leave_undecided(DISAGREEMENT, None if callable(needed_by) else needed_by)
-            return None
-        if answer is None:
-            self.undecided.append((subject, reason))
-            self._ledger.leave_undecided(reason, needed_by() if callable(needed_by) else needed_by)
-        return answer
-
-    def record_overdue(self) -> None:
-        """Leave the requirements undecided that have exceeded their own limit."""
-        for key, seconds in self.limits.overdue.items():
-            reason = phrase("search-timeout", seconds=seconds)
-            self._ledger.leave_undecided(reason, [key])
-            if key not in self.limits.represented:
-                self.undecided.append((phrase("requirement-key-check", key=key), reason))
-
-    def findings(
-        self, subject: str, check: Callable[[], Iterable[Draft]], needed_by: Iterable[str] | None = ()
-    ) -> list[Draft]:
-        """Like `ask`, but keep the findings that a check yields before a limit. A disagreement discards them."""
-        drafts: list[Draft] = []
-        earlier_disagreements = len(self.disagreements)
-        self.ask(subject, lambda: _collect(drafts, check), needed_by)
-        return drafts if len(self.disagreements) == earlier_disagreements else []
-
-    def hints(self, search: Callable[[], Iterable[Draft]]) -> list[Draft]:
-        """Return what a search for likely mistakes yields before a limit. No result depends on it being complete."""
-        from momlint.analysers.bridged.matching.patterns import TooLarge
-
-        drafts: list[Draft] = []
-        with suppress(TooLarge):
-            limited(self._seconds, lambda: _collect(drafts, search))
-        return drafts
+def ask(subject: str, query: Callable[[], T], seconds: float) -> T | NoAnswer:
+    """Return the result of a query about `subject`, or why it has none."""
+    announce_step(subject)
+    try:
+        results = limited(seconds, lambda: [query()])
+    except TooLarge:
+        return Unanswered(subject, phrase("search-too-large"))
+    except ReplayError as error:
+        return Disagreement(subject, str(error))
+    if results is None:
+        return Unanswered(subject, phrase("search-timeout", seconds=seconds))
+    return results[0]
 
 
-def _collect(drafts: list[Draft], check: Callable[[], Iterable[Draft]]) -> Literal[True]:
-    """Add the findings of a check to `drafts` as they come. Return True, because None means a timeout."""
-    drafts.extend(check())
-    return True
+def collect(subject: str, search: Iterator[Conclusion], seconds: float, needed_by: Keys = ()) -> Conclusions:
+    """Run a generator, and return what it yields. If it does not finish, the entries `needed_by` stay undecided.
+
+    If the engines disagree, none of its findings can be trusted, so they are dropped.
+    """
+    found: list[Conclusion] = []
+    answer = ask(subject, lambda: found.extend(search), seconds)
+    if isinstance(answer, NoAnswer):
+        found += answer, undecided_by(answer, needed_by)
+    if any(isinstance(conclusion, Disagreement) for conclusion in found):
+        return Conclusions(conclusion for conclusion in found if not isinstance(conclusion, Draft))
+    return Conclusions(found)
+
+
+def undecided_by(answer: NoAnswer, keys: Keys) -> Undecided:
+    """Return the state of the entries that needed a missing answer."""
+    return Undecided(answer.why if isinstance(answer, Unanswered) else DISAGREEMENT, keys)
+
+
+def hints(search: Callable[[], Iterable[Draft]], seconds: float) -> list[Draft]:
+    """Return what a search for likely mistakes yields before a limit. No result depends on it being complete."""
+    drafts: list[Draft] = []
+    with suppress(TooLarge):
+        limited(seconds, lambda: drafts.extend(search()))
+    return drafts

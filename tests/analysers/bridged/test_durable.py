@@ -14,7 +14,6 @@ from momlint.analysers.bridged.lowering.listing import list_requirements
 from momlint.analysers.bridged.model.form import net_of
 from momlint.analysers.bridged.solver import cross_check
 from momlint.analysers.bridged.storage import durability
-from momlint.analysers.ledger import Ledger
 from momlint.cli import main
 from momlint.model.facts.durability import Durability, LinkDurability
 from tests.analysers.bridged.engines import topology_of
@@ -153,7 +152,7 @@ def test_the_engines_agree_on_qos_shared_connections_and_loop_prevention(seed: i
     queries = cross_check.Queries()
     checker = cross_check.CrossCheck(cross_check.Engines("smt"), queries)
     net = replace(net, guards=tuple(guards))
-    durability.check_durability(net, list_requirements(net).durable, configured, checker, Ledger())
+    durability.check_link_outages(net, list_requirements(net).durable, configured, checker)
     assert queries.confirmed == queries.asked > 0
 
 

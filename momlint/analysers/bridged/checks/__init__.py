@@ -1,51 +1,34 @@
-"""The built-in rules for bridged topologies.
+"""The stage for the rules that need no earlier result. Those are the rules about filters.
 
-Each ``find_*`` module implements a rule as ``find(context) -> Iterator[Draft]``. Start with `find_dead_filter`. A check
-passes its search to `BridgedContext.run`, which applies the time limit. It imports a search that few topologies need
-only for those.
+    brokers: [a, b]
+    links: [{from: a, to: b, topics: ["orders/*"]}]
+
+    >>> [draft.code for draft in check_filters(context).drafts]  # MQTT has no wildcard `*`.
+    ['MOM806']
+
+Each ``find_*`` module implements one rule as ``find(context)``, which yields its conclusions. Start with
+`find_misdirected_rewrite`. A rule that needs an earlier result belongs to one of the `stages`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from typing import Final
 
-from momlint.analysers.bridged.checks import (
-    contradictions,
-    idle_requirements,
-    needed_settings,
-    planned_streams,
-    undeclared_loops,
-)
-from momlint.analysers.catalogue import Check, rule_name, rule_names
+from momlint.analysers.bridged.conclusions import Conclusions
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.catalogue import rule_name, rule_names
 
 FAMILY: Final = "relayed"
-#: These rules run first, in this order, because a check uses what the earlier ones have recorded in the context. Those
-#: of other categories have a routed check too, or concern stores.
-ORDER: Final = (
-    *("MOM801", "MOM804", "MOM802"),  # Loops and duplicates.
-    *("MOM805", "MOM812", "MOM806"),  # Filters.
-    *("MOM803", "MOM501", "MOM603", "MOM839", "MOM820"),  # Requirements.
-    *("MOM502", "MOM511", "MOM409", "MOM205", "MOM504"),  # Failures.
-    *("MOM834", "MOM701"),
+#: These rules run first. The other rules of the category follow by code.
+ORDER: Final = ("MOM805", "MOM812", "MOM806")
+#: The rules of the category that another stage reports.
+IN_OTHER_STAGES: Final = frozenset(
+    {"MOM801", "MOM802", "MOM803", "MOM804", "MOM807", "MOM819", "MOM820", "MOM834", "MOM839"}
 )
-#: The search of another rule finds these.
-WITHOUT_CHECK: Final = frozenset({"MOM807", "MOM819"})
 
 
-def checked_codes() -> list[str]:
-    """Return the rules that have a module here: those in `ORDER`, and then the others of the category."""
-    own = (name.code for name in rule_names() if name.family == FAMILY and name.code not in WITHOUT_CHECK)
-    return [*dict.fromkeys((*ORDER, *own))]
-
-
-def checks() -> Iterator[Check]:
-    """Yield the checks in order. A disabled rule still runs, because its findings count for the verdict."""
-    for code in checked_codes():
-        yield rule_name(code).check(__name__)
-    yield planned_streams.find
-    yield contradictions.find
-    yield idle_requirements.find
-    yield needed_settings.find
-    # This comes last, because it skips the loops that a declared message enters in any failure.
-    yield undeclared_loops.find
+def check_filters(context: BridgedContext) -> Conclusions:
+    """Run each rule that has a module here."""
+    codes = (name.code for name in rule_names() if name.family == FAMILY and name.code not in IN_OTHER_STAGES)
+    checks = (rule_name(code).check(__name__) for code in dict.fromkeys((*ORDER, *codes)))
+    return Conclusions(*(find(context) for find in checks))

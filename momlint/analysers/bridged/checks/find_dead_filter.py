@@ -2,26 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 
 from momlint.analysers.bridged import filters
+from momlint.analysers.bridged.conclusions import (
+    Conclusion,
+)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import WORD
 from momlint.findings import Draft, Place
 
 
-def find(context: BridgedContext) -> Iterator[Draft]:
+def find(context: BridgedContext) -> Iterator[Conclusion]:
     """Yield the unused filters, if the search has followed every message."""
     if context.outcomes.whole and not context.request.is_replay:
-        yield from context.run(phrase("unused-filter-check"), _dead_filters)
+        yield from context.run(phrase("unused-filter-check"), _dead_filters(context))
 
 
-def _dead_filters(context: BridgedContext) -> Iterable[Draft]:
+def _dead_filters(context: BridgedContext) -> Iterator[Draft]:
     def is_above(first: Place, second: Place) -> bool:
         return context.loaded.locate(first)[:2] < context.loaded.locate(second)[:2]
 
-    return filters.dead_filters(context.outcomes, context.where, is_above, _unread_topics(context))
+    yield from filters.dead_filters(context.outcomes, context.where, is_above, _unread_topics(context))
 
 
 def _unread_topics(context: BridgedContext) -> Callable[[str], bool]:

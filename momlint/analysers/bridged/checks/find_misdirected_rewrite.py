@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
+from momlint.analysers.bridged.conclusions import (
+    Conclusion,
+)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.filters import misdirected
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
 
-def find(context: BridgedContext) -> Iterator[Draft]:
+def find(context: BridgedContext) -> Iterator[Conclusion]:
     """Yield one finding for each such rewrite."""
-    return context.run(phrase("rewrite-check"), _misdirected)
+    yield from context.run(phrase("rewrite-check"), _misdirected(context))
 
 
-def _misdirected(context: BridgedContext) -> Iterable[Draft]:
-    return misdirected(context.outcomes, context.where)
+def _misdirected(context: BridgedContext) -> Iterator[Draft]:
+    yield from misdirected(context.outcomes, context.where)

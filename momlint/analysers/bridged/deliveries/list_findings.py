@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from momlint.analysers.bridged.deliveries import reach
@@ -11,20 +11,24 @@ from momlint.analysers.bridged.deliveries.picked_results import missing_in_some_
 from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
 from momlint.analysers.bridged.deliveries.unheard import unreceived_publications
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
-from momlint.analysers.ledger import Ledger
+from momlint.analysers.ledger import (
+    EntryState,
+    Unchecked,
+    Violated,
+)
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 
 
 def list_findings(
-    outcomes: Outcomes, normal: DeliveryVerdict | None, reported: Sequence[Draft], ledger: Ledger
-) -> list[Draft]:
-    """Return the findings, and record the entries that they concern. Raises `TooLarge` or `ReplayError`.
+    outcomes: Outcomes, normal: DeliveryVerdict | None, reported: Sequence[Draft]
+) -> Iterator[Draft | EntryState]:
+    """Yield the states of the entries, and then the findings. Raises `TooLarge` or `ReplayError`.
 
     `normal` is the verdict on the requirements, or None if they are undecided. `reported` holds its findings.
     """
     if normal is None and not outcomes.net.publishes_anything:
-        return []
+        return
     # An entry whose publishers are all unknown has that finding, and only looks like a subscription.
     unread = {topic.name for topic in outcomes.net.topology.topics if topic.incomplete and not topic.publishers}
     idle = [message for message in missing_in_some_way(outcomes) if message.need.entry not in unread]
@@ -39,11 +43,11 @@ def list_findings(
         parts = [loss for loss in verdict.lost if loss.diversion is None and loss.subscriber[:2] not in idle_ends]
         drafts += _warnings(verdict, parts, reported)
         # An entry does not hold, even if another finding stands for its warning.
-        entries = {loss.requirement.entry for loss in parts}
-        ledger.leave_unchecked("a part of a publication does not arrive", filter(None, entries))
+        entries = {loss.requirement.entry for loss in parts if loss.requirement.entry}
+        yield Unchecked("a part of a publication does not arrive", entries)
     drafts += unreceived_publications(outcomes, lost)
-    ledger.violate("MOM803", filter(None, (message.need.entry for message in idle)))
-    return drafts
+    yield Violated("MOM803", [message.need.entry for message in idle if message.need.entry])
+    yield from drafts
 
 
 def _warnings(verdict: DeliveryVerdict, lost: list[Lost], reported: Sequence[Draft]) -> list[Draft]:

@@ -18,17 +18,22 @@ from momlint.analysers.bridged.model.form import BridgedNetwork, net_of
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber, requirements_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
-from momlint.analysers.ledger import Ledger
+from momlint.analysers.ledger import (
+    Violated,
+)
 from momlint.findings import Affected, Draft, Place
 from momlint.model.network.lowering import Lowered
 from momlint.model.topology import LoadedTopology
 from momlint.model.topology.resolved import Broker
 
 
-def lone_drafts(
-    outcomes: Outcomes, loaded: LoadedTopology, earlier: Sequence[Draft], ledger: Ledger
-) -> Iterator[Draft]:
-    """Yield one finding for each link that stops a lone subscriber, except for the topics of `earlier` findings."""
+def lone_subscribers(
+    outcomes: Outcomes, loaded: LoadedTopology, earlier: Sequence[Draft]
+) -> Iterator[Draft | Violated]:
+    """Yield the violated entries, and one finding for each link that stops a lone subscriber.
+
+    The topics of the `earlier` findings are skipped.
+    """
     if not isinstance(loaded.configuration, Lowered):
         return
     static_links = loaded.configuration.static_links
@@ -37,8 +42,8 @@ def lone_drafts(
     by_place: dict[Place, Draft] = {}
     topics: dict[Place, list[str]] = defaultdict(list)
     for verdict in lone_verdicts(outcomes.net, requirements, static_links, outcomes.cross_check):
-        ledger.violate("MOM803", replace(verdict, too_slow={}).violated)
-        ledger.violate("MOM601", verdict.slowest)
+        yield Violated("MOM803", replace(verdict, too_slow={}).violated)
+        yield Violated("MOM601", verdict.slowest)
         for draft in requirement_drafts(verdict):
             by_place.setdefault(draft.place, draft)
             topics[draft.place] += draft.affected.topics if draft.affected else ()

@@ -14,7 +14,9 @@ from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.search.arrivals import origins_at
 from momlint.analysers.bridged.search.following import Follower, with_demand
-from momlint.analysers.ledger import Ledger
+from momlint.analysers.ledger import (
+    Violated,
+)
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, RelatedDraft
 from momlint.model.facts.inlets import Inlet
@@ -32,8 +34,8 @@ class _Opening(NamedTuple):
     location: Location
 
 
-def stream_leaks(net: BridgedNetwork, requirements: Sequence[Requirement], ledger: Ledger) -> Iterator[Draft]:
-    """Yield one finding for each setting, unless a requirement has such a finding already. Raises `TooLarge`."""
+def stream_leaks(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[Draft | Violated]:
+    """Yield one finding for each setting, with the entries that it violates. Raises `TooLarge`."""
     openings: dict[int, list[_Opening]] = defaultdict(list)
     for store in net.streams.values():
         assert store.stream is not None
@@ -42,13 +44,12 @@ def stream_leaks(net: BridgedNetwork, requirements: Sequence[Requirement], ledge
                 openings[net.numbers[name]].append(_Opening(net.numbers[name], store, exposure, location))
     leaks: dict[Location, list[tuple[Requirement, _Opening]]] = defaultdict(list)
     for requirement in requirements:
-        if not ledger.violates(requirement.topic.name, "MOM819"):
-            forbidden = [opening for broker in openings if broker in requirement.never for opening in openings[broker]]
-            for opening in _reached(net, requirement, forbidden):
-                leaks[opening.location].append((requirement, opening))
+        forbidden = [opening for broker in openings if broker in requirement.never for opening in openings[broker]]
+        for opening in _reached(net, requirement, forbidden):
+            leaks[opening.location].append((requirement, opening))
     for found in leaks.values():
         keys = tuple(dict.fromkeys(requirement.topic.name for requirement, _ in found))
-        ledger.violate("MOM819", keys)
+        yield Violated("MOM819", keys)
         yield _draft(net, *found[0], keys)
 
 

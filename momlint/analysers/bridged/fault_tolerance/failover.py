@@ -7,7 +7,7 @@ Removing a link creates no loop or duplicate, so only a scenario that puts a lin
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from functools import cached_property
 from itertools import compress, islice
@@ -91,7 +91,7 @@ class Failovers:
     """
 
     def __init__(
-        self, outcomes: Outcomes, pruner: Pruner, looping: set[str], duplicating: set[str], topology: int
+        self, outcomes: Outcomes, pruner: Pruner, looping: Set[str], duplicating: Set[str], topology: int
     ) -> None:
         self._outcomes = outcomes
         self._net = outcomes.net

@@ -73,8 +73,8 @@ class Failures:
         outcomes: Outcomes,
         verdict: DeliveryVerdict | None,
         reported: Iterable[Draft],
-        looping: set[str],
-        duplicating: set[str],
+        looping: Set[str],
+        duplicating: Set[str],
         topology: int,
         ledger: Ledger,
         *,
@@ -194,7 +194,7 @@ class Failures:
     def _adopt(self, preview: ScenarioPreview) -> list[Draft]:
         """Record what a worker has found about delivery, and return its findings."""
         self._outcomes.queries.add(preview.queries)
-        self._survival.ledger.add(preview.ledger)
+        self._survival.ledger.add(preview.ledger.states())
         self._survival.has_disconnected = preview.has_disconnected
         return self._survival.still_new(preview.drafts, preview.causes)
 

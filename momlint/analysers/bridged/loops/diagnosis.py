@@ -310,7 +310,7 @@ def _growth_help(cycle: _Cycle) -> str:
     return "narrow the filter so that it does not match topics that were already remapped"
 
 
-def guarded_loops(outcomes: Outcomes, adviser: Adviser, reported: set[str], *, are_deliberate: bool) -> Iterator[Draft]:
+def guarded_loops(outcomes: Outcomes, adviser: Adviser, reported: Set[str], *, are_deliberate: bool) -> Iterator[Draft]:
     """Yield MOM802 for cycles that only a hop limit, loop detection or deduplication ends.
 
     Skip the connections in `reported`, which have a loop or a duplicate. If the cycles `are_deliberate`, because a

@@ -2,7 +2,7 @@
 
 Start with `design`. Each product has a package, whose docstring works through an example. A plan has three readers:
 
-- `checks.needed_settings` lists the parts that a user would not write from the design's keys and the defaults.
+- `stages.settings` lists the parts that a user would not write from the design's keys and the defaults.
 - `momlint.tools.compose` prints all of it as the brokers' files.
 - `momlint.deployments.designs` learns from it what to expect in a deployment.
 

@@ -1,7 +1,7 @@
 """Searches a bridged topology for loops and duplicates, and holds the results for all rules.
 
 The search follows each topic class that an origin publishes. If the file declares its publishers, it thus covers only
-their topics, and `checks.undeclared_loops` repeats it for all others. Otherwise every broker publishes every topic.
+their topics, and `stages.undeclared_loops` repeats it for all others. Otherwise every broker publishes every topic.
 Take three links, of which only ``a → c`` has a filter, ``x/#``:
 
     a → b → c          origin   class      outcome

@@ -7,7 +7,7 @@ gives a safe replica count too.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence, Set
 from typing import Final
 
 from momlint.analysers.bridged.storage.acknowledged import (
@@ -19,7 +19,9 @@ from momlint.analysers.bridged.storage.acknowledged import (
 from momlint.analysers.bridged.storage.design_findings import exposed_cluster
 from momlint.analysers.bridged.storage.route_ends import RouteEnds, RouteFinder
 from momlint.analysers.bridged.storage.store_findings import MAX_RELATED, also_applies, described_store
-from momlint.analysers.ledger import Ledger
+from momlint.analysers.ledger import (
+    Violated,
+)
 from momlint.analysers.stores.design_remedies import EntryRemedies
 from momlint.analysers.stores.outages import Outage, placement_of
 from momlint.analysers.stores.remedies import no_safe_numbers
@@ -31,20 +33,21 @@ from momlint.model.facts.stores import Location, Store
 _MOST_COPIES: Final = 9
 
 
-def lost_writes(finder: RouteFinder, routes: Sequence[RouteEnds], ledger: Ledger) -> list[Draft]:
-    """Return the findings about some routes, and fill the ledger. Raises `TooLarge`."""
+def lost_writes(finder: RouteFinder, routes: Sequence[RouteEnds], unwritable: Set[str]) -> Iterator[Draft | Violated]:
+    """Yield the findings about some routes, with the entries that they violate. Raises `TooLarge`.
+
+    `unwritable` has the keys of the entries that need a store which a failure stops.
+    """
     advice = _Advice(finder)
     by_edit: dict[tuple[Location, str], list[AcknowledgedWrites]] = defaultdict(list)
     for write in acknowledged_writes(finder, routes):
-        if write.losing is not None and _is_certain(write) and not advice.is_stopped(write, ledger):
+        if write.losing is not None and _is_certain(write) and not advice.is_stopped(write, unwritable):
             store = write.held.store
             setting = store.needs_setting or store.copies_setting or store
             by_edit[setting.location, advice.of(write)].append(write)
-    drafts = []
     for (location, help_), writes in by_edit.items():
-        ledger.violate("MOM820", (write.ends.requirement.topic.name for write in writes))
-        drafts.append(_draft(finder, writes, location, help_))
-    return drafts
+        yield Violated("MOM820", [write.ends.requirement.topic.name for write in writes])
+        yield _draft(finder, writes, location, help_)
 
 
 def _is_certain(write: AcknowledgedWrites) -> bool:
@@ -102,11 +105,11 @@ class _Advice:
         self._writable: dict[Hashable, bool] = {}
         self._known: dict[Hashable, str] = {}
 
-    def is_stopped(self, write: AcknowledgedWrites, ledger: Ledger) -> bool:
+    def is_stopped(self, write: AcknowledgedWrites, unwritable: Set[str]) -> bool:
         """Return whether the store already has a finding, because a covered failure stops it."""
         requirement = write.ends.requirement
         keys = requirement.topic.name, requirement.label
-        if not any(ledger.violates(key, "MOM504") for key in keys):
+        if unwritable.isdisjoint(keys):
             return False
         kind = write.held.kind, write.ends.tolerate
         if kind not in self._writable:

@@ -44,7 +44,11 @@ from momlint.analysers.bridged.solver.cross_check import ArrivalClaim, CrossChec
 from momlint.analysers.bridged.storage.backlogs import backlog_of, moving_failover, standbys_of, with_standby
 from momlint.analysers.bridged.storage.isolation import Isolation
 from momlint.analysers.bridged.storage.rerouting import Rerouting
-from momlint.analysers.ledger import Ledger
+from momlint.analysers.ledger import (
+    EntryState,
+    Unchecked,
+    Violated,
+)
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft, RelatedDraft, Witness
 from momlint.model.facts.durability import BacklogFailover, Durability, LinkDurability, of_filter
@@ -131,15 +135,25 @@ class Risks(NamedTuple):
     avoided: set[Hashable]
 
 
-def check_durability(
+class LinkOutages(NamedTuple):
+    """The result for some durable requirements."""
+
+    #: The number of routes that must be durable.
+    routes: int
+    drafts: list[Draft]
+    #: The entries that lose messages, or may lose them.
+    states: list[EntryState]
+    assumed: set[str]
+
+
+def check_link_outages(
     net: BridgedNetwork,
     durable: Sequence[Requirement],
     configured: Mapping[str, LinkDurability],
     cross_check: CrossCheck,
-    ledger: Ledger,
     check_survivors: SurvivorCheck | None = None,
-) -> tuple[int, list[Draft], set[str]]:
-    """Return the number of routes that must be durable, their findings and their assumptions. Fill the `ledger`.
+) -> LinkOutages:
+    """Return what the outage of each link does to some requirements.
 
     `configured` holds the links that come from broker configuration. A route that never delivers is left to MOM803.
     Raises `TooLarge`, or `ReplayError` if the engines disagree.
@@ -154,14 +168,15 @@ def check_durability(
     )
     lowered = [*map(ends.lowered, durable)]
     risks = find_risks(ends.net, lowered, outages, cross_check, other_picks(net, durable), check_survivors)
+    states: list[EntryState] = []
     for (key, state), link in risks.links.items():
         if state == "lost":
-            ledger.violate("MOM820", [key])
+            states.append(Violated("MOM820", [key]))
         else:
-            ledger.leave_unchecked(f"it is unknown whether the link `{link}` keeps messages in an outage", [key])
+            states.append(Unchecked(f"it is unknown whether the link `{link}` keeps messages in an outage", [key]))
     routes = sum(requirement.stated_routes for requirement in durable)
     assumed = {stated.assumes for filters in outages.durability for stated in filters if stated.assumes}
-    return routes, [_draft(ends, risk) for risk in risks.examples], assumed
+    return LinkOutages(routes, [_draft(ends, risk) for risk in risks.examples], states, assumed)
 
 
 def other_picks(net: BridgedNetwork, requirements: Sequence[Requirement]) -> Iterator[Mapping[int, Arc | None]]:

@@ -36,7 +36,6 @@ from momlint.analysers.bridged.storage.durability import (
     possible_origins,
     safe_routes,
 )
-from momlint.analysers.ledger import Ledger
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, RelatedDraft
 from momlint.model.facts.durability import KEPT, BacklogFailover, LinkDurability
@@ -66,45 +65,49 @@ class _Deliveries(NamedTuple):
     crossed_arcs: set[int]
 
 
-def check_moved_backlogs(
+class BacklogMove(NamedTuple):
+    """The result of one move: the entries whose backlog is stranded, and the findings for the links without one yet."""
+
+    stranded_keys: list[str]
+    drafts: list[Draft]
+
+
+def backlog_moves(
     net: BridgedNetwork,
     durable: Sequence[Requirement],
     configured: Mapping[str, LinkDurability],
     cross_check: CrossCheck,
-    ledger: Ledger,
     overflows: Overflows | None = None,
-) -> tuple[list[Draft], set[str]]:
-    """Return a finding for each link whose backlog is stranded at a standby, and the conditions that the rest assume.
+) -> Iterator[BacklogMove]:
+    """Follow the backlogs after each move of links to a standby, and let `overflows` check the queues behind it.
 
-    Fill the `ledger`, and let `overflows` check the queues behind each standby. A route that never delivers is left to
-    MOM803. Raises `TooLarge` or `ReplayError`.
+    A route that never delivers is left to MOM803. Raises `TooLarge` or `ReplayError`.
     """
     moving = moving_backlogs(net, configured)
     if not moving:
-        return [], set()
+        return
     outages = outages_of(net, configured, followed=moving)
     connections = outages.connections
-    drafts: dict[int, Draft] = {}
-    assumed: set[str] = set()
+    reported_arcs: set[int] = set()
     for picked in chain([net], (rewired(net, changed) for changed in other_picks(net, durable))):
         normal = _follow(picked, durable, cross_check)
         movable_arcs = sorted(normal.crossed_arcs.intersection(moving))
         for move in _moves(net, movable_arcs, connections):
-            assumed.add("standby-backlog")
             arc_index_by_end = {_fixed_end(net.arcs[index], at_head=move.at_head): index for index in move.arcs}
             moved, visit = _moved(picked, move, _lost_beside(net, move, outages)), None
             if overflows is not None:
                 down = {connections[index] for index in move.arcs}
                 visit = partial(overflows.add, OutageCheck(moved, outages, cross_check), down=down)
             after_move = _follow(moved, durable, cross_check, visit)
-            for route in _stranded(durable, normal, after_move):
-                ledger.violate("MOM820", [route.topic.name])
+            stranded, drafts = [*_stranded(durable, normal, after_move)], []
+            for route in stranded:
                 # Report the client's own link. If it has none in this move, report the move's first link.
                 client = route.publishers[0] if move.at_head else route.subscribers[0].broker
                 arc_index = arc_index_by_end.get(client, move.arcs[0])
-                if arc_index not in drafts and len(drafts) < most_findings(net, MAX_FINDINGS):
-                    drafts[arc_index] = _draft(net, route, arc_index, move, moving[arc_index])
-    return [*drafts.values()], assumed
+                if arc_index not in reported_arcs and len(reported_arcs) < most_findings(net, MAX_FINDINGS):
+                    reported_arcs.add(arc_index)
+                    drafts.append(_draft(net, route, arc_index, move, moving[arc_index]))
+            yield BacklogMove([route.topic.name for route in stranded], drafts)
 
 
 def _stranded(durable: Sequence[Requirement], normal: _Deliveries, after_move: _Deliveries) -> Iterator[Requirement]:

@@ -78,7 +78,8 @@ def check_restarts(
 ) -> RestartResult:
     """Check the durable requirements of the entries with some `keys`, and fill the `ledger`.
 
-    Call `check_durability` first. Raises `TooLarge`, or `ReplayError` if the engines disagree.
+    The ledger must hold the results of `check_link_outages`.
+    Raises `TooLarge`, or `ReplayError` if the engines disagree.
     """
     # The backlog of a link that keeps nothing in an outage needs no second finding.
     keeping = [requirement for requirement in durable if not ledger.violates(requirement.topic.name, "MOM820")]

@@ -1,22 +1,38 @@
-"""MOM801 and MOM807: reports the loops that no declared message enters.
+"""The stage that warns of the loops that no declared message enters (MOM801, MOM807).
 
-A list of topics is rarely complete. This check repeats the search for loops as for a deployment, in which any broker
+    brokers: [a, b]
+    links: [{from: a, to: b, topics: [orders, logs]}, {from: b, to: a, topics: [logs]}]
+    topics:
+      orders: {publishers: [a], subscribers: [b]}
+
+    >>> [(draft.code, draft.warned) for draft in check_undeclared_loops(context, failures).drafts]  # `logs` would loop.
+    [('MOM801', True)]
+
+A list of topics is rarely complete. This stage repeats the search for loops as for a deployment, in which any broker
 may publish and subscribe to any topic. It needs only the links that may lie on a cycle.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Set
 from contextlib import suppress
 from dataclasses import replace
 
+from momlint.analysers.bridged.asking import NoAnswer
+from momlint.analysers.bridged.conclusions import (
+    Conclusion,
+    Conclusions,
+)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.loops.undeclared import suspect_links, with_any_topic
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Queries
-from momlint.analysers.ledger import Ledger
+from momlint.analysers.bridged.stages.failures import FailureResults
+from momlint.analysers.ledger import (
+    Ledger,
+)
 from momlint.analysers.scopes import WIDER_SEARCH_SHARE
 from momlint.base.clock import limited
 from momlint.base.phrasing import phrase
@@ -29,27 +45,35 @@ _HELP = (
 )
 
 
-def find(context: BridgedContext) -> Iterator[Draft]:
-    """Yield a warning for each loop that has no finding yet. Beyond its limit, the search only narrows the claim."""
+def check_undeclared_loops(context: BridgedContext, failures: FailureResults) -> Conclusions:
+    """Warn of each loop that has no finding yet. Beyond its limit, the search only narrows the claim."""
     if not context.outcomes.finished:
-        return
-    search = _WiderSearch(context)
-    if not context.ask(phrase("propagation-check"), search.run):
-        context.not_covered.add(Limit("undeclared-loops"))
-    warnings = []
+        return Conclusions()
+    search = _WiderSearch(context, failures.looping)
+    conclusions: list[Conclusion] = []
+    answer = context.ask(phrase("propagation-check"), search.run)
+    if isinstance(answer, NoAnswer):
+        conclusions += answer, Limit("undeclared-loops")
+    elif not answer:
+        conclusions.append(Limit("undeclared-loops"))
+    if search.has_skipped_moves:
+        conclusions.append(Limit("further-standbys"))
     for draft in search.drafts:
         if draft.code in ("MOM801", "MOM807"):
             message = phrase("undeclared-loop", message=draft.message)
-            warnings.append(replace(draft, message=message, help=_HELP, warned=True))
-    yield from context.selected(warnings)
+            conclusions.append(replace(draft, message=message, help=_HELP, warned=True))
+    return context.finish(conclusions)
 
 
 class _WiderSearch:
     """The search among all topics. `drafts` keeps the findings if a limit ends it."""
 
-    def __init__(self, context: BridgedContext) -> None:
+    def __init__(self, context: BridgedContext, looping: Set[str]) -> None:
         self.drafts: list[Draft] = []
+        #: Whether it has left out some of the standbys that a link may move to.
+        self.has_skipped_moves = False
         self._context = context
+        self._looping = looping
         self._declared = context.outcomes
         # These queries stay apart, because they concern no other property, and leave nothing undecided.
         self._queries = Queries()
@@ -76,7 +100,7 @@ class _WiderSearch:
             outcomes,
             verdict=None,
             reported=(),
-            looping=context.looping,
+            looping=self._looping,
             # Duplicates remain a claim about the declared topics.
             duplicating={arc.connection for arc in outcomes.net.arcs},
             topology=context.loaded.index,
@@ -84,8 +108,7 @@ class _WiderSearch:
         )
         self.drafts = failures.drafts
         failures.find_all_faults(with_single_moves=not context.request.is_replay)
-        if failures.has_skipped_moves:
-            context.not_covered.add(Limit("further-standbys"))
+        self.has_skipped_moves = failures.has_skipped_moves
         return not self._queries.undecided
 
     def _outcomes_of(self, net: BridgedNetwork) -> Outcomes:

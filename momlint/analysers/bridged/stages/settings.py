@@ -1,14 +1,33 @@
-"""Records the settings that the requirements of a bridged topology need."""
+"""The stage that lists the settings which the requirements need in a deployment. It has no findings.
+
+    routing: {product: mosquitto}
+    brokers: [a, b]
+    links: [{from: a, to: b}]
+    topics:
+      orders: {publishers: [a], subscribers: [b], durable: true}
+
+    >>> settings = list_settings(context, deliveries, earlier).of(Setting)
+    >>> "persistence" in {setting.name for setting in settings}  # The brokers must save their queues.
+    True
+
+Every input needs settings for its clients. A design also needs them for its brokers and links, and asks the plan of
+its product. In a deployment, the files have those settings, and the other stages judge them.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from functools import partial
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+from collections.abc import Callable, Iterator, Set
+from typing import TYPE_CHECKING, Final, NamedTuple
 
+from momlint.analysers.bridged.conclusions import (
+    Assumed,
+    Conclusion,
+    Conclusions,
+    set_aside,
+)
 from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.stages.deliveries import Deliveries
 from momlint.base.phrasing import phrase
-from momlint.findings import Draft
 from momlint.findings.settings import Setting, merged_settings
 from momlint.findings.verdict import AssumedDetail, Limit
 
@@ -16,37 +35,34 @@ if TYPE_CHECKING:
     from momlint.analysers.bridged.plan.design import Design
 
 
-def find(context: BridgedContext) -> Iterator[Draft]:
-    """Fill the context, and yield no finding. Without its settings, a proof is undecided."""
-    if context.verdict is None or context.request.is_trial:
-        return iter(())
+def list_settings(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:
+    """List the settings that meet the conditions of the `earlier` stages. Without them, a proof is undecided."""
+    conclusions = Conclusions()
+    if deliveries.verdict is None or context.request.is_trial:
+        return conclusions
     topology = context.topology
     has_gateways = topology.clustering.has_origins and any(link.kind == "gateway" for link in topology.links)
     if topology.clusters or context.durable_keys or has_gateways:
-        context.ask(phrase("settings-check"), partial(_record_settings, context))
-    if context.loaded.configuration is None and (record_links := _needs_of(context).record_links):
-        record_links(context)
-    return iter(())
+        conclusions += context.collect(phrase("settings-check"), _of_routes(context, earlier.assumed))
+    if context.loaded.configuration is None and (of_links := _needs_of(context).of_links):
+        conclusions += of_links(context)
+    return conclusions
 
 
-def _record_settings(context: BridgedContext) -> Literal[True]:
-    """Record the settings of the clients, brokers and links. Raises `TooLarge`.
-
-    Return True, because `BridgedContext.ask` takes None for a timeout.
-    """
+def _of_routes(context: BridgedContext, assumed: Set[str]) -> Iterator[Conclusion]:
+    """Yield the settings of the clients, brokers and links on the required routes. Raises `TooLarge`."""
     from momlint.analysers.bridged.plan.clients import client_settings
     from momlint.analysers.bridged.plan.design import Design
     from momlint.model.facts.product_settings import QUEUES_AS_DESIGNED, TOPICS_AS_DESIGNED
 
     design = Design(context.loaded, context.outcomes)
     finder, routes = design.finder, design.routes
-    settings = [*client_settings(context.loaded, routes, context.assumed - context.settled)]
+    settings = [*client_settings(context.loaded, routes, assumed)]
     if context.loaded.configuration is None:
-        # In a deployment, the files have the settings of the brokers and links, and the checks judge those.
         if of_routes := _needs_of(context).of_routes:
-            settings += of_routes(context, design)
+            settings += yield from set_aside(Setting, of_routes(context, design))
         if any(setting.condition in (TOPICS_AS_DESIGNED, QUEUES_AS_DESIGNED) for setting in settings):
-            context.assumed.add("changed-defaults")
+            yield Assumed({"changed-defaults"})
     elif any(cluster.transaction_store for cluster in context.topology.clusters):
         from momlint.analysers.bridged.plan.kafka.internal_topics import deployed_transaction_settings
 
@@ -55,12 +71,11 @@ def _record_settings(context: BridgedContext) -> Literal[True]:
                 settings.append(setting)
             else:  # No requirement is about transactions, so another value is no error.
                 needed = f"`{setting.name}={setting.value}` at `{setting.where.names[0]}`"
-                context.not_covered.add(Limit("transactions", (needed,)))
-    context.settings.update(merged_settings(settings))
-    return True
+                yield Limit("transactions", (needed,))
+    yield from merged_settings(settings)
 
 
-def _of_kafka(context: BridgedContext, design: Design) -> Iterator[Setting]:
+def _of_kafka(context: BridgedContext, design: Design) -> Iterator[Conclusion]:
     """Also name the clusters that a design writes as one broker. No setting can be listed for an unknown size."""
     if not context.topology.incomplete:
         from momlint.analysers.bridged.plan.kafka.settings import kafka_settings
@@ -69,11 +84,10 @@ def _of_kafka(context: BridgedContext, design: Design) -> Iterator[Setting]:
     brokers = context.topology.brokers
     used = {broker for ends in design.routes for broker in (*ends.publishers, *ends.subscribers)}
     for name in {brokers[broker].id for broker in used}.difference(context.loaded.origins.members):
-        context.assumed.add("three-brokers")
-        context.assumed_details.add(AssumedDetail("three-brokers", name))
+        yield AssumedDetail("three-brokers", name)
 
 
-def _of_nats(context: BridgedContext, design: Design) -> Iterator[Setting]:
+def _of_nats(context: BridgedContext, design: Design) -> Iterator[Conclusion]:
     if context.topology.incomplete:
         return
     from momlint.analysers.bridged.plan.nats.plan import NatsPlan
@@ -82,7 +96,7 @@ def _of_nats(context: BridgedContext, design: Design) -> Iterator[Setting]:
 
     for setting in nats_settings(NatsPlan(design, context.stream_layout)):
         if setting.condition == SOURCES:
-            context.assumed.add(SOURCES)
+            yield Assumed({SOURCES})
         yield setting
 
 
@@ -99,41 +113,42 @@ def _of_mosquitto(_: BridgedContext, design: Design) -> Iterator[Setting]:
         yield from session_settings(design)
 
 
-def _record_rabbitmq_links(context: BridgedContext) -> None:
+def _of_rabbitmq_links(context: BridgedContext) -> Conclusions:
     from momlint.analysers.bridged.plan.rabbitmq.settings import forwarding_needs
 
-    context.ask(phrase("settings-check"), partial(_record_links, context, forwarding_needs))
+    return context.collect(phrase("settings-check"), _of_links(context, forwarding_needs))
 
 
-def _record_mosquitto_links(context: BridgedContext) -> None:
+def _of_mosquitto_links(context: BridgedContext) -> Conclusions:
     from momlint.analysers.bridged.plan.mosquitto.settings import filter_needs
 
-    _record_links(context, filter_needs)
+    return Conclusions(_of_links(context, filter_needs))
 
 
-def _record_links(context: BridgedContext, needs: Callable[[Design], tuple[list[Setting], set[str]]]) -> Literal[True]:
+def _of_links(
+    context: BridgedContext, needs: Callable[[Design], tuple[list[Setting], set[str]]]
+) -> Iterator[Conclusion]:
     from momlint.analysers.bridged.plan.design import Design
 
     settings, conditions = needs(Design(context.loaded, context.outcomes))
-    context.settings.update(merged_settings(settings))
-    context.assumed.update(conditions)
-    return True
+    yield from merged_settings(settings)
+    yield Assumed(conditions)
 
 
 class _Needs(NamedTuple):
     """The functions that ask the plan of one product. Each imports its part of the plan on first use."""
 
     #: Yields the settings of the brokers and links on the routes. Raises `TooLarge`.
-    of_routes: Callable[[BridgedContext, Design], Iterator[Setting]] | None = None
-    #: Records what the links need to carry their ``topics``.
-    record_links: Callable[[BridgedContext], None] | None = None
+    of_routes: Callable[[BridgedContext, Design], Iterator[Conclusion]] | None = None
+    #: Returns what the links need to carry their ``topics``.
+    of_links: Callable[[BridgedContext], Conclusions] | None = None
 
 
 _NEEDS: Final = {
     "kafka": _Needs(_of_kafka),
-    "mosquitto": _Needs(_of_mosquitto, _record_mosquitto_links),
+    "mosquitto": _Needs(_of_mosquitto, _of_mosquitto_links),
     "nats": _Needs(_of_nats),
-    "rabbitmq": _Needs(_of_rabbitmq, _record_rabbitmq_links),
+    "rabbitmq": _Needs(_of_rabbitmq, _of_rabbitmq_links),
 }
 
 

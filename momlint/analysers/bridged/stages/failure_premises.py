@@ -5,11 +5,17 @@ For example, ``brokers: 1`` assumes that servers fail separately, but an affinit
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence, Set
 from typing import NamedTuple
 
+from momlint.analysers.bridged.conclusions import (
+    Conclusion,
+)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.storage.route_ends import RouteEnds, RouteFinder
+from momlint.analysers.ledger import (
+    Unchecked,
+)
 from momlint.analysers.stores.domain_query import pinned_domains
 from momlint.analysers.stores.outages import CopyPlacement, Outage, most_failed, placement_of, stopping_failure
 from momlint.base.phrasing import counted, listed, phrase
@@ -24,8 +30,11 @@ class _Contradiction(NamedTuple):
     advice: str
 
 
-def contradicted_clusters(context: BridgedContext) -> list[Draft]:
-    """Fill the ledger, and return one finding for each contradicting setting. Raises `TooLarge`."""
+def contradicted_clusters(context: BridgedContext, assumed: Set[str]) -> Iterator[Conclusion]:
+    """Yield the entries that stay unchecked, and one finding for each contradicting setting. Raises `TooLarge`.
+
+    `assumed` has the conditions of the proof.
+    """
     finder = RouteFinder(context.outcomes.net)
     judged: dict[Hashable, list[_Contradiction]] = {}
     drafts: dict[Location, Draft] = {}
@@ -36,13 +45,13 @@ def contradicted_clusters(context: BridgedContext) -> list[Draft]:
             keeps_sessions = topic.durable and any(finder.cluster_at.get(end) is cluster for end in ends.subscribers)
             key = cluster.name, ends.tolerate, keeps_sessions
             if key not in judged:
-                judged[key] = [*_contradictions(context, cluster, ends, outages)]
+                judged[key] = [*_contradictions(cluster, ends, outages, assumed)]
                 if keeps_sessions:
                     judged[key] += _lost_sessions(cluster, ends.tolerate or Tolerate(), outages)
             for location, message, advice in judged[key]:
-                context.ledger.leave_unchecked(f"the files of `{cluster.name}` contradict an assumption", [topic.name])
+                yield Unchecked(f"the files of `{cluster.name}` contradict an assumption", [topic.name])
                 drafts.setdefault(location, Draft("MOM816", topic.place.key.at_setting(location), message, advice))
-    return [*drafts.values()]
+    yield from drafts.values()
 
 
 def _clusters_of(finder: RouteFinder, ends: RouteEnds) -> list[Cluster]:
@@ -53,11 +62,11 @@ def _clusters_of(finder: RouteFinder, ends: RouteEnds) -> list[Cluster]:
 
 
 def _contradictions(
-    context: BridgedContext, cluster: Cluster, ends: RouteEnds, outages: Sequence[Outage]
+    cluster: Cluster, ends: RouteEnds, outages: Sequence[Outage], assumed: Set[str]
 ) -> Iterator[_Contradiction]:
     tolerate = ends.tolerate
     only_brokers = tolerate is not None and tolerate.brokers and not (tolerate.machines or tolerate.zones)
-    if only_brokers and "separate-machines" in context.assumed:
+    if only_brokers and "separate-machines" in assumed:
         yield from _shared_machines(cluster)
     if tolerate is not None:
         yield from _lost_coordinator(cluster, tolerate)

@@ -11,9 +11,17 @@ from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterator
 from typing import Final, NamedTuple
 
+from momlint.analysers.bridged.conclusions import (
+    Assumed,
+    Conclusion,
+    Gap,
+)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.storage.relaying_clusters import possible_steps
+from momlint.analysers.ledger import (
+    Unchecked,
+)
 from momlint.base.components import connected
 from momlint.base.phrasing import phrase
 from momlint.base.search import reachable
@@ -32,17 +40,16 @@ class _Servers(NamedTuple):
     releases: tuple[tuple[int, ...], ...]
 
 
-def find(context: BridgedContext) -> Iterator[Draft]:
-    """Record the condition of each such pair of clusters, and yield the subscribers that contradict it."""
+def old_hubs(context: BridgedContext, *, checks_routes: bool) -> Iterator[Conclusion]:
+    """Yield the condition of each such pair of clusters. With `checks_routes`, also yield what contradicts it."""
     for leaf, hub in _pairs(context.topology):
         old = [release for release in hub.releases if not Version(release).at_least(*_REPAIRED_IN)]
         if old:
-            context.assumed.add("leaf-cluster-subscriptions")
-            drafts = [*_contradictions(context, leaf, hub, min(old))] if context.verdict is not None else []
-            context.gaps += map(context.loaded.problem, drafts)
-            yield from drafts
+            yield Assumed({"leaf-cluster-subscriptions"})
+            if checks_routes:
+                yield from _contradictions(context, leaf, hub, min(old))
         elif not all(hub.releases):
-            context.assumed.add("hub-release")
+            yield Assumed({"hub-release"})
 
 
 def _pairs(topology: Topology) -> list[tuple[_Servers, _Servers]]:
@@ -74,7 +81,7 @@ def _clusters(topology: Topology) -> Iterator[tuple[int, _Servers]]:
 
 def _contradictions(
     context: BridgedContext, leaf: _Servers, hub: _Servers, release: tuple[int, ...]
-) -> Iterator[Draft]:
+) -> Iterator[Conclusion]:
     """Yield each subscriber in a leaf cluster whose subject a required route takes from there to the hub."""
     net = context.outcomes.net
     subscribed = dict(_subscriptions(context.topology, leaf.brokers))
@@ -92,10 +99,12 @@ def _contradictions(
         if not (is_sent and any(subscriber.broker in behind_hub for subscriber in requirement.subscribers)):
             continue
         for subject in index.overlapping(requirement.topic.filter)[:1]:
-            context.ledger.leave_unchecked("an old hub cluster can miss its messages", [requirement.topic.name])
+            yield Unchecked("an old hub cluster can miss its messages", [requirement.topic.name])
             if context.where(subscribed[subject]) not in reported:
                 reported.add(context.where(subscribed[subject]))
-                yield _draft(requirement, subscribed[subject], release)
+                draft = _draft(requirement, subscribed[subject], release)
+                yield draft
+                yield Gap(draft)
 
 
 def _subscriptions(topology: Topology, brokers: Collection[int]) -> Iterator[tuple[str, Place]]:

@@ -1,33 +1,53 @@
-"""Starts the check of ``max_outage``, and turns its results into findings and into the lines of the verdict."""
+"""Checks that the queues of the links hold the messages of ``max_outage``, for the stage `durability`.
+
+Take an entry with ``rate: 10/s`` and ``max_outage: 1h``. A link on its route must hold 36,000 messages. A lower limit
+is an error (MOM820), and an unknown one leaves the entry unchecked. A design gets the needed limit as a setting.
+
+`start_overflows` creates the object that adds up the backlogs. The search of the outages gives it each route that
+survives. `conclude_overflows` then reads the sums.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterator, Sequence
 from functools import partial
 
-from momlint.analysers.bridged.checks.absent_subscribers import check_subscribers
+from momlint.analysers.bridged.conclusions import (
+    Assumed,
+    Checked,
+    Conclusion,
+    Unanswered,
+)
 from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.stages.absent_subscribers import check_absent_subscribers
 from momlint.analysers.bridged.storage.backlog_settings import CONDITION, backlog_settings
 from momlint.analysers.bridged.storage.durability import outages_of
 from momlint.analysers.bridged.storage.empty_standbys import with_subscriptions
 from momlint.analysers.bridged.storage.overflow_findings import OverflowFindings
 from momlint.analysers.bridged.storage.overflows import Overflows
 from momlint.analysers.bridged.storage.queues import Queues, Room
+from momlint.analysers.bridged.storage.resumed_gateways import RequirementGroup
+from momlint.analysers.ledger import (
+    SizeLimit,
+    Unchecked,
+    Undecided,
+    Violated,
+)
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import listed, phrase
-from momlint.findings import Draft, Place
+from momlint.findings import Place
 from momlint.findings.verdict import Limit, Property
 from momlint.model.facts.amounts import seconds_of
 from momlint.model.facts.queue_limits import QUEUE_RULES
 from momlint.model.topology.load import LoadedTopology
 
 
-def start_overflows(context: BridgedContext) -> Overflows:
+def start_overflows(context: BridgedContext, standby_routes: Sequence[RequirementGroup]) -> Overflows:
     """Return the object to which the check of ``durable`` passes its surviving routes."""
     loaded = context.loaded
     # What a standby subscribes to also fills the queues on its way.
-    standby_routes = [route for group in context.standby_routes for route in group.requirements]
-    net = with_subscriptions(context.outcomes.net, standby_routes)
+    to_standbys = [route for group in standby_routes for route in group.requirements]
+    net = with_subscriptions(context.outcomes.net, to_standbys)
     connections = outages_of(net, loaded.link_durability()).connections
     queues = Queues(net, connections, lambda: context.stream_layout, has_files=loaded.configuration is not None)
     return Overflows(queues, partial(_written_entry, loaded))
@@ -39,48 +59,48 @@ def _written_entry(loaded: LoadedTopology, place: Place) -> Hashable:
     return place.setting or (written.document, written.path[:2])
 
 
-def conclude_overflows(context: BridgedContext, overflows: Overflows) -> list[Draft]:
-    """Fill the ledger and the settings, and return the findings."""
+def conclude_overflows(context: BridgedContext, overflows: Overflows, *, has_loop: bool) -> Iterator[Conclusion]:
+    """Yield the queues that overflow or may overflow, and the settings and conditions that the others need."""
     links = context.topology.links
     for (key, state), room in overflows.at_risk.items():
         if state == "lost":
-            context.ledger.violate("MOM820", [key])
+            yield Violated("MOM820", [key])
         else:
             why = f"it is unknown whether the link `{links[room.arc.link].shown_id}` holds the messages of an outage"
-            context.ledger.leave_unchecked(why, [key])
+            yield Unchecked(why, [key])
     findings = OverflowFindings(overflows.queues, context.loaded.origins)
     # A rate that looks unknown may only have a mistake, which has its own finding.
     states = ("lost",) if "topics" in context.topology.incomplete else ("lost", "unknown")
     drafts = [findings.draft(overflow) for overflow in overflows.worst.values() if overflow.room.state in states]
     if overflows.undecided:
-        context.has_uncounted_backlog = True
+        yield Checked(has_uncounted_backlog=True)
         reason = phrase("search-too-large")
-        context.ledger.leave_undecided(reason, sorted(overflows.undecided))
-        if not context.looping:  # The finding about the loop explains it.
-            context.undecided.append((phrase("max-outage-check"), reason))
+        yield Undecided(reason, sorted(overflows.undecided))
+        if not has_loop:  # The finding about the loop explains it.
+            yield Unanswered(phrase("max-outage-check"), reason)
     # The solver has confirmed the paths, but not the sums.
     context.outcomes.cross_check.graph_alone(Property.DURABILITY)
-    for_subscribers, found = check_subscribers(context, overflows.queues)
+    absent = yield from check_absent_subscribers(context, overflows.queues)
     # A limit that a link needs too gets one finding.
     reported = {context.where(draft.place) for draft in drafts}
-    drafts += [draft for draft in found if context.where(draft.place) not in reported]
-    context.settings.update(backlog_settings(overflows, for_subscribers))
-    _add_assumptions(context, overflows)
+    drafts += [draft for draft in absent.drafts if context.where(draft.place) not in reported]
+    yield from backlog_settings(overflows, absent.designed_backlogs)
+    yield from _assumptions(overflows)
     if backlogs := _arriving_backlogs(overflows):
-        context.not_covered.add(Limit("subscriber-queues", backlogs))
-    return drafts
+        yield Limit("subscriber-queues", backlogs)
+    yield from drafts
 
 
-def _add_assumptions(context: BridgedContext, overflows: Overflows) -> None:
+def _assumptions(overflows: Overflows) -> Iterator[Conclusion]:
     rooms = [room for room, _ in overflows.relied_on.values()]
     if rooms:
-        context.assumed.update(("declared-traffic", "links-catch-up", "no-byte-limit"))
+        yield Assumed({"declared-traffic", "links-catch-up", "no-byte-limit"})
     for key, room in overflows.sized:
-        context.ledger.limit_size(key, room.max_bytes and room.max_bytes.amount, room.need)
+        yield SizeLimit(key, room.max_bytes and room.max_bytes.amount, room.need)
     for room in rooms:
         # Without a product, no setting names the limit.
         if room.product not in QUEUE_RULES and room.backlog is not None:
-            context.assumed.add(CONDITION)
+            yield Assumed({CONDITION})
 
 
 def _arriving_backlogs(overflows: Overflows) -> tuple[str, ...]:

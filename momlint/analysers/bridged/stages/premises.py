@@ -1,46 +1,69 @@
-"""MOM816 and MOM820: withholds a proof whose assumption about clients, releases or failures the input contradicts.
+"""The stage that withholds a proof whose assumption about clients, releases or failures the input contradicts.
 
-For example, a proof assumes that all producers wait for acknowledgements, but one service sets ``acks=0``. Most other
-assumptions apply only where the input is silent. `momlint.report.premises` classifies every assumption.
+    routing: {product: nats}
+    brokers:
+      "hub-{n}": {for_each: {n: [1, 2]}, cluster: hub}
+      "shop-{n}": {for_each: {n: [1, 2]}, cluster: shop}
+    links: [{between: [shop, hub], kind: leaf}]
+
+    >>> premises = check_premises(context, deliveries, earlier)
+    >>> premises.drafts, premises.assumed  # An old hub can miss messages, and the file states no release.
+    ([], {'hub-release'})
+
+Here the input is silent, so the proof assumes. A contradiction would be a service with ``acks=0``, where a proof
+assumes that all producers wait for acknowledgements. That of a client is an error (MOM820), and any other makes the
+result incomplete (MOM816). `momlint.report.premises` classifies every assumption.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from functools import partial
+from collections.abc import Iterable, Iterator
 
+from momlint.analysers.bridged.conclusions import (
+    Conclusion,
+    Conclusions,
+    gaps_among,
+)
 from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.stages.deliveries import Deliveries
+from momlint.analysers.ledger import (
+    ALL_ENTRIES,
+    Unchecked,
+    Violated,
+)
 from momlint.base.phrasing import phrase
 from momlint.base.versions import Version
 from momlint.findings import Draft, Place, RelatedDraft
-from momlint.findings.verdict import ClientRole
+from momlint.findings.verdict import AssumedDetail, ClientRole
 from momlint.model.facts.designed_stores import CAPS_MINIMUM_FROM
 from momlint.model.facts.stores import Cluster
 from momlint.model.topology.resolved import Topic, Topology
 from momlint.model.topology.resolved_clients import ClientEnd
 
 
-def find(context: BridgedContext) -> Iterator[Draft]:
-    """Yield the contradictions. A client's is an error, and any other makes the result incomplete."""
-    if context.topology.forwarding.has_leaf_nodes or any(link.wiring.leads_to_hub for link in context.topology.links):
-        from momlint.analysers.bridged.checks import leaf_clusters
+def check_premises(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:
+    """Compare the input with what the `earlier` stages assume."""
+    topology, durable = context.topology, context.durable_keys
+    of_leaf_clusters = Conclusions()
+    if topology.forwarding.has_leaf_nodes or any(link.wiring.leads_to_hub for link in topology.links):
+        from momlint.analysers.bridged.stages.leaf_clusters import old_hubs
 
-        yield from leaf_clusters.find(context)
-    if context.verdict is None:
-        return
-    drafts = [*_uncapped_minimums(context)]
-    if context.durable_keys and any(hop.options for hop in context.topology.client_hops):
-        drafts += context.ask(phrase("client-check"), partial(_lossy_clients, context), context.durable_keys) or ()
-        if context.topology.takeover:
-            drafts += (
-                context.ask(phrase("client-check"), partial(_skipping_consumers, context), context.durable_keys) or ()
-            )
-    if any(map(_may_contradict_failures, context.topology.clusters)):
-        from momlint.analysers.bridged.checks.failure_premises import contradicted_clusters
+        of_leaf_clusters = Conclusions(old_hubs(context, checks_routes=deliveries.verdict is not None))
+    if deliveries.verdict is None:
+        return of_leaf_clusters
 
-        drafts += context.ask(phrase("store-check"), partial(contradicted_clusters, context), None) or ()
-    context.gaps += (context.loaded.problem(draft) for draft in drafts if draft.code == "MOM816")
-    yield from drafts
+    conclusions = Conclusions(_uncapped_minimums(context, earlier.of(AssumedDetail)))
+    if durable and any(hop.options for hop in topology.client_hops):
+        conclusions += context.collect(phrase("client-check"), _lossy_clients(context), durable)
+        if topology.takeover:
+            conclusions += context.collect(phrase("client-check"), _skipping_consumers(context), durable)
+    if any(map(_may_contradict_failures, topology.clusters)):
+        from momlint.analysers.bridged.stages.failure_premises import contradicted_clusters
+
+        conclusions += context.collect(
+            phrase("store-check"), contradicted_clusters(context, earlier.assumed), ALL_ENTRIES
+        )
+    return of_leaf_clusters + conclusions + gaps_among(conclusions.drafts)
 
 
 def _may_contradict_failures(cluster: Cluster) -> bool:
@@ -55,23 +78,23 @@ def _may_contradict_failures(cluster: Cluster) -> bool:
     )
 
 
-def _uncapped_minimums(context: BridgedContext) -> Iterator[Draft]:
+def _uncapped_minimums(context: BridgedContext, assumed: Iterable[AssumedDetail]) -> Iterator[Conclusion]:
     """Yield each Kafka cluster that has fewer replicas than a write needs, and a release that then refuses writes."""
-    names = {detail.subject for detail in context.assumed_details if detail.condition == "fewer-insync-replicas"}
+    names = {detail.subject for detail in assumed if detail.condition == "fewer-insync-replicas"}
     for cluster in context.topology.clusters:
         if cluster.name not in names:
             continue
         old = [member for member in cluster.members if not Version(member.release).at_least(*CAPS_MINIMUM_FROM)]
         if old:
-            context.ledger.leave_unchecked(f"the release of `{cluster.name}` refuses some writes")
+            yield Unchecked(f"the release of `{cluster.name}` refuses some writes", ALL_ENTRIES)
             message = phrase("minimum-not-capped", cluster=cluster.name, release=".".join(map(str, old[0].release)))
             later = ".".join(map(str, CAPS_MINIMUM_FROM))
             help_ = f"add brokers to `{cluster.name}`, lower `min_insync_replicas`, or run Kafka {later} or later"
             yield Draft("MOM816", context.topology.place.at_setting(old[0].location), message, help_)
 
 
-def _lossy_clients(context: BridgedContext) -> list[Draft]:
-    """Return the services that lose the messages of a durable entry which names only their broker.
+def _lossy_clients(context: BridgedContext) -> Iterator[Conclusion]:
+    """Yield the services that lose the messages of a durable entry which names only their broker.
 
     Raises `TooLarge`.
     """
@@ -94,15 +117,15 @@ def _lossy_clients(context: BridgedContext) -> list[Draft]:
                 continue
             durability = lossy[0].durability
             location = durability.location or end.hop.location
-            context.ledger.violate("MOM820", [topic.name])
+            yield Violated("MOM820", [topic.name])
             message = phrase("unnamed-client-loses", topic=topic.name, client=end.name, why=durability.reason)
             help_ = f"{durability.advice}; or, if `durable` is for other services, list those in `{end.role}`"
             drafts.setdefault(location, _loss(topic, end.place.at_setting(location), message, help_))
-    return [*drafts.values()]
+    yield from drafts.values()
 
 
-def _skipping_consumers(context: BridgedContext) -> list[Draft]:
-    """Return the services that start at the latest record when a covered failure moves them. Raises `TooLarge`."""
+def _skipping_consumers(context: BridgedContext) -> Iterator[Conclusion]:
+    """Yield the services that start at the latest record when a covered failure moves them. Raises `TooLarge`."""
     from momlint.analysers.bridged.model.client_names import ClientNames, Naming
     from momlint.analysers.bridged.storage.route_ends import RouteFinder
 
@@ -124,11 +147,11 @@ def _skipping_consumers(context: BridgedContext) -> list[Draft]:
             if end not in topic.clients and names.use(topic, end).naming is not Naming.REQUIRED:
                 continue
             location = option.durability.location or end.hop.location
-            context.ledger.violate("MOM820", [topic.name])
+            yield Violated("MOM820", [topic.name])
             message = phrase("moved-client-skips", topic=topic.name, client=end.name, why=option.durability.reason)
             help_ = f"{option.durability.advice}; a group without offsets then reads all the records that a topic keeps"
             drafts.setdefault(location, _loss(topic, end.place.at_setting(location), message, help_))
-    return [*drafts.values()]
+    yield from drafts.values()
 
 
 def _loss(topic: Topic, place: Place, message: str, help_: str) -> Draft:

@@ -1,4 +1,9 @@
-"""MOM511: reports the relays without a zone or site, on the routes that must survive the loss of one."""
+"""Reports the relays without a zone or site, on the routes that must survive the loss of one (MOM511).
+
+Take the route ``a → b → c`` and ``tolerate: {zones: 1}``. If `b` has no ``zone``, no checked failure includes it, and
+the proof would say nothing about its loss. `momlint.analysers.unlocated_relays` decides which brokers lack a location,
+and words the finding. This module says which of them relay a required message.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.context import BridgedContext
-from momlint.base.phrasing import phrase
+from momlint.analysers.unlocated_relays import unlocated_relays
 from momlint.findings import Draft
 
 if TYPE_CHECKING:
@@ -17,16 +22,10 @@ if TYPE_CHECKING:
     from momlint.model.topology.service_levels import ServiceLevel
 
 
-def find(context: BridgedContext) -> Iterator[Draft]:
-    """Yield one finding for each written broker and missing key."""
-    if context.verdict is not None and any(group.noun in ("zone", "site") for group in context.topology.groups):
-        yield from context.run(phrase("requirement-check"), _findings, None)
-
-
-def _findings(context: BridgedContext) -> list[Draft]:
-    from momlint.analysers.unlocated_relays import unlocated_relays
-
-    return [*unlocated_relays(context.topology, partial(_relays, context))]
+def relays_without_location(context: BridgedContext) -> Iterator[Draft]:
+    """Yield one finding for each written broker and missing key. Raises `TooLarge`."""
+    drafts = [*unlocated_relays(context.topology, partial(_relays, context))]
+    yield from drafts
 
 
 def _relays(

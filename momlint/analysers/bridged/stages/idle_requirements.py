@@ -1,7 +1,16 @@
-"""Lists under ``Not covered`` the keys that have no effect, such as ``tolerate: {links: 1}`` without any link.
+"""The two stages that find the keys which check nothing, although their author expects them to.
 
-MOM102 and MOM205 report a key that can never have an effect. The keys here are valid, and would have one if the file
-had a link, a cluster or a failure on their routes. Such a ``durable`` gets MOM205, since it is a requirement.
+    brokers: [a]
+    topics:
+      orders: {publishers: [a], subscribers: [a], durable: true}
+
+    >>> idle = check_idle_keys(context, deliveries, earlier)
+    >>> [draft.code for draft in idle.drafts]  # No outage concerns a route within one broker.
+    ['MOM205']
+
+These keys are valid, and would have an effect if the file had a link, a cluster or a failure on their routes. An idle
+``durable`` gets a finding, since it is a requirement. The verdict lists an idle ``tolerate`` or ``replicas`` as not
+covered. `check_mistyped_keys` reports a ``never`` that holds only because its key has a typing error (MOM834).
 """
 
 from __future__ import annotations
@@ -9,9 +18,16 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
+from momlint.analysers.bridged.asking import hints
+from momlint.analysers.bridged.conclusions import (
+    Checked,
+    Conclusions,
+)
 from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.stages.deliveries import Deliveries
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft
+from momlint.findings.settings import Acknowledgement
 from momlint.findings.verdict import Limit
 from momlint.model.topology.membership import declared_members
 from momlint.model.topology.resolved import Topic
@@ -19,17 +35,38 @@ from momlint.model.topology.service_levels import service_levels
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
 
 
-def find(context: BridgedContext) -> Iterator[Draft]:
-    """Yield a finding for each written entry whose ``durable`` no check has used, and fill the context."""
-    if context.verdict is None:
-        return
-    if not context.request.is_trial:
-        for name, subjects in {"idle-tolerate": _tolerate(context), "idle-replicas": _replicas(context)}.items():
-            if distinct := tuple(dict.fromkeys(subjects)):
-                context.not_covered.add(Limit(name, distinct))
+def check_mistyped_keys(context: BridgedContext, earlier: Conclusions) -> Conclusions:
+    """Look for a typing error in the key of each entry whose ``never`` is not violated."""
+    forbidding = [topic for topic in context.topology.topics if topic.forbids and topic.publishers]
+    ledger = earlier.ledger_for_search()
+    holding = [topic for topic in forbidding if not ledger.violates(topic.name, "MOM819")]
+    if all(topic.name in context.outcomes.skipped_keys for topic in holding):
+        return Conclusions()
+    from momlint.analysers.bridged.deliveries.mistyped import mistyped_keys
+
+    return context.finish(hints(lambda: mistyped_keys(context.outcomes.net, holding), context.seconds))
+
+
+def check_idle_keys(context: BridgedContext, deliveries: Deliveries, earlier: Conclusions) -> Conclusions:
+    """Find the uses of ``durable``, ``tolerate`` and ``replicas`` that no earlier stage has needed."""
+    if deliveries.verdict is None:
+        return Conclusions()
+    limits = () if context.request.is_trial else _limits(context, earlier)
+    return Conclusions(limits, _findings(context, earlier))
+
+
+def _limits(context: BridgedContext, earlier: Conclusions) -> Iterator[Limit]:
+    for name, subjects in {"idle-tolerate": _tolerate(context, earlier), "idle-replicas": _replicas(context)}.items():
+        if distinct := tuple(dict.fromkeys(subjects)):
+            yield Limit(name, distinct)
+
+
+def _findings(context: BridgedContext, earlier: Conclusions) -> Iterator[Draft]:
+    """Yield a finding for each written entry whose ``durable`` no check has used."""
+    violated = earlier.ledger_for_search().violated
     by_place: dict[object, list[Topic]] = {}
-    for topic in _durable(context):
-        if topic.name not in context.ledger.violated:  # Otherwise another finding says what to do.
+    for topic in _durable(context, earlier):
+        if topic.name not in violated:  # Otherwise another finding says what to do.
             by_place.setdefault(context.where(topic.durable_place), []).append(topic)
     for topics in by_place.values():
         help_ = "add `max_outage: 1h` to check the outage of a subscriber"
@@ -40,19 +77,20 @@ def find(context: BridgedContext) -> Iterator[Draft]:
         yield replace(draft, affected=Affected(tuple(topic.name for topic in topics)))
 
 
-def _tolerate(context: BridgedContext) -> Iterator[str]:
+def _tolerate(context: BridgedContext, earlier: Conclusions) -> Iterator[str]:
     """Yield the keys of ``tolerate`` whose failures concern no route."""
+    has_durable_routes = any(checked.durable_routes for checked in earlier.of(Checked))
     for tolerate, _, _ in service_levels(context.topology):
         if tolerate is not None and tolerate.links and not context.topology.links:
             yield "links"
-        if tolerate is not None and tolerate.restarts and not (context.durable_routes or context.restarting_keys):
+        if tolerate is not None and tolerate.restarts and not (has_durable_routes or context.restarting_keys):
             yield "restarts"
 
 
-def _durable(context: BridgedContext) -> Iterator[Topic]:
+def _durable(context: BridgedContext, earlier: Conclusions) -> Iterator[Topic]:
     """Yield the durable entries that meet no link, no restart, no failure of a replica and no standby."""
     topology = context.topology
-    used = {key for claim in context.acknowledgements for key in claim.topics}.union(context.restarting_keys)
+    used = {key for claim in earlier.of(Acknowledgement) for key in claim.topics}.union(context.restarting_keys)
     # `failure_premises` checks the replicas of these sessions.
     with_replicas = {
         node for cluster in topology.clusters if cluster.sessions == "replicated" for node in cluster.nodes

@@ -1,0 +1,254 @@
+"""The stage that checks the required deliveries in normal operation.
+
+    brokers: [a, b]
+    links: [{from: a, to: b, topics: [stock]}]
+    topics:
+      stock: {publishers: [a], subscribers: [b]}
+      orders: {publishers: [a], subscribers: [b]}
+
+    >>> deliveries = check_deliveries(context)
+    >>> [draft.code for draft in deliveries.drafts]  # The filter drops `orders`.
+    ['MOM803']
+    >>> sorted(deliveries.verdict.violated), deliveries.required_routes
+    (['orders'], 2)
+
+One search decides the entries of ``topics``. It finds undelivered messages (MOM803), forbidden ones (MOM819) and
+exceeded budgets. Another compares the lists ``subscriptions`` and ``publications``. The stage then reports single
+points of failure (MOM501), budgets that cannot fail (MOM603) and doubtful requirements (MOM839).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from momlint.analysers.bridged.conclusions import (
+    Assumed,
+    Checked,
+    Conclusion,
+    Conclusions,
+    Disagreement,
+    Settled,
+    StageValue,
+    Unanswered,
+)
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
+from momlint.analysers.bridged.deliveries.list_findings import list_findings
+from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
+from momlint.analysers.bridged.fault_tolerance.survival import Survival
+from momlint.analysers.ledger import (
+    ALL_ENTRIES,
+    EntryClients,
+    SharedRoutes,
+    Unchecked,
+    Undecided,
+    Violated,
+)
+from momlint.base.clock import with_timer_paused
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft
+from momlint.findings.verdict import Limit
+from momlint.model.topology.service_levels import has_service_levels
+from momlint.model.topology.written_entries import topic_label
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
+
+UNFINISHED: Final = "the search did not follow all published messages"
+
+
+@dataclass(frozen=True)
+class Deliveries:
+    """What happens to the required messages in normal operation."""
+
+    conclusions: Conclusions
+    #: The violations of the entries of ``topics``, or None if their search did not finish.
+    verdict: DeliveryVerdict | None
+    #: The findings about the entries and the lists. A failure that has the same cause gets no second finding.
+    drafts: Sequence[Draft] = ()
+
+    @property
+    def required_routes(self) -> int:
+        """Return the number of required routes that were checked."""
+        return sum(checked.required_routes for checked in self.conclusions.of(Checked))
+
+
+def check_deliveries(context: BridgedContext) -> Deliveries:
+    """Check the requirements and the two lists, and then the rules that build on their results."""
+    outcomes, topology = context.outcomes, context.topology
+    conclusions = Conclusions()
+    if not outcomes.finished and context.has_scenarios:
+        conclusions += [Undecided(UNFINISHED, ALL_ENTRIES)]
+
+    search = search_requirements(context)
+    reported = context.collect(phrase("requirement-check"), report_requirements(context, search), ALL_ENTRIES)
+    verdict, drafts = search.verdict, reported.drafts
+    conclusions += search.conclusions + context.finish(reported)
+
+    if any(stream.exposures for stream in topology.streams.values()):
+        conclusions += context.run(phrase("requirement-check"), _stream_leaks(context, conclusions), ALL_ENTRIES)
+    if outcomes.finished:
+        subscribing = [topic.name for topic in topology.topics if not topic.publishers]
+        of_lists = context.collect(phrase("delivery-check"), list_findings(outcomes, verdict, drafts), subscribing)
+        drafts = drafts + of_lists.drafts
+        conclusions += context.finish(of_lists)
+    conclusions += [missed_messages(drafts)]
+
+    has_routes = any(checked.required_routes for checked in reported.of(Checked))
+    if outcomes.net.has_choices and outcomes.net.forks.has_fallback and (has_routes or outcomes.net.wanted):
+        conclusions += [Assumed({"idle-fallbacks"})]
+    if outcomes.finished and context.request.selects("MOM501"):
+        conclusions += context.run(phrase("single-failure-check"), _single_points(context, verdict))
+    if timed := [topic.name for topic in topology.topics if topic.has_latency_budget]:
+        latencies = context.in_levels(_latencies, is_listed=verdict is not None)
+        conclusions += context.run(phrase("requirement-check"), latencies, timed)
+    conclusions += _doubts(context, drafts)
+    return Deliveries(conclusions, verdict, drafts)
+
+
+def skipped_requirements(context: BridgedContext) -> Unchecked:
+    """Return the state of the entries that the caller does not need."""
+    return Unchecked("the run left out this requirement", context.outcomes.skipped_keys)
+
+
+def missed_messages(drafts: Iterable[Draft]) -> Checked:
+    """Return whether some findings about normal operation say that a subscriber misses a message."""
+    return Checked(has_missed_message=any(draft.code == "MOM803" for draft in drafts))
+
+
+# The entries of `topics`
+
+
+@dataclass(frozen=True)
+class RequirementSearch:
+    """The search of the requirements, before its violations become findings."""
+
+    conclusions: Conclusions
+    #: The violations. If the search did not finish, these are the ones that it had found.
+    found: DeliveryVerdict
+    is_complete: bool
+
+    @property
+    def verdict(self) -> DeliveryVerdict | None:
+        """Return all violations, or None if the search did not finish."""
+        return self.found if self.is_complete else None
+
+
+@dataclass(frozen=True)
+class _Finished(StageValue):
+    verdict: DeliveryVerdict
+
+
+def search_requirements(context: BridgedContext) -> RequirementSearch:
+    """Follow each required route in normal operation, under the time limit."""
+    so_far = DeliveryVerdict(context.outcomes.net)
+
+    def search() -> Iterator[Conclusion]:
+        outcomes, too_large = context.outcomes, phrase("search-too-large")
+        yield from _listing(context)
+        survival = Survival(outcomes, outcomes.pruner, DeliveryVerdict(outcomes.net), ())
+        verdict = survival.normally(into=so_far)
+        yield from survival.ledger.states()
+        yield from (Unanswered(phrase("requirement-key-check", key=key), too_large) for key in survival.undecided)
+        yield Undecided(too_large, survival.undecided)
+        yield _Finished(verdict)
+
+    conclusions = context.collect(phrase("requirement-check"), search(), ALL_ENTRIES)
+    if finished := conclusions.of(_Finished):
+        return RequirementSearch(conclusions, finished[0].verdict, is_complete=True)
+    return RequirementSearch(conclusions, so_far, is_complete=False)
+
+
+def _listing(context: BridgedContext) -> Iterator[Conclusion]:
+    """Yield what follows from the list of requirements alone."""
+    listed = context.outcomes.listed
+    yield SharedRoutes(listed.parts, listed.routes, listed.heard)
+    for topic in listed.yielding:
+        yield Limit("never-yields", (topic_label(context.loaded.origins.written(topic.place), topic.name),))
+    if listed.is_partial:
+        yield Unanswered(phrase("delivery-check"), phrase("search-too-large"))
+        yield Undecided(phrase("search-too-large"), ALL_ENTRIES)
+
+
+def report_requirements(context: BridgedContext, search: RequirementSearch) -> Iterator[Conclusion]:
+    """Yield the findings for the violations of a search, unless the engines disagree."""
+    if search.conclusions.of(Disagreement):
+        return
+    drafts = with_timer_paused(lambda: [*requirement_drafts(search.found)])
+    if search.is_complete:
+        yield Checked(required_routes=sum(map(search.conclusions.ledger().routes_of, context.topology.topics)))
+    else:
+        # A search states its violations only when it finishes.
+        yield from (Violated(draft.code, draft.affected.topics) for draft in drafts if draft.affected)
+    yield from drafts
+
+
+def _stream_leaks(context: BridgedContext, earlier: Conclusions) -> Iterator[Conclusion]:
+    """Yield the forbidden subjects that a stream delivers, for the entries that do not violate ``never`` already."""
+    from momlint.analysers.bridged.deliveries.stream_leaks import stream_leaks
+
+    ledger = earlier.ledger()
+    forbidding = (requirement for requirement in context.outcomes.listed.required if requirement.never)
+    holding = [requirement for requirement in forbidding if not ledger.violates(requirement.topic.name, "MOM819")]
+    yield from stream_leaks(context.outcomes.net, holding)
+
+
+# The rules that build on those results
+
+
+def _single_points(context: BridgedContext, verdict: DeliveryVerdict | None) -> Iterator[Conclusion]:
+    """Yield the brokers and links whose failure alone loses a required message."""
+    from momlint.analysers.bridged.fault_tolerance.resilience import single_points
+
+    if verdict is None:
+        return
+    if has_service_levels(context.topology):
+        yield from context.in_levels(lambda level: single_points(level.outcomes, verdict), is_listed=True)
+    else:
+        yield from single_points(context.outcomes, verdict)  # The findings before a time limit stay.
+
+
+def _latencies(level: LevelSearch) -> Iterator[Conclusion]:
+    """Yield the slowest route of a service level, and its latency budgets that cannot fail."""
+    from momlint.analysers.bridged.deliveries.latency_summary import summarise_latencies
+
+    summary = summarise_latencies(level.outcomes.net, level.outcomes.listed.required)
+    yield Checked(slowest_ms=summary.slowest_ms)
+    yield Assumed(summary.assumed)
+    yield from summary.drafts
+
+
+def _doubts(context: BridgedContext, reported: Sequence[Draft]) -> Iterator[Conclusion]:
+    """Yield the requirements that may not hold in practice, such as one whose client names other topics."""
+    if not context.topology.topics:
+        return
+    yield from context.run(phrase("key-check"), _impossible_keys(context), ALL_ENTRIES)
+    if context.outcomes.net.has_demand_links:
+        from momlint.analysers.bridged.deliveries.lone_subscribers import lone_subscribers
+
+        alone = lone_subscribers(context.outcomes, context.loaded, reported)
+        yield from context.run(phrase("lone-subscriber-check"), alone, ALL_ENTRIES)
+    if context.with_clients:
+        yield from context.run(phrase("client-check"), required_clients_of(context), context.with_clients.keys())
+
+
+def _impossible_keys(context: BridgedContext) -> Iterator[Draft]:
+    from momlint.analysers.bridged.deliveries.doubts import impossible_keys
+
+    yield from impossible_keys(context.outcomes.net)
+
+
+def required_clients_of(context: BridgedContext) -> Iterator[Conclusion]:
+    """Yield what the proof assumes of the required clients, and the doubts that their settings raise."""
+    from momlint.analysers.bridged.deliveries.client_assumptions import required_clients, settled_by_clients
+    from momlint.analysers.bridged.deliveries.doubts import ClientDoubts
+    from momlint.analysers.bridged.model.client_links import ClientLinks
+
+    links = ClientLinks(context.outcomes.net)
+    doubts = ClientDoubts(context.outcomes.net, links)
+    yield Settled(settled_by_clients(context.topology))
+    for key, topic in context.with_clients.items():
+        yield EntryClients(key, required_clients(topic, context.topology, links.names))
+        yield from doubts.of(topic)

@@ -1,0 +1,186 @@
+"""The stage that reports what goes wrong in the colours and in the tolerated failures (MOM502).
+
+    brokers: [a, b, c]
+    links: [{from: a, to: b}, {from: b, to: c}]
+    topics:
+      orders: {publishers: [a], subscribers: [c]}
+    failures:
+      tolerate: {brokers: 1, among: [b]}
+
+    >>> failures = check_failures(context, loops, deliveries, earlier)
+    >>> [draft.code for draft in failures.conclusions.drafts]  # No other broker relays `orders`.
+    ['MOM502']
+    >>> failures.conclusions.ledger().violates("orders", "MOM502")
+    True
+
+A loop or a duplicate that a failure reveals keeps its own code. The stage also reports relays without a location
+(MOM511), clients without a working failover target (MOM409), and entries of ``unprotected`` without effect (MOM205).
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from momlint.analysers.bridged.asking import NoAnswer, undecided_by
+from momlint.analysers.bridged.conclusions import (
+    Assumed,
+    Checked,
+    Conclusion,
+    Conclusions,
+    Disagreement,
+    Repeated,
+    Unanswered,
+)
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
+from momlint.analysers.bridged.stages.deliveries import Deliveries
+from momlint.analysers.bridged.stages.loops import Loops
+from momlint.analysers.ledger import (
+    ALL_ENTRIES,
+    Keys,
+    Violated,
+)
+from momlint.base.phrasing import phrase
+from momlint.findings import Draft
+from momlint.findings.verdict import Limit
+from momlint.model.topology.membership import has_members_or_zones
+from momlint.model.topology.service_levels import has_service_levels
+
+if TYPE_CHECKING:
+    from momlint.analysers.bridged.fault_tolerance.failures import Failures
+    from momlint.analysers.bridged.fault_tolerance.levels import LevelSearch
+
+
+@dataclass(frozen=True)
+class FailureResults:
+    """What happens in the failure scenarios."""
+
+    conclusions: Conclusions
+    #: The connections that have a finding about a loop, in normal operation or in a failure.
+    looping: frozenset[str]
+
+
+def check_failures(
+    context: BridgedContext, loops: Loops, deliveries: Deliveries, earlier: Conclusions
+) -> FailureResults:
+    """Check each scenario for new faults, and then the rules about ``failures`` itself."""
+    topology, outcomes = context.topology, context.outcomes
+    conclusions, looping = Conclusions(), loops.looping
+    has_scenarios = context.has_scenarios or any(link.alternatives for link in topology.links)
+    # A replay needs only the first lost message.
+    if has_scenarios and outcomes.finished and not (context.request.is_replay and deliveries.drafts):
+        scenarios = _search_scenarios(context, loops, deliveries, earlier)
+        conclusions, looping = context.finish(scenarios.conclusions), scenarios.looping
+        conclusions += _repeated_queries(context, earlier + conclusions)
+
+    if deliveries.verdict is not None and any(group.noun in ("zone", "site") for group in topology.groups):
+        from momlint.analysers.bridged.stages.unlocated_relays import relays_without_location
+
+        conclusions += context.run(phrase("requirement-check"), relays_without_location(context), ALL_ENTRIES)
+    if topology.takeover_places or has_members_or_zones(topology):
+        conclusions += context.run(phrase("standby-check"), failed_failover_targets(context, deliveries.verdict))
+    if topology.unprotected and deliveries.verdict is not None:
+        from momlint.analysers.bridged.fault_tolerance.unprotected import idle_entries
+
+        conclusions += context.finish(idle_entries(outcomes.net, outcomes.listed.required))
+    return FailureResults(conclusions, looping)
+
+
+def _search_scenarios(
+    context: BridgedContext, loops: Loops, deliveries: Deliveries, earlier: Conclusions
+) -> FailureResults:
+    """Search the scenarios of each service level. The first level is the widest, and covers the failures of all."""
+    from momlint.analysers.bridged.fault_tolerance.failures import Failures
+    from momlint.analysers.bridged.fault_tolerance.levels import level_searches
+    from momlint.analysers.bridged.fault_tolerance.moving_links import assumed_of_moving_links
+    from momlint.analysers.bridged.fault_tolerance.screened_levels import ScreenedLevels
+    from momlint.analysers.service_levels import merged_findings
+
+    topology, ledger = context.topology, earlier.ledger_for_search()
+    screened = ScreenedLevels(context.outcomes, deliveries.verdict, context.request.spread)
+    conclusions: list[Conclusion] = []
+    looping, scenarios, drafts_by_level = loops.looping, 0, []
+    for level in level_searches(context.outcomes, is_listed=deliveries.verdict is not None):
+        failures = Failures(
+            level.outcomes,
+            deliveries.verdict,
+            deliveries.drafts,
+            looping,
+            loops.duplicating,
+            topology=context.loaded.index,
+            ledger=ledger,
+            finds_faults=level.is_widest,
+            is_screened=screened.survives(level),
+        )
+        for missing, needed_by in _run_checks(context, level, failures):
+            conclusions.append(missing)
+            # The search records its own reasons in this ledger too, and an entry keeps its first.
+            ledger.add([undecided_by(missing, needed_by)])
+        drafts_by_level.append((level.level, failures.drafts))
+        if level.is_widest:
+            looping, scenarios = looping | failures.looping, failures.scenarios
+            if failures.has_skipped_moves:
+                conclusions.append(Limit("further-standbys"))
+
+    if has_service_levels(topology):  # The verdict gives the tolerated failures of each level.
+        scenarios = sum(colour.has_failures and not colour.incomplete for colour in topology.colours)
+    conclusions.append(Checked(scenarios=scenarios))
+    conclusions.append(Assumed({*topology.assumed_returns, *assumed_of_moving_links(topology)}))
+    return FailureResults(
+        Conclusions(conclusions, ledger.states(), merged_findings(topology, drafts_by_level)), looping
+    )
+
+
+def _run_checks(context: BridgedContext, level: LevelSearch, failures: Failures) -> Iterator[tuple[NoAnswer, Keys]]:
+    """Run each check of a level under its own limit. Yield those without an answer, and the entries that need them."""
+    request = context.request
+    if level.is_widest:
+        for subject, check in failures.first_checks():
+            if isinstance(answer := context.ask(subject, check), NoAnswer):
+                yield answer, ()
+    own_keys: Keys = ALL_ENTRIES if level.is_widest else {topic.name for topic in level.level.topics}
+    for subject, check in failures.checks(request.spread, request.fails_run):
+        answer = context.ask(subject, check)
+        if isinstance(answer, Unanswered):
+            yield answer, own_keys if failures.open_keys is None else failures.open_keys
+        elif isinstance(answer, Disagreement):
+            yield answer, ALL_ENTRIES
+    if level.is_widest:
+        for subject, check in failures.last_checks(with_single_moves=not request.is_replay):
+            if isinstance(answer := context.ask(subject, check), NoAnswer):
+                yield answer, ()
+
+
+def _repeated_queries(context: BridgedContext, so_far: Conclusions) -> Iterator[Repeated]:
+    """Yield the repetitions among the unanswered queries. Each level asks about the same colours."""
+    of_searches = (Unanswered(subject, why) for subject, why in context.outcomes.queries.undecided)
+    for query, count in Counter((*so_far.of(Unanswered), *of_searches)).items():
+        yield from [Repeated(query)] * (count - 1)
+
+
+def failed_failover_targets(context: BridgedContext, verdict: DeliveryVerdict | None) -> Iterator[Conclusion]:
+    """Yield the clients that lose their cluster or their zone, and have no working failover target."""
+    from momlint.analysers.bridged.fault_tolerance.failed_targets import failed_targets
+
+    if has_service_levels(context.topology):
+        drafts = Conclusions(context.in_levels(_failed_targets_of_level, is_listed=verdict is not None)).drafts
+    else:
+        drafts = [*failed_targets(context.topology, () if verdict is None else context.outcomes.listed.required)]
+    yield from (Violated("MOM409", draft.affected.topics) for draft in drafts if draft.affected is not None)
+    yield from drafts
+
+
+def _failed_targets_of_level(search: LevelSearch) -> Iterator[Draft]:
+    from momlint.analysers.bridged.fault_tolerance.failed_targets import failed_targets
+    from momlint.analysers.bridged.fault_tolerance.levels import ends_of
+
+    topology = search.outcomes.net.topology
+    ends = ends_of(search.outcomes.listed.required)
+    for topic in search.level.topics:
+        ends.update(topic.publishers, topic.subscribers, (queue.broker for queue in topic.queues))
+    if search.level.is_default:
+        ends.update(entry.broker for entry in (*(topology.subscriptions or ()), *(topology.publications or ())))
+    return failed_targets(topology, search.outcomes.listed.required, ends)
