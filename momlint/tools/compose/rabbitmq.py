@@ -1,9 +1,9 @@
-"""Prints the plan of a RabbitMQ design. The nodes of a broker share one folder, one certificate and one cookie."""
+"""Prints the plan of a RabbitMQ design. The nodes of a broker share a folder, a certificate, a cookie and a job."""
 
 from __future__ import annotations
 
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
@@ -11,11 +11,13 @@ from momlint.analysers.bridged.plan.foreign_keys import is_left_out
 from momlint.analysers.bridged.plan.logins import OPERATOR, Login, application_login, server_login
 from momlint.analysers.bridged.plan.rabbitmq.definitions import Plan
 from momlint.analysers.bridged.plan.rabbitmq.links import PlannedLink, planned_links
-from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Uris
+from momlint.analysers.bridged.plan.rabbitmq.objects import Definitions, Uris, free_name
+from momlint.analysers.bridged.plan.rabbitmq.permissions import permissions_of
 from momlint.analysers.bridged.plan.rabbitmq.refusals import design_refusals, link_refusals, plan_refusals
-from momlint.analysers.bridged.plan.servers import Server, servers_of
+from momlint.analysers.bridged.plan.servers import Server, all_servers, servers_of
 from momlint.base.phrasing import counted, listed
 from momlint.model.topology.exchanges import Exchanges, exchanges_of
+from momlint.tools.compose.items import Item, Kind
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
@@ -30,19 +32,29 @@ from momlint.tools.compose.project import (
     Service,
 )
 from momlint.tools.compose.rabbitmq_definitions import EXTERNAL_USER, TLS_PORT, definitions_text, link_uri
+from momlint.tools.compose.rabbitmq_format_1 import plan_of_files
+from momlint.tools.compose.rabbitmq_items import BrokerItems, retired_objects
+from momlint.tools.compose.rabbitmq_routes import DurableRoutes
 from momlint.tools.compose.text import rendered
+
+__all__ = ["plan_of_files", "project"]
 
 RELEASE: Final = "4.3.6"
 _CONFIG_FOLDER: Final = "/etc/rabbitmq"
 _DATA_FOLDER: Final = "/var/lib/rabbitmq"
-#: The files in the folder of a broker, and those that all brokers share.
-_OWN_FILES: Final = ("rabbitmq.conf", "definitions.json", "enabled_plugins", "inter_node_tls.config")
-_SHARED_FILES: Final = ("has-started.sh", "has_started.erl")
+_TLS_FILE: Final = "inter_node_tls.config"
+#: The files in the folder of a broker.
+_OWN_FILES: Final = ("rabbitmq.conf", "definitions.json", "retired.json", "enabled_plugins", _TLS_FILE)
+#: The files that all jobs share.
+_JOB_SCRIPT: Final = Mount("apply-plan.sh", "/setup/apply-plan.sh")
+_JOB_PROGRAM: Final = Mount("apply_plan.erl", "/setup/apply_plan.erl")
+_JOB_TLS: Final = Mount("operator_tls.config", f"{_CONFIG_FOLDER}/{_TLS_FILE}")
 #: A node reads ``conf.d`` after ``rabbitmq.conf``, and the last value of a setting wins.
 _OWNER_FILE: Final = Mount(f"{OWNER_FOLDER}/rabbitmq.conf", f"{_CONFIG_FOLDER}/conf.d/90-overrides.conf")
-_INTER_NODE_TLS: Final = f"-proto_dist inet_tls -ssl_dist_optfile {_CONFIG_FOLDER}/inter_node_tls.config"
+_INTER_NODE_TLS: Final = f"-proto_dist inet_tls -ssl_dist_optfile {_CONFIG_FOLDER}/{_TLS_FILE}"
 #: The written file replaces that of the image, which enables the last two.
 _PLUGINS: Final = ("rabbitmq_auth_mechanism_ssl", "rabbitmq_management", "rabbitmq_prometheus")
+_COOKIE: Final = "RABBITMQ_ERLANG_COOKIE"
 _CLIENT_FILE: Final = "connect.py"
 
 
@@ -65,29 +77,42 @@ def project(design: Design, numbers: Numbers) -> Project:
         raise Refused([*dict.fromkeys(refusals)])
     result = Project("", notes=[*dict.fromkeys([*notes, *_notes(design, plan, links)])], settings_file=_OWNER_FILE.path)
     result.owner_files[_OWNER_FILE.path] = rendered("rabbitmq/overrides.conf.j2")
-    result.files |= {
-        name: rendered(f"rabbitmq/{name}.j2", folder=_CONFIG_FOLDER, port=TLS_PORT) for name in _SHARED_FILES
-    }
+    result.files |= _job_files()
+    brokers = {number: own for number, own in enumerate(plan.brokers) if not design.topology.brokers[number].external}
+    routes = DurableRoutes(design, plan, exchanges)
+    kinds, result.items = _broker_items(design, brokers)
+    retired = retired_objects(design.earlier, result.items)
+    result.kinds = [*kinds, routes.kind]
+    result.items += routes.items()
     #: The published ports of each written broker, by its name.
     ports: dict[str, list[int]] = {}
-    for broker, definitions in enumerate(plan.brokers):
-        if not design.topology.brokers[broker].external:
-            servers = servers_of(design, broker)
-            ports[definitions.name] = [numbers.port(server.host) for server in servers]
-            result.files |= _files(design, definitions, servers)
-            result.services += _services(design, definitions, servers, numbers)
-            result.clients += _clients(definitions, servers, ports[definitions.name])
-            result.stored += (
-                f"{definitions.name}: queue {name}, replicas {queue.replicas}"
-                for name, queue in definitions.queues.items()
-            )
+    jobs, taken = [], {server.host.lower() for server in all_servers(design)}
+    for broker, definitions in brokers.items():
+        servers = servers_of(design, broker)
+        ports[definitions.name] = [numbers.port(server.host) for server in servers]
+        result.files |= _files(design, definitions, servers, retired[definitions.name])
+        result.services += _services(design, definitions, servers, numbers)
+        result.clients += _clients(definitions, servers, ports[definitions.name])
+        jobs.append(_job(free_name(f"{definitions.name.lower()}-setup", taken), definitions, servers))
+        taken.add(jobs[-1].name)
     result.clients.append(_pika_client(Certificate(OPERATOR), ports))
     result.publish_command = _publish_command(design, plan, exchanges)
     written = {planned.link.id for planned in links if not design.topology.brokers[planned.owner].external}
     result.summary = counted(len(result.services), "RabbitMQ node")
     if written:
         result.summary += f" and {counted(len(written), 'link')}"
+    result.services += jobs
     return result
+
+
+def _broker_items(design: Design, brokers: Mapping[int, Definitions]) -> tuple[list[Kind], list[Item]]:
+    is_durable = any(topic.durable for topic in design.topology.topics)
+    source, items = BrokerItems(brokers.values(), design.earlier, is_durable=is_durable), list[Item]()
+    for broker, definitions in brokers.items():
+        servers = servers_of(design, broker)
+        users = (login.name for login in permissions_of(definitions))
+        items += source.of(definitions, _node_names(servers), users, servers[-1].place.key)
+    return source.kinds, items
 
 
 def _left_out(planned: PlannedLink, refusals: Sequence[Refusal]) -> str:
@@ -129,32 +154,70 @@ def _has_long_names(servers: Sequence[Server]) -> bool:
     return len(servers) > 1 and "." in servers[0].host
 
 
+def _node_names(servers: Sequence[Server]) -> list[str]:
+    """Return the name of each node. Its data folder has that name too."""
+    is_long = _has_long_names(servers)
+    return [f"rabbit@{server.host if is_long else server.host.partition('.')[0]}" for server in servers]
+
+
+def _image(server: Server) -> str:
+    return f"rabbitmq:{(server.version or RELEASE).removeprefix('v')}-management"
+
+
+def _tool_variables(servers: Sequence[Server]) -> dict[str, str]:
+    """Return the variables with which ``rabbitmqctl`` reaches the nodes of a broker."""
+    long_names = {"RABBITMQ_USE_LONGNAME": "true"} if _has_long_names(servers) else {}
+    return {"RABBITMQ_CTL_ERL_ARGS": _INTER_NODE_TLS, **long_names}
+
+
 def _services(
     design: Design, definitions: Definitions, servers: Sequence[Server], numbers: Numbers
 ) -> Iterator[Service]:
-    environment = {"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": _INTER_NODE_TLS, "RABBITMQ_CTL_ERL_ARGS": _INTER_NODE_TLS}
-    if _has_long_names(servers):
-        environment["RABBITMQ_USE_LONGNAME"] = "true"
-    mounts = [Mount(f"{definitions.name}/{name}", f"{_CONFIG_FOLDER}/{name}") for name in _OWN_FILES]
-    mounts += (*(Mount(name, f"{_CONFIG_FOLDER}/{name}") for name in _SHARED_FILES), _OWNER_FILE)
+    environment = {"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": _INTER_NODE_TLS, **_tool_variables(servers)}
+    mounts = [*(Mount(f"{definitions.name}/{name}", f"{_CONFIG_FOLDER}/{name}") for name in _OWN_FILES), _OWNER_FILE]
     certificates = [_server_certificate(definitions.name, servers), *_link_certificates(design, definitions)]
     for server in servers:
         labels = [] if server.entry is None else [("zone", server.entry.zone), ("site", server.entry.site)]
         placement = " and ".join(f"the {key} {value}" for key, value in labels if value)
         yield Service(
             name=server.host,
-            image=f"rabbitmq:{(server.version or RELEASE).removeprefix('v')}-management",
+            image=_image(server),
             comment=f"Run it in {placement}." if placement else "",
             # The node's name, and so its data folder, has the host name.
             hostname=server.host,
             environment=environment,
             secrets=certificates,
-            random_variables={"RABBITMQ_ERLANG_COOKIE": definitions.name},
+            random_variables={_COOKIE: definitions.name},
             ports=[Port(numbers.port(server.host), TLS_PORT)],
             mounts=mounts,
             data_folder=_DATA_FOLDER,
-            health_check=["bash", f"{_CONFIG_FOLDER}/has-started.sh"],
         )
+
+
+def _job(name: str, definitions: Definitions, servers: Sequence[Server]) -> Service:
+    hosts = [server.host for server in servers]
+    return Service(
+        name=name,
+        image=_image(servers[0]),
+        comment=f"Brings {definitions.name} to its definitions, and ends once its links have connected.",
+        user="rabbitmq",
+        command=["bash", _JOB_SCRIPT.target, _node_names(servers)[0], *hosts],
+        environment=_tool_variables(servers),
+        secrets=[Certificate(OPERATOR)],
+        random_variables={_COOKIE: definitions.name},
+        mounts=[_JOB_SCRIPT, _JOB_PROGRAM, _JOB_TLS],
+        depends_on=dict.fromkeys(hosts, "service_started"),
+        runs_once=True,
+    )
+
+
+def _job_files() -> dict[str, str]:
+    certificate = Certificate(OPERATOR).path
+    return {
+        _JOB_SCRIPT.path: rendered(f"rabbitmq/{_JOB_SCRIPT.path}.j2", port=TLS_PORT, program=_JOB_PROGRAM.target),
+        _JOB_PROGRAM.path: rendered(f"rabbitmq/{_JOB_PROGRAM.path}.j2", folder=_CONFIG_FOLDER),
+        _JOB_TLS.path: rendered(f"rabbitmq/{_TLS_FILE}.j2", authority=AUTHORITY_PATH, certificate=certificate),
+    }
 
 
 def _link_certificates(design: Design, definitions: Definitions) -> list[Certificate]:
@@ -167,7 +230,9 @@ def _link_certificates(design: Design, definitions: Definitions) -> list[Certifi
     return [*map(Certificate, logins)]
 
 
-def _files(design: Design, definitions: Definitions, servers: Sequence[Server]) -> dict[str, str]:
+def _files(
+    design: Design, definitions: Definitions, servers: Sequence[Server], retired: Sequence[str]
+) -> dict[str, str]:
     values = {
         "name": definitions.name,
         "hosts": [server.host for server in servers],
@@ -179,6 +244,7 @@ def _files(design: Design, definitions: Definitions, servers: Sequence[Server]) 
         "federation_replicas": definitions.federation_replicas,
         "plugins": _plugins(definitions),
         "sections": definitions_text(design, definitions),
+        "retired": retired,
     }
     return {f"{definitions.name}/{name}": rendered(f"rabbitmq/{name}.j2", **values) for name in _OWN_FILES}
 

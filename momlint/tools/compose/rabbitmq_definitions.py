@@ -16,7 +16,7 @@ from momlint.tools.compose.project import AUTHORITY_PATH, PLACEHOLDER_PASSWORD, 
 TLS_PORT: Final = 5671
 #: The user of the links that dial an external broker.
 EXTERNAL_USER: Final = "link"
-_PLAIN_PORT: Final = 5672
+PLAIN_PORT: Final = 5672
 _VHOST: Final = "/"
 
 
@@ -82,7 +82,7 @@ def _exchanges(definitions: Definitions) -> Iterator[dict[str, object]]:
 def _queues(definitions: Definitions) -> Iterator[dict[str, object]]:
     for name, queue in definitions.queues.items():
         arguments: dict[str, object] = {"x-queue-type": "classic"}
-        if queue.replicas > 1:
+        if queue.is_quorum:
             arguments = {"x-queue-type": "quorum", "x-quorum-initial-group-size": queue.replicas}
         yield {"name": name, "durable": True, "auto_delete": False, "arguments": arguments}
 
@@ -123,5 +123,5 @@ def _uris(design: Design, brokers: Sequence[int], login: Login) -> Iterator[str]
         if not server.is_external:
             yield link_uri(server.host, login)
             continue
-        for address in server.addresses(_PLAIN_PORT):
-            yield f"amqp://{EXTERNAL_USER}:{PLACEHOLDER_PASSWORD}@{address.removesuffix(f':{_PLAIN_PORT}')}"
+        for address in server.addresses(PLAIN_PORT):
+            yield f"amqp://{EXTERNAL_USER}:{PLACEHOLDER_PASSWORD}@{address.removesuffix(f':{PLAIN_PORT}')}"

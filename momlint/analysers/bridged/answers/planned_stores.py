@@ -66,20 +66,17 @@ def _kafka_topics(design: Design) -> Iterator[PlannedStore]:
 def _rabbitmq_queues(design: Design) -> Iterator[PlannedStore]:
     """Yield the queues of the subscribers and of the links, including those that federation declares by itself."""
     exchanges = exchanges_of(design.topology)
-    links = (
+    links = [
         planned
         for planned in planned_links(design, exchanges)
         if not (link_refusals(design, planned) or is_left_out(design, planned.link))
-    )
+    ]
     plan = Plan(design, exchanges, links)
     key_at = {topic.place: topic.name for topic in design.topology.topics}
     key_of = {topic.filter: topic.name for topic in design.topology.topics}
     for broker, definitions in enumerate(plan.brokers):
         sent = tuple(key_of.get(name, name) for name in plan.queues.sent.get(broker, ()))
-        queues = [(name, queue.place, queue.replicas) for name, queue in definitions.queues.items()]
-        for name, place in definitions.federation_queues.items():
-            queues.append((name, place, definitions.federation_replicas))
-        for name, place, replicas in queues:
+        for name, (place, replicas, _) in (definitions.queues | definitions.federation_queues).items():
             keys = (key_at[place],) if place in key_at else sent
             yield PlannedStore(broker, name, "queue", replicas, majority(replicas), place, keys)
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
+from itertools import chain
 from typing import Final, Literal
 
 from momlint.analysers.bridged.plan.design import Design
@@ -17,10 +18,15 @@ from momlint.analysers.bridged.plan.rabbitmq.objects import (
     LinkRights,
     Parameter,
     Policy,
+    Queue,
+    QueueUse,
     Uris,
     free_name,
+    numbered,
 )
 from momlint.analysers.bridged.plan.rabbitmq.queues import Queues, SubscriberQueue
+from momlint.analysers.bridged.plan.rabbitmq.record import earlier_brokers
+from momlint.analysers.bridged.plan.rabbitmq.waiting import Passage
 from momlint.analysers.bridged.plan.servers import servers_of
 from momlint.base.versions import parse_version
 from momlint.findings import Place
@@ -38,12 +44,16 @@ _USUAL_REPLICAS: Final = 3
 class Plan:
     """The definitions of all brokers. An external broker has the objects that its owner must declare."""
 
-    def __init__(self, design: Design, exchanges: Exchanges, links: Iterable[PlannedLink]) -> None:
+    def __init__(self, design: Design, exchanges: Exchanges, links: Sequence[PlannedLink]) -> None:
         self._design = design
         self._exchanges = exchanges
         self._reserved_exchanges, self._reserved_queues = {*exchanges.named}, {*exchanges.queues}
         self.queues = Queues(design)
         self.brokers = [Definitions(cluster_name(design, broker)) for broker in range(len(design.topology.brokers))]
+        self.passages: list[Passage] = []
+        earlier = earlier_brokers(design.earlier)
+        self._earlier = [earlier[definitions.name] for definitions in self.brokers]
+        self._link_ids = {planned.link.id for planned in links}
         #: The queues and filtering exchanges that the links of one choice share.
         self._shared: dict[Hashable, str] = {}
         #: The link, or the choice of links, that reads each queue of federation, by its broker and name.
@@ -52,8 +62,7 @@ class Plan:
         self._upstreams: dict[tuple[int, str], list[str]] = defaultdict(list)
         self._login_labels: set[str] = set()
         self._add_published_exchanges()
-        for queue in self.queues.of_subscribers:
-            self._add_subscribers_queue(queue)
+        self._add_subscribers_queues()
         for planned in links:
             login, rights = self._add_login(planned)
             if planned.is_shovel:
@@ -61,6 +70,10 @@ class Plan:
             else:
                 self._add_upstreams(planned, login, rights)
         self._add_federation_policies()
+        for definitions, before in zip(self.brokers, self._earlier, strict=True):
+            # Without its plugin, the leftovers of a federation link fail every publish until the job removes them.
+            definitions.plugins |= before.plugins
+            definitions.earlier_link_objects = before.link_objects()
 
     def _add_login(self, planned: PlannedLink) -> tuple[Login, LinkRights]:
         """Give a link a login without rights. All the brokers that it dials share the returned record."""
@@ -87,24 +100,57 @@ class Plan:
             for broker in brokers:
                 self.brokers[broker].exchanges.setdefault(exchange, Exchange(place))
 
-    def _add_subscribers_queue(self, queue: SubscriberQueue) -> None:
+    def _add_subscribers_queues(self) -> None:
+        by_broker: dict[int, list[SubscriberQueue]] = defaultdict(list)
+        for queue in self.queues.of_subscribers:
+            by_broker[queue.broker].append(queue)
+        for broker, queues in by_broker.items():
+            earlier = self._earlier[broker]
+            labels = [_unreserved(queue.filter.removesuffix(".#")) for queue in queues]
+            topics = [self._bound_topics(queue) for queue in queues]
+            for queue, label, kept in zip(queues, labels, earlier.subscribers_queues(labels, topics), strict=True):
+                self._add_subscribers_queue(queue, self._queue_name(broker, label, kept))
+
+    def _queue_name(self, broker: int, label: str, kept: str | None) -> str:
+        """Return the `kept` name unless the design now has a queue of that name, or else one that no queue has had."""
+        if kept is not None and kept not in self._reserved_queues:
+            return kept
+        return free_name(label, self._reserved_queues, self.brokers[broker].queues, self._earlier[broker].queues)
+
+    def _bound_topics(self, queue: SubscriberQueue) -> list[str]:
+        return sorted(address.topic for address in self._exchanges.matching(queue.filter) if address.queue is None)
+
+    def _add_subscribers_queue(self, queue: SubscriberQueue, name: str) -> None:
         definitions = self.brokers[queue.broker]
-        name = free_name(_unreserved(queue.filter.removesuffix(".#")), definitions.queues, self._reserved_queues)
         replicas = (
             queue.replicas if queue.has_stated_replicas else self._raised_in_cluster(queue.broker, queue.replicas)
         )
         for address in self._exchanges.matching(queue.filter):
-            definitions.add_queue(address.queue or name, queue.place, replicas)
+            self._add_queue(queue.broker, address.queue or name, queue.place, replicas)
             if address.queue is None:
                 self._declare([queue.broker], address.exchange, queue.place)
                 _bind(definitions, address.exchange, "queue", name, [address.key])
+        if topics := self._bound_topics(queue):
+            definitions.uses[name] = QueueUse("subscribers", topics, queue.is_durable)
+
+    def _add_queue(self, broker: int, name: str, place: Place, replicas: int) -> None:
+        """Declare a queue, with its earlier type if that can have the replicas.
+
+        Only a quorum queue can get further replicas later, so each new queue of a cluster of three nodes is one.
+        """
+        earlier = self._earlier[broker].queues.get(name)
+        prefers_quorum = earlier.is_quorum if earlier else self._has_usual_size(broker)
+        self.brokers[broker].add_queue(name, Queue(place, replicas, is_quorum=replicas > 1 or prefers_quorum))
+
+    def _has_usual_size(self, broker: int) -> bool:
+        return len(servers_of(self._design, broker)) >= _USUAL_REPLICAS
 
     def _link_replicas(self, broker: int) -> int:
         return self._raised_in_cluster(broker, self.queues.link_replicas(broker))
 
     def _raised_in_cluster(self, broker: int, needed: int) -> int:
         """Return `needed` replicas, but three in place of one if the cluster has three nodes."""
-        return _USUAL_REPLICAS if needed == 1 and len(servers_of(self._design, broker)) >= _USUAL_REPLICAS else needed
+        return _USUAL_REPLICAS if needed == 1 and self._has_usual_size(broker) else needed
 
     def _select(
         self, planned: PlannedLink, selection: Selection, kind: Literal["queue", "exchange"], destination: str
@@ -128,12 +174,21 @@ class Plan:
             if kind == "queue":
                 _bind(definitions, passed, "queue", destination, [EVERYTHING])
 
-    def _add_internal_exchange(self, planned: PlannedLink, label: str, alternate: str | None = None) -> str:
+    def _add_internal_exchange(
+        self, planned: PlannedLink, label: str, alternate: str | None = None, kept: str | None = None
+    ) -> str:
+        """Declare an exchange, under the `kept` name if that is free. An import cannot change an earlier exchange."""
         sources = [self.brokers[source].exchanges for source in planned.sources]
-        name = free_name(label, self._reserved_exchanges, *sources)
+        names = chain([kept] if kept else [], self._fitting_names(planned, label, alternate))
+        name = next(name for name in names if not any(name in taken for taken in (self._reserved_exchanges, *sources)))
         for exchanges in sources:
             exchanges[name] = Exchange(planned.link.place, is_internal=True, alternate=alternate)
         return name
+
+    def _fitting_names(self, planned: PlannedLink, label: str, alternate: str | None) -> Iterator[str]:
+        for name in numbered(label):
+            if all(self._earlier[source].admits_internal_exchange(name, alternate) for source in planned.sources):
+                yield name
 
     def _target_name(self, planned: PlannedLink) -> str:
         choice = planned.link.choice
@@ -186,44 +241,57 @@ class Plan:
 
     def _shovel_sources(
         self, planned: PlannedLink, position: int, feed: Feed
-    ) -> list[tuple[dict[str, object], Sequence[Selection]]]:
-        """Return the source of each shovel of a feed, with the selections that it reads."""
+    ) -> list[tuple[dict[str, object], Sequence[str]]]:
+        """Return the source of each shovel of a feed, with the exchanges whose messages it may read."""
         if feed.queue is None and reads_exchanges(self._design, planned):
-            sources: list[tuple[dict[str, object], Sequence[Selection]]] = []
+            self.passages.append(Passage(planned, feed, queue=None))
+            sources: list[tuple[dict[str, object], Sequence[str]]] = []
             for selection in feed.selections:
                 self._declare(planned.sources, selection.exchange, planned.link.place)
                 for key in selection.keys:
                     source = {"src-exchange": selection.exchange, "src-exchange-key": ".".join(key)}
-                    sources.append(({**source}, [selection]))
+                    sources.append(({**source}, [selection.exchange]))
             return sources
         queue = feed.queue or self._shovel_queue(planned, position, feed)
+        self.passages.append(Passage(planned, feed, queue))
         for source_broker in planned.sources:
-            self.brokers[source_broker].add_queue(queue, planned.link.place, self._link_replicas(source_broker))
+            self._add_queue(source_broker, queue, planned.link.place, self._link_replicas(source_broker))
         self._limit(planned, queue, f"backlog-{queue}")
         keys: dict[str, object] = {facts.SHOVEL_QUEUE.name: queue}
         if self._has_cluster(planned.sources):
             keys[facts.SOURCE_PREDECLARED.name] = True
-        return [(keys, feed.selections)]
+        return [(keys, self.brokers[planned.sources[0]].uses[queue].exchanges)]
 
     def _shovel_queue(self, planned: PlannedLink, position: int, feed: Feed) -> str:
+        """Return the queue of a feed. A shovel with such a queue has only one source."""
+        definitions, earlier = self.brokers[planned.sources[0]], self._earlier[planned.sources[0]]
+        targets = [self.brokers[target].name for target in planned.targets]
         key = "queue", planned.sources, _reader_of(planned), position
-        if key not in self._shared:
-            taken = (self.brokers[source].queues for source in planned.sources)
-            name = self._shared[key] = free_name(f"to-{self._target_name(planned)}", self._reserved_queues, *taken)
-            for source in planned.sources:
-                self.brokers[source].shovel_queues.add(name)
-            for selection in feed.selections:
-                self._select(planned, selection, "queue", name)
-        return self._shared[key]
+        if key in self._shared:
+            use = definitions.uses[self._shared[key]]
+            definitions.uses[self._shared[key]] = use._replace(targets=[*dict.fromkeys([*use.targets, *targets])])
+            return self._shared[key]
+        label = f"to-{self._target_name(planned)}"
+        use = QueueUse("shovel", link=planned.link.id, targets=targets, destination=feed.destination.parts)
+        group_label = label if planned.link.choice else None
+        kept = earlier.shovel_queue(use, group_label, self._link_ids, taken=definitions.queues)
+        name = self._shared[key] = self._queue_name(planned.sources[0], label, kept)
+        # The messages of an exchange that the link has lost may still wait. Their shovel needs the right to publish.
+        exchanges = {*(earlier.queues[kept].use.exchanges if kept else ())}
+        exchanges.update(selection.exchange for selection in feed.selections)
+        definitions.uses[name] = use._replace(exchanges=sorted(exchanges))
+        for selection in feed.selections:
+            self._select(planned, selection, "queue", name)
+        return name
 
-    def _shovel_destination(self, planned: PlannedLink, feed: Feed, read: Sequence[Selection]) -> dict[str, object]:
+    def _shovel_destination(self, planned: PlannedLink, feed: Feed, read: Sequence[str]) -> dict[str, object]:
         """Return where a shovel publishes. Without these keys, each message keeps its exchange."""
         exchange, key = feed.destination
         place = planned.link.place
         if exchange == DEFAULT_EXCHANGE:
             queue = ".".join(key or ())
             for target in planned.targets:
-                self.brokers[target].add_queue(queue, place, self._link_replicas(target))
+                self._add_queue(target, queue, place, self._link_replicas(target))
             predeclared = {facts.DESTINATION_PREDECLARED.name: True} if self._has_cluster(planned.targets) else {}
             return {"dest-queue": queue, **predeclared}
         names = _destination_exchanges(feed, read)
@@ -237,17 +305,27 @@ class Plan:
         return any(len(servers_of(self._design, broker)) > 1 for broker in brokers)
 
     def _add_upstreams(self, planned: PlannedLink, login: Login, rights: LinkRights) -> None:
-        """Add one upstream for the exchanges that cross whole, and one for each that is filtered or renamed."""
+        """Add one upstream for the exchanges that the link reads directly, and one for each of the others."""
         owner, source_name = self.brokers[planned.owner], self.brokers[planned.sources[0]].name
         plain_upstream = None
         for feed in planned.content.feeds:
             for selection in feed.selections:
                 local = feed.destination.exchange or selection.exchange
                 self._declare(planned.targets, local, planned.link.place)
-                remote = self._upstream_exchange(planned, selection, local)
+                use = QueueUse(
+                    "federation",
+                    link=planned.link.id,
+                    targets=[owner.name],
+                    destination=[local],
+                    exchanges=[selection.exchange],
+                )
+                remote = self._upstream_exchange(planned, selection, use)
                 queue = facts.federation_queue(remote, owner.name, local)
+                self.passages.append(Passage(planned, feed._replace(selections=(selection,)), queue))
                 for source in planned.sources:
-                    self.brokers[source].federation_queues[queue] = planned.link.place
+                    replicas = self._link_replicas(source)
+                    self.brokers[source].federation_queues[queue] = Queue(planned.link.place, replicas, replicas > 1)
+                    self.brokers[source].uses[queue] = use._replace(upstream_exchange=remote)
                 declared = {queue, f"{queue} A", f"{queue} B"}
                 rights.configure |= declared | ({remote} if self._needs_configure(planned.sources) else set())
                 rights.write |= declared
@@ -260,11 +338,19 @@ class Plan:
                     upstream = plain_upstream = plain_upstream or self._add_upstream(planned, login, source_name, None)
                 self._upstreams[planned.owner, local].append(upstream)
 
-    def _upstream_exchange(self, planned: PlannedLink, selection: Selection, local: str) -> str:
-        """Return the exchange that a link reads. An upstream has no filter, so an internal exchange may have to."""
-        reader = _reader_of(planned)
+    def _upstream_exchange(self, planned: PlannedLink, selection: Selection, use: QueueUse) -> str:
+        """Return the exchange that a link reads, after which RabbitMQ names its queue.
+
+        An upstream has no filter, so an internal exchange selects the messages. A whole exchange gets one too, because
+        a later filter would otherwise rename the queue. The exceptions are a link with an external end, and one that
+        already reads its exchange directly.
+        """
+        reader, (local,) = _reader_of(planned), use.destination
         self._declare(planned.sources, selection.exchange, planned.link.place)
-        if selection.is_whole:
+        first = planned.sources[0]
+        kept = self._earlier[first].upstream_exchange(use, self._link_ids, taken=self.brokers[first].federation_queues)
+        has_external_end = any(self._design.topology.brokers[end].external for end in (*planned.sources, planned.owner))
+        if selection.is_whole and (kept == selection.exchange or (kept is None and has_external_end)):
             # Two links with the same queue would each get only some of its messages.
             queue = facts.federation_queue(selection.exchange, self.brokers[planned.owner].name, local)
             if all(self._readers.setdefault((source, queue), reader) == reader for source in planned.sources):
@@ -272,7 +358,9 @@ class Plan:
         key = "exchange", planned.sources, reader, selection.exchange, local
         if key not in self._shared:
             label = f"{_unreserved(selection.exchange)}-to-{self._target_name(planned)}"
-            self._shared[key] = self._add_internal_exchange(planned, label)
+            self._shared[key] = self._add_internal_exchange(
+                planned, label, kept=None if kept == selection.exchange else kept
+            )
             self._select(planned, selection, "exchange", self._shared[key])
         return self._shared[key]
 
@@ -319,10 +407,9 @@ def reads_exchanges(design: Design, planned: PlannedLink) -> bool:
     return planned.link.durable is False or has_external_source
 
 
-def _destination_exchanges(feed: Feed, read: Sequence[Selection]) -> list[str]:
-    """Return the exchanges to which a shovel publishes the selections that it reads."""
-    exchange = feed.destination.exchange
-    return [selection.exchange for selection in read] if exchange is None else [exchange]
+def _destination_exchanges(feed: Feed, read: Sequence[str]) -> Sequence[str]:
+    """Return the exchanges to which a shovel publishes the messages of those that it reads."""
+    return read if feed.destination.exchange is None else [feed.destination.exchange]
 
 
 def _reader_of(planned: PlannedLink) -> Hashable:

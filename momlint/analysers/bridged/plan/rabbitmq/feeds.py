@@ -22,6 +22,12 @@ class Destination(NamedTuple):
     exchange: str | None = None
     key: Words | None = None
 
+    @property
+    def parts(self) -> list[str]:
+        """Return its exchange and its routing key, as far as it has them."""
+        exchange = [] if self.exchange is None else [self.exchange]
+        return exchange if self.key is None else [*exchange, ".".join(self.key)]
+
 
 UNCHANGED: Final = Destination()
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import count
 from typing import Final, Literal, NamedTuple
@@ -24,10 +24,35 @@ class Exchange(NamedTuple):
 
 
 class Queue(NamedTuple):
-    """A durable queue. With several replicas, it is a quorum queue."""
+    """A durable queue. A classic one has one replica."""
 
     place: Place
     replicas: int
+    is_quorum: bool
+
+
+class QueueUse(NamedTuple):
+    """What a queue is for. A later run finds the queue by these fields, so that it keeps its name."""
+
+    #: ``named`` is a queue that the design itself names, as in ``amq.default.jobs``.
+    reader: Literal["subscribers", "named", "shovel", "federation"]
+    #: The topics or filters of the subscribers, and whether one of their entries is ``durable``.
+    topics: Sequence[str] = ()
+    durable: bool = False
+    #: The id of its link, and the brokers to which that leads.
+    link: str = ""
+    targets: Sequence[str] = ()
+    #: Where its link publishes: an exchange, or an exchange and a routing key. Without them, a message keeps its own.
+    destination: Sequence[str] = ()
+    #: The exchanges whose messages may wait in it for its link.
+    exchanges: Sequence[str] = ()
+    #: The exchange that its federation link reads.
+    upstream_exchange: str = ""
+
+    @property
+    def is_for_link(self) -> bool:
+        """Return whether the plan has added it for a link."""
+        return self.reader in ("shovel", "federation")
 
 
 class Binding(NamedTuple):
@@ -86,10 +111,12 @@ class Definitions:
     plugins: set[str] = field(default_factory=set)
     #: The links of other brokers that log in here.
     link_rights: dict[Login, LinkRights] = field(default_factory=dict)
-    #: The queues that the plan adds for shovels. No topic names them.
-    shovel_queues: set[str] = field(default_factory=set)
-    #: The queues that federation links declare here, each with the place of its link, and the replicas of all.
-    federation_queues: dict[str, Place] = field(default_factory=dict)
+    #: The use of each of `queues` and `federation_queues`.
+    uses: dict[str, QueueUse] = field(default_factory=dict)
+    #: The names of the queues and internal exchanges that links have had here. They stay on the broker.
+    earlier_link_objects: set[str] = field(default_factory=set)
+    #: The queues that federation links declare here, and the replicas of all.
+    federation_queues: dict[str, Queue] = field(default_factory=dict)
     federation_replicas: int = 1
     exchanges: dict[str, Exchange] = field(default_factory=dict)
     queues: dict[str, Queue] = field(default_factory=dict)
@@ -99,15 +126,26 @@ class Definitions:
     upstream_sets: dict[str, list[str]] = field(default_factory=dict)
     shovels: dict[str, Parameter] = field(default_factory=dict)
 
-    def add_queue(self, name: str, place: Place, replicas: int) -> None:
-        """Declare a queue with at least some replicas."""
-        known = self.queues.get(name, Queue(place, replicas))
-        self.queues[name] = known._replace(replicas=max(known.replicas, replicas))
+    @property
+    def shovel_queues(self) -> set[str]:
+        """Return the queues that the plan adds for shovels. No topic names them."""
+        return {name for name, use in self.uses.items() if use.reader == "shovel"}
+
+    def add_queue(self, name: str, queue: Queue) -> None:
+        """Declare a queue. Of several declarations, the one with the most replicas counts."""
+        known = self.queues.get(name, queue)
+        self.queues[name] = Queue(known.place, max(known.replicas, queue.replicas), known.is_quorum or queue.is_quorum)
+        self.uses.setdefault(name, QueueUse("named"))
 
 
 def escaped(name: str) -> str:
     """Return a regular expression that matches a name literally."""
     return _REGEX_SIGNS.sub(r"\\\g<0>", name)
+
+
+def unescaped(pattern: str) -> str:
+    """Return the name that `escaped` has turned into a regular expression."""
+    return re.sub(r"\\(.)", r"\1", pattern)
 
 
 def numbered(name: str) -> Iterator[str]:
@@ -116,6 +154,6 @@ def numbered(name: str) -> Iterator[str]:
     yield from (f"{name}-{number}" for number in count(2))
 
 
-def free_name(name: str, *taken: Mapping[str, object] | set[str]) -> str:
+def free_name(name: str, *taken: Container[str]) -> str:
     """Return the first variant of a name that nothing has yet."""
     return next(variant for variant in numbered(name) if not any(variant in names for names in taken))

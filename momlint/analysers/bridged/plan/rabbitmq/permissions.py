@@ -35,7 +35,8 @@ class Permissions(NamedTuple):
 
 def permissions_of(definitions: Definitions) -> dict[Login, Permissions]:
     """Return the permissions of each user of a broker."""
-    of_links = link_objects(definitions)
+    # An application could otherwise bind a topic to the queue of a removed link, and that link may return.
+    of_links = link_objects(definitions) | definitions.earlier_link_objects
     # Publishers need `write` on an exchange, and so also have it on a queue of the same name.
     only_queues = definitions.queues.keys() - definitions.exchanges.keys()
     users = {

@@ -250,7 +250,7 @@ def plan_refusals(design: Design, plan: Plan) -> Iterator[Refusal]:
             destinations = definitions.queues if binding.destination_type == "queue" else definitions.exchanges
             names.append((binding.routing_key, destinations[binding.destination].place))
         # A federation link also declares an exchange, whose name has two more characters than that of its queue.
-        names += ((f"{name} A", place) for name, place in definitions.federation_queues.items())
+        names += ((f"{name} A", queue.place) for name, queue in definitions.federation_queues.items())
         for name, place in names:
             if len(name.encode(errors="replace")) > _LONGEST_NAME:
                 reason = f"a name or a key would be longer than {_LONGEST_NAME} bytes"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
@@ -57,6 +58,9 @@ _SWITCHES: Final = (
 _CHANGES: Final = re.compile(
     r"rabbit_(?:runtime_parameters|policy|binding|exchange|amqqueue|definitions)\s*:\s*(?:parse_|set|add|declare|import)"
 )
+#: The SHA-256 of the program of the job that ``render`` writes. It brings a broker to the definitions that its node
+#: loads anyway.
+_WRITTEN_PROGRAMS: Final = ("5967a33bcf9a9591bf0605a6e4465a271beffe0a725006d06c0eb3d05e5df2db",)
 
 
 def translate(words: Sequence[Scalar], read: Read) -> Setup | None:
@@ -80,7 +84,7 @@ def _translate(call: RabbitToolCall, read: Read) -> None:
     elif verb.value in ("eval", "eval_file"):
         source = next(iter(arguments), verb.with_value("-"))
         code = source if arguments and verb.value == "eval" else read(source)
-        if code is None or _CHANGES.search(code.value):
+        if code is None or (_CHANGES.search(code.value) and not _is_written_program(code.value)):
             raise Invalid(verb, phrase("erlang-code"))
     elif command := _COMMANDS.get(verb.value):
         names = command.arguments.split()
@@ -93,6 +97,10 @@ def _translate(call: RabbitToolCall, read: Read) -> None:
             call.setup.requests.append(unknown_permission(call.at))
         elif not _AUXILIARY.search(verb.value):
             raise Invalid(verb, phrase("argument-count", verb=verb.value, expected=len(names), given=len(arguments)))
+
+
+def _is_written_program(code: str) -> bool:
+    return hashlib.sha256(code.replace("\r\n", "\n").encode(errors="replace")).hexdigest() in _WRITTEN_PROGRAMS
 
 
 def _may_route(word: str) -> bool:

@@ -1,0 +1,155 @@
+"""Looks up the RabbitMQ objects in the record of a folder, so that each queue keeps its name and its messages.
+
+The name of an item is a path that starts with its broker, such as ``shop/to-hub`` for a queue.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Container, Iterable, Sequence
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Final, NamedTuple
+from urllib.parse import unquote
+
+from momlint.analysers.bridged.plan.rabbitmq.objects import QueueUse
+from momlint.model.network.topics import may_meet, words_of
+from momlint.model.recorded_plan import RecordedPlan, is_retired
+
+#: The nouns of the kinds that a plan reads back.
+QUEUE: Final = "queue"
+EXCHANGE: Final = "exchange"
+PLUGIN: Final = "plugin"
+
+
+def item_name(*parts: str) -> str:
+    """Return the name of an item. Its first part is the broker."""
+    return "/".join(part.replace("%", "%25").replace("/", "%2F") for part in parts)
+
+
+def name_parts(name: str) -> list[str]:
+    """Return the parts of an item's name."""
+    return [*map(unquote, name.split("/"))]
+
+
+def topics_overlap(topics: Iterable[str], others: Iterable[str]) -> bool:
+    """Return whether some message may match a topic or filter of each collection."""
+    return may_meet(map(words_of, topics), [*map(words_of, others)])
+
+
+class EarlierQueue(NamedTuple):
+    """A queue that a broker may have. It is retired if the last run's design no longer had it."""
+
+    name: str
+    use: QueueUse
+    is_quorum: bool
+    is_retired: bool
+
+
+@dataclass
+class EarlierBroker:
+    """What earlier runs have planned for one broker."""
+
+    queues: dict[str, EarlierQueue] = field(default_factory=dict)
+    #: The alternate exchange of each internal exchange, and the names of the other exchanges.
+    internal_exchanges: dict[str, str | None] = field(default_factory=dict)
+    public_exchanges: set[str] = field(default_factory=set)
+    plugins: set[str] = field(default_factory=set)
+
+    def link_objects(self) -> set[str]:
+        """Return the names of the shovels' queues and of the internal exchanges."""
+        queues = (queue.name for queue in self.queues.values() if queue.use.reader == "shovel")
+        return {*queues, *self.internal_exchanges}
+
+    def admits_internal_exchange(self, name: str, alternate: str | None) -> bool:
+        """Return whether a new internal exchange can have a name. That of a federation link leads to its queue."""
+        is_alike = self.internal_exchanges.get(name, alternate) == alternate
+        return is_alike and name not in self.public_exchanges and name not in self._upstream_exchanges
+
+    def subscribers_queues(self, labels: Sequence[str], topics: Sequence[Sequence[str]]) -> list[str | None]:
+        """Return the earlier name, if any, of each queue with some `topics`. `labels` has the names of new queues.
+
+        A queue also keeps its name if its filter becomes wider or narrower, but not if it is split or merged.
+        """
+        by_topics: dict[tuple[str, ...], list[EarlierQueue]] = defaultdict(list)
+        for queue in self.queues.values():
+            if queue.use.reader == "subscribers":
+                by_topics[tuple(queue.use.topics)].append(queue)
+        names: list[str | None] = []
+        for label, own in zip(labels, topics, strict=True):
+            same = by_topics[tuple(own)]
+            same.sort(key=lambda queue: (queue.is_retired, queue.name != label))
+            names.append(same.pop(0).name if same else None)
+        vacant = [queue for queues in by_topics.values() for queue in queues if not queue.is_retired]
+        unnamed = [position for position, name in enumerate(names) if name is None]
+        pairs = [(new, old.name) for old in vacant for new in unnamed if topics_overlap(topics[new], old.use.topics)]
+        partners = Counter(end for pair in pairs for end in pair)
+        for position, name in pairs:
+            if partners[position] == partners[name] == 1:
+                names[position] = name
+        return names
+
+    def shovel_queue(
+        self, use: QueueUse, group_label: str | None, link_ids: Container[str], taken: Container[str]
+    ) -> str | None:
+        """Return the earlier name of a shovel's queue. `group_label` is the usual one of a choice of shovels."""
+        target = use.targets[0]
+        if group_label is None:
+            queues = [queue for queue in self._by_target[target] if queue.use.targets[0] == target]
+        else:
+            queues = [*self._by_target[target], *filter(None, [self.queues.get(group_label)])]
+            link_ids = ()  # The queue of a choice has the id of any of its links.
+        chosen = _successor(use, queues, link_ids, taken)
+        return chosen.name if chosen else None
+
+    def upstream_exchange(self, use: QueueUse, link_ids: Container[str], taken: Container[str]) -> str | None:
+        """Return the exchange that a federation link has read."""
+        queues = (queue for queue in self._by_target[use.targets[0]] if queue.use.exchanges == use.exchanges)
+        chosen = _successor(use, queues, link_ids, taken)
+        return chosen.use.upstream_exchange if chosen else None
+
+    @cached_property
+    def _by_target(self) -> dict[str, list[EarlierQueue]]:
+        queues = defaultdict(list)
+        for queue in self.queues.values():
+            for target in queue.use.targets:
+                queues[target].append(queue)
+        return queues
+
+    @cached_property
+    def _upstream_exchanges(self) -> set[str]:
+        return {queue.use.upstream_exchange for queue in self.queues.values()}
+
+
+def _successor(
+    use: QueueUse, queues: Iterable[EarlierQueue], link_ids: Container[str], taken: Container[str]
+) -> EarlierQueue | None:
+    """Return the queue that a link takes over: its own, or else one whose link has left `link_ids`."""
+    free = [
+        queue
+        for queue in queues
+        if (queue.use.reader, *queue.use.destination) == (use.reader, *use.destination)
+        and queue.name not in taken
+        and (queue.use.link == use.link or queue.use.link not in link_ids)
+    ]
+    # A shorter name has a lower number, and so belongs to an earlier link.
+    free.sort(key=lambda queue: (queue.is_retired, queue.use.link != use.link, len(queue.name), queue.name))
+    return free[0] if free else None
+
+
+def earlier_brokers(earlier: RecordedPlan) -> dict[str, EarlierBroker]:
+    """Return the recorded objects by the name of their broker. Any other name has none."""
+    brokers: dict[str, EarlierBroker] = defaultdict(EarlierBroker)
+    for path, values in earlier.get(QUEUE, {}).items():
+        broker, name = name_parts(path)
+        use = QueueUse(**{key: values[key] for key in QueueUse._fields if key in values})
+        brokers[broker].queues[name] = EarlierQueue(name, use, values["type"] == "quorum", is_retired(values))
+    for path, values in earlier.get(EXCHANGE, {}).items():
+        broker, name = name_parts(path)
+        if values["internal"]:
+            brokers[broker].internal_exchanges[name] = values.get("alternate")
+        else:
+            brokers[broker].public_exchanges.add(name)
+    for broker, name in map(name_parts, earlier.get(PLUGIN, {})):
+        brokers[broker].plugins.add(name)
+    return brokers
