@@ -54,7 +54,8 @@ def _careless_clients(name: str, promises: Promises, project: Project) -> Client
     return PRODUCTS[promises.product](promises, project)
 
 
-def _apply(edit: Edit, written: Path) -> None:
+def apply_edit(edit: Edit, written: Path) -> None:
+    """Edit a written folder. Fail if no file has the text."""
     replacements = 0
     for path in written.glob(edit.files):
         text, count = re.subn(edit.old, edit.new, path.read_text())
@@ -72,7 +73,7 @@ def outcome(case: Case, folder: Path) -> Fault | None:
     written = folder / "written"
     command = write_files(design, written)
     for edit in [case.edit] if isinstance(case.edit, Edit) else case.edit or []:
-        _apply(edit, written)
+        apply_edit(edit, written)
     return run_trial(
         design,
         folder,
@@ -87,11 +88,15 @@ def outcome(case: Case, folder: Path) -> Fault | None:
 
 @contextmanager
 def side_by_side(
-    request: pytest.FixtureRequest, cases: Mapping[str, Case], *programs: str, at_once: int = 8
+    request: pytest.FixtureRequest,
+    cases: Mapping[str, Any],
+    *programs: str,
+    at_once: int = 8,
+    run: Callable[[Any, Path], object] = outcome,
 ) -> Iterator[dict[str, Future]]:
     """Start the cases that the selected tests of a module name in their parameter ``name``.
 
-    `programs` are those that the cases need, besides Mosquitto and NATS.
+    `programs` are those that the cases need, besides Mosquitto and NATS. `run` gets a case and a new folder.
     """
     # These skip the tests if something is missing, which another process cannot do.
     outer_namespace()
@@ -101,4 +106,4 @@ def side_by_side(
     items = [item for item in request.session.items if item.path == request.path]
     names = [item.callspec.params["name"] for item in items if request.fixturename in item.fixturenames]
     with ProcessPoolExecutor(at_once, mp_context=multiprocessing.get_context("spawn")) as pool:
-        yield {name: pool.submit(outcome, cases[name], folders.mktemp(name)) for name in names}
+        yield {name: pool.submit(run, cases[name], folders.mktemp(name)) for name in names}

@@ -9,8 +9,9 @@ history.deploy()
 
 from __future__ import annotations
 
+import logging
 import shutil
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -22,6 +23,7 @@ from tests.brokers.trials.trial import Fault, run_render
 DESIGN_FILE = "topology.yaml"
 _ALLOW_LOSS = "--allow-loss"
 _REFUSED = 1
+_log = logging.getLogger(__name__)
 
 
 class RenderError(Exception):
@@ -91,6 +93,7 @@ class History:
         if status == _REFUSED and self._latest is None:
             raise NotProvedError(output)
         stage = f"render of {kept.name} ({description})"
+        _log.info("%s: exit code %d", stage, status)
         if status == _REFUSED and _contents(self._written) != before:
             raise RenderError(Fault(stage, "bad render", "a refusal has changed the folder"))
         if status > _REFUSED or "Not checked" in output:
@@ -106,14 +109,12 @@ class History:
         self._undeployed.append((promises, description))
         return True
 
-    def deploy(self, edit: Callable[[Path], object] | None = None) -> None:
-        """Keep the folder for a start, unless nothing was written since the last one. `edit` changes that copy."""
+    def deploy(self) -> None:
+        """Keep the folder for a start, unless nothing was written since the last one."""
         if not self._undeployed:
             return
         designs, descriptions = zip(*self._undeployed, strict=True)
         copy = Path(shutil.copytree(self._written, self.folder / f"start-{len(self.deployments)}"))
-        if edit is not None:
-            edit(copy)
         self.deployments.append(Deployment(copy, list(designs), "; ".join(descriptions)))
         self._undeployed = []
 

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import random
+import re
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
 from tests.brokers.trials.change_edits import EDITS, Editor
 from tests.brokers.trials.change_history import DESIGN_FILE, History
+from tests.brokers.trials.change_named import named_designs
 from tests.brokers.trials.designs import is_proved, random_design
 from tests.brokers.trials.promises import NotProvedError
 
@@ -24,6 +26,22 @@ OLD_FOLDERS = {
 _RENDERINGS = {1: 6, 2: 3, 3: 1}
 _GOING_BACK, _RENAMING_FILE, _RELAXING, _WITH_LINK = 0.2, 0.03, 0.4, 0.7
 _ATTEMPTS, _ATTEMPTS_OF_EDIT = 200, 4
+
+
+def render_series(history: History, series: str | Iterable[str], *, starts: int, most_servers: int = 0) -> None:
+    """Render the texts of some designs, or the series with a name that the command of these trials takes."""
+    if not isinstance(series, str):
+        written_series(history, series)
+        return
+    kind, _, argument = series.partition(":")
+    if kind == "named":
+        written_series(history, named_designs(argument))
+    elif kind in OLD_FOLDERS:
+        upgrade_series(history, old_files(kind, argument))
+    elif argument.isdigit():
+        random_series(history, kind, int(argument), starts, most_servers)
+    else:
+        written_series(history, re.split(r"(?m)^---\n", Path(series).read_text()))
 
 
 def random_series(history: History, product: str, seed: int, starts: int = 3, most_servers: int = 0) -> None:

@@ -10,13 +10,14 @@ from __future__ import annotations
 import logging
 import random
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 from typing import NamedTuple
 
 from momlint.model.topology.resolved import Topic
 from tests.brokers.trials.change_history import Deployment, History
 from tests.brokers.trials.clients import Clients, Reader
+from tests.brokers.trials.credentials import Credentials
 from tests.brokers.trials.project import Applied, Project
 from tests.brokers.trials.promises import Flow, Promises, subscribed
 from tests.brokers.trials.trial import PRODUCTS, BrokenPromiseError, Fault, Route, Trial
@@ -30,7 +31,7 @@ class Start(NamedTuple):
     """A start after a change. All its `waiting` messages have arrived.
 
     `exempt` counts the other waiting messages, whose routes are gone. `repeats` counts the further copies of all
-    earlier messages. `interruptions` counts the kills of jobs.
+    messages. `interruptions` counts the kills of jobs.
     """
 
     description: str
@@ -88,10 +89,11 @@ class ChangeTrial(Trial):
         old, had_logins = self._promises, self._project.has_logins
         self._begin("waiting messages")
         waiting, sides = self._leave_messages()
-        earlier_texts, earlier_copies = set(self._sent), self._received.copy()
+        earlier_copies = self._received.copy()
 
         self._begin("change")
         self._clients.disconnect()
+        links = {name: self._project.link_logins([name]) for name in self._project.services}
         applied = self._project.apply(deployment.folder)
         _log.info("%s", applied)
         for first, second in sides:
@@ -106,10 +108,11 @@ class ChangeTrial(Trial):
         self._begin("count")
         owed = [own for own in waiting if _is_kept(own.flow, own.subscriber, [old, *deployment.designs])]
         self._collect_waiting(owed)
-        repeats = self._repeats(earlier_texts, earlier_copies)
+        repeats, of_arrived = self._repeats(earlier_copies)
         # A killed service cannot save what it has passed on, so its successor rightly sends that again.
         if set(applied.killed).issubset(self._project.jobs()):
-            self._refuse_repeats([copy for copy in repeats if copy in earlier_copies], [old, *deployment.designs])
+            self._refuse_repeats(of_arrived, [old, *deployment.designs])
+        self._try_removed_links({login: links[name][login] for name in applied.removed for login in links[name]}, old)
         interruptions = self._project.interruptions.total() - interruptions
         exempt = len(waiting) - len(owed)
         return Start(deployment.description, applied, len(owed), exempt, repeats.total(), interruptions)
@@ -125,8 +128,8 @@ class ChangeTrial(Trial):
         if restarted := (self._project.launches - launches).keys() - self._project.jobs():
             raise BrokenPromiseError("restarted", ", ".join(sorted(restarted)))
         self._deliver(self._routes())
-        repeats = self._repeats({copy.text for copy in earlier_copies}, earlier_copies)
-        self._refuse_repeats([copy for copy in repeats if copy in earlier_copies], [self._promises])
+        _, of_arrived = self._repeats(earlier_copies)
+        self._refuse_repeats(of_arrived, [self._promises])
 
     def _begin(self, stage: str) -> None:
         super()._begin(stage + self._change)
@@ -154,6 +157,13 @@ class ChangeTrial(Trial):
             sent += self._publish(self._held_by(links), _WAITING_MESSAGES)
         self._rest()
         return [_Waiting(self._flows[route.flow], route.subscriber, text) for route, text in sent], sides
+
+    def _try_removed_links(self, logins: Mapping[str, Credentials], old: Promises) -> None:
+        """Try the logins of the removed services, unless another service has them now."""
+        topics = sorted({topic for flow in old.flows for topic in (flow.topic, old.example(subscribed(flow.entry)))})
+        for login in sorted(logins.keys() - self._project.link_logins(self._project.services).keys()):
+            self._begin("removed links")
+            self._try_attempts(self._clients.attempts_of_removed(logins[login], topics))
 
     def _held_by(self, links: Collection[tuple[str, str]]) -> list[Route]:
         crosses = self._promises.crosses
@@ -198,10 +208,21 @@ class ChangeTrial(Trial):
         readers = self._readers_of[waiting.text]
         return any(reader.broker == waiting.subscriber and reader.filter in filters for reader in readers)
 
-    def _repeats(self, texts: Collection[str], earlier: Counter[_Copy]) -> Counter[_Copy]:
-        """Count the further copies of some texts that have arrived since `earlier`."""
-        counts = {copy: count - max(1, earlier[copy]) for copy, count in self._received.items() if copy.text in texts}
-        return +Counter(counts)
+    def _repeats(self, earlier: Counter[_Copy]) -> tuple[Counter[_Copy], list[_Copy]]:
+        """Count the further copies since `earlier`. Also return those of the messages that had arrived by then.
+
+        A reader with a new filter may read a stored message as often as another reader at its broker did.
+        """
+        stored: Counter[tuple[str, str, str]] = Counter()
+        for (reader, topic, text), count in earlier.items():
+            stored[reader.broker, topic, text] = max(stored[reader.broker, topic, text], count)
+        repeats, of_arrived = Counter(), []
+        for copy, count in self._received.items():
+            expected = earlier[copy] or stored[copy.reader.broker, copy.topic, copy.text]
+            if count > max(1, expected):
+                repeats[copy] = count - max(1, expected)
+                of_arrived += [copy] if expected else []
+        return repeats, of_arrived
 
     def _refuse_repeats(self, copies: Iterable[_Copy], designs: Sequence[Promises]) -> None:
         """Fail if a subscriber gets a message again that it had acknowledged, on a route with one path."""

@@ -23,8 +23,7 @@ from concurrent.futures import ProcessPoolExecutor, as_completed
 from pathlib import Path
 
 from tests.brokers.trials.change_history import History, RenderError
-from tests.brokers.trials.change_named import named_designs
-from tests.brokers.trials.change_series import OLD_FOLDERS, old_files, random_series, upgrade_series, written_series
+from tests.brokers.trials.change_series import render_series
 from tests.brokers.trials.change_trial import Outcome, run_series
 from tests.brokers.trials.designs import expanded
 from tests.brokers.trials.promises import NotProvedError
@@ -32,23 +31,11 @@ from tests.brokers.trials.promises import NotProvedError
 _SERIES = ("whole", "with a refusal", "failed", "crashed", "not run")
 
 
-def _render(name: str, history: History, options: argparse.Namespace) -> None:
-    kind, _, argument = name.partition(":")
-    if kind == "named":
-        written_series(history, named_designs(argument))
-    elif kind in OLD_FOLDERS:
-        upgrade_series(history, old_files(kind, argument))
-    elif argument.isdigit():
-        random_series(history, kind, int(argument), options.starts, options.servers)
-    else:
-        written_series(history, re.split(r"(?m)^---\n", Path(name).read_text()))
-
-
 def _counts(name: str, options: argparse.Namespace) -> Counter[str]:
     """Try one series. Print the result, and return its counts."""
     history = History(Path(tempfile.mkdtemp(prefix=re.sub(r"\W+", "-", Path(name).stem) + "-", dir=options.keep)))
     try:
-        _render(name, history, options)
+        render_series(history, name, starts=options.starts, most_servers=options.servers)
         outcome = Outcome(None, [])
         if not options.dry:
             outcome = run_series(history, seed=options.seed, most=options.most, interrupts=options.interrupt)

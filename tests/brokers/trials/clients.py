@@ -105,6 +105,10 @@ class Clients(ABC):
         """Yield the logins of release 0.11, which the brokers must refuse after an upgrade."""
         return iter(())
 
+    @abstractmethod
+    def attempts_of_removed(self, link: Credentials, topics: Sequence[str]) -> Iterator[Attempt]:
+        """Yield the attempts of a removed link, whose certificate is still valid. Its design had `topics`."""
+
     def disconnect(self) -> None:
         """End the connections, because the brokers and their certificates may change. Sessions stay."""
         self.subscribe([])

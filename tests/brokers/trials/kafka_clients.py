@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import subprocess
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import count, permutations
 from pathlib import Path
@@ -12,6 +12,7 @@ from pathlib import Path
 from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, link_login
 from tests.brokers.java import JavaProgram
 from tests.brokers.trials.clients import Attempt, Batch, Clients, Reader, Receipt
+from tests.brokers.trials.credentials import Credentials
 from tests.brokers.trials.images import (
     CLASS_LIST,
     REFRESH_SECONDS,
@@ -140,6 +141,11 @@ class KafkaClients(Clients):
         for source, target in permutations(self.promises.brokers, 2):
             if self._workers(source, target):
                 yield from self._attempts_of_flow(source, target)
+
+    def attempts_of_removed(self, link: Credentials, topics: Sequence[str]) -> Iterator[Attempt]:
+        for cluster in self.promises.brokers:
+            for topic in (name for name in self._existing_topics(cluster) if name in topics):
+                yield self._attempt(cluster, link.certificate.stem, "read", topic)
 
     def old_logins(self) -> Iterator[Attempt]:
         for cluster in self.promises.brokers:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import itertools
 import re
 import struct
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing
 from functools import partial
 
@@ -144,6 +145,14 @@ class MosquittoClients(SocketClients):
             if service in dialling:
                 yield from self._attempts_of_link(service, broker, *dialling[service])
 
+    def attempts_of_removed(self, link: Credentials, topics: Sequence[str]) -> Iterator[Attempt]:
+        for (service, broker), topic in itertools.product(self._brokers().items(), topics):
+            who, own = link.certificate.stem, self.application(broker)
+            yield Attempt(
+                f"{who} reads {topic} at {service}", partial(self._reads, service, link, own, _LINK_PORT, topic)
+            )
+            yield Attempt(f"{who} writes {topic} at {service}", partial(self._writes, service, link, own, topic))
+
     def _attempts_of_link(self, service: str, broker: str, sender: str, bridge: str) -> Iterator[Attempt]:
         login = re.search(r"(?m)^bridge_certfile .*/(.+)\.pem$", bridge)[1]
         link, own = self.project.credentials(login), self.application(broker)
@@ -171,15 +180,27 @@ class MosquittoClients(SocketClients):
         settings = {"qos": "1", "clean_session": "false" if port == _LINK_PORT else "true"}
         return _MqttConnection(stream, settings, client_id)
 
-    def _reads(self, service: str, reading: Credentials, application: Credentials, port: int) -> bool:
-        """Return whether a login gets an undeclared topic that an application publishes."""
+    def _reads(
+        self, service: str, reading: Credentials, application: Credentials, port: int, topic: str = _UNDECLARED
+    ) -> bool:
+        """Return whether a login gets a topic that an application publishes."""
         with ExitStack() as stack:
             publisher = self._session(stack, service, application, self.port)
             reader = self._session(stack, service, reading, port, "reader-of-undeclared")
-            reader.subscribe(Reader(service, _UNDECLARED))
-            list(publisher.publish(Batch(service, _UNDECLARED, _UNDECLARED, ["undeclared"])))
-            reader.unsubscribe(_UNDECLARED)
-            return reader.has_got(_UNDECLARED)
+            reader.subscribe(Reader(service, topic))
+            list(publisher.publish(Batch(service, topic, topic, ["undeclared"])))
+            reader.unsubscribe(topic)
+            return reader.has_got(topic)
+
+    def _writes(self, service: str, link: Credentials, application: Credentials, topic: str) -> bool:
+        """Return whether an application gets a topic that a link publishes."""
+        with ExitStack() as stack:
+            reader = self._session(stack, service, application, self.port)
+            reader.subscribe(Reader(service, topic))
+            writer = self._session(stack, service, link, _LINK_PORT, "writer")
+            list(writer.publish(Batch(service, topic, topic, ["removed"])))
+            reader.ping()
+            return (topic, "removed") in reader.receive()
 
     def _takes_session(self, service: str, link: Credentials, application: Credentials) -> bool:
         """Return whether a link ends the connection of a client by using its id. All listeners share the ids."""

@@ -6,7 +6,7 @@ import itertools
 import json
 import re
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import closing
 from functools import partial
 from typing import Any, NamedTuple
@@ -256,6 +256,10 @@ class NatsClients(SocketClients):
             yield from self._attempts_to_log_in(broker)
             yield from self._attempts_of_application(service, broker, streams, sorted(domains))
             yield from self._attempts_of_servers(service, broker)
+
+    def attempts_of_removed(self, link: Credentials, topics: Sequence[str]) -> Iterator[Attempt]:
+        for service in (name for broker in self.promises.brokers for name in self.services_of(broker)):
+            yield Attempt(f"{link.certificate.stem} joins {service}", partial(self._joins, service, link, _LEAF_PORT))
 
     def _attempts_to_log_in(self, broker: str) -> Iterator[Attempt]:
         own = self.application(broker)

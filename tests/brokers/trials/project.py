@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 
 import networkx as nx
 
-from momlint.analysers.bridged.plan.logins import Login
+from momlint.analysers.bridged.plan.logins import OPERATOR, Login
 from momlint.tools.compose.certificates import Authority, new_authority
 from momlint.tools.compose.project import Certificate
 from tests.brokers.edits.compose import Service
@@ -293,6 +293,7 @@ class Project:
     def credentials(self, login: str) -> Credentials:
         """Return the written files of the login of a client, a link or a server."""
         certificates = sorted(self._files.glob(f"secrets/*/*/{login}.pem"))
+        certificates += self._files.glob(f"earlier/*/{login}.pem")
         assert certificates, f"the project has no login {login}"
         return Credentials(certificates[0], certificates[0].with_name("ca.crt"), certificates[0].parent)
 
@@ -304,6 +305,15 @@ class Project:
             pem = Authority(new_authority()).issue(Certificate(Login(login, "application")))
             (folder / f"{login}.pem").write_bytes(pem)
         return Credentials(folder / f"{login}.pem", own.authority, folder)
+
+    def link_logins(self, names: Iterable[str]) -> dict[str, Credentials]:
+        """Return the logins of the links that some services dial. Their files stay after the services have gone."""
+        logins = {}
+        for path in (path for name in names for path in self.mounted_files(name) if path.suffix == ".pem"):
+            if path.stem != OPERATOR.name and not path.stem.startswith("server-"):
+                folder = shutil.copytree(path.parent, self._files / "earlier" / path.stem, dirs_exist_ok=True)
+                logins[path.stem] = Credentials(folder / path.name, folder / "ca.crt", folder)
+        return logins
 
     def anonymous(self) -> Credentials:
         """Return the files of a client that trusts the brokers, and has no certificate."""

@@ -179,7 +179,7 @@ class Promises:
         if not first.arrives_as and not second.arrives_as:
             return True
         pairs = permutations([subscribed(first), subscribed(second)])
-        return any(self.matches(wide, self._example(narrow)) for wide, narrow in pairs)
+        return any(self.matches(wide, self.example(narrow)) for wide, narrow in pairs)
 
     def has_one_path(self, flow: Flow) -> bool:
         """Return whether no second copy of a flow may arrive, and none may wait at a standby."""
@@ -282,10 +282,11 @@ class Promises:
         """Return some topics of an entry. They include those that a link or another entry treats in its own way."""
         patterns = [entry.filter, *(other.filter for other in self.entries)]
         patterns += [own.filter for link in self.topology.links for own in link.filters or ()]
-        topics = dict.fromkeys(map(self._example, patterns))
+        topics = dict.fromkeys(map(self.example, patterns))
         return [topic for topic in topics if self.matches(entry.filter, topic)][:_EXAMPLES]
 
-    def _example(self, pattern: str) -> str:
+    def example(self, pattern: str) -> str:
+        """Return a topic that a filter matches."""
         syntax = self.topology.syntax
         if syntax == "kafka":
             return re.sub(r"[*?]", "x", pattern)

@@ -5,13 +5,14 @@ from __future__ import annotations
 import json
 import re
 import struct
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from functools import partial
 from typing import Any, NamedTuple
 
 from tests.brokers import amqp091
 from tests.brokers.trials.clients import Attempt, Batch, Reader, SocketClients, Stream
+from tests.brokers.trials.credentials import Credentials
 from tests.support.timing import HANG_SECONDS
 
 _CONSUME, _GET, _DELIVER, _ACK, _DECLARE = (60, 20), (60, 70), (60, 60), (60, 80), (50, 10)
@@ -206,6 +207,11 @@ class RabbitClients(SocketClients):
                 yield from self._attempts_at_other_ports(broker, node)
             yield from self._attempts_of_applications(broker)
             yield from self._attempts_of_links(broker)
+
+    def attempts_of_removed(self, link: Credentials, topics: Sequence[str]) -> Iterator[Attempt]:
+        for broker in self.promises.brokers:
+            logs_in = partial(self.logs_in, self.services_of(broker)[0], broker, link)
+            yield Attempt(f"{link.certificate.stem} logs in at {broker}", logs_in)
 
     def _attempts_at_other_ports(self, broker: str, node: str) -> Iterator[Attempt]:
         for port in _PLAIN_PORTS:

@@ -7,10 +7,19 @@ import pytest
 import yaml
 
 from tests.brokers.edits import unloaded_clock
-from tests.brokers.trials.project import Project
+from tests.brokers.trials.project import Applied, Project
 from tests.support.timing import HANG_SECONDS
 
 pytestmark = pytest.mark.slow
+
+
+def write_folder(folder, services, project="shop", **files):
+    folder.mkdir()
+    document = {"name": project, "services": services, "volumes": {"data": None, "other": None}}
+    (folder / "compose.yaml").write_text(yaml.safe_dump(document))
+    for name, text in files.items():
+        (folder / name).write_text(text)
+    return folder
 
 
 @pytest.fixture
@@ -18,12 +27,7 @@ def project_of(tmp_path):
     with ExitStack() as stack:
 
         def create(services, **files):
-            written = tmp_path / "written"
-            written.mkdir()
-            (written / "compose.yaml").write_text(yaml.safe_dump({"services": services, "volumes": {"data": None}}))
-            for name, text in files.items():
-                (written / name).write_text(text)
-            return Project(written, tmp_path, stack)
+            return Project(write_folder(tmp_path / "written", services, **files), tmp_path, stack)
 
         yield create
 
@@ -68,9 +72,9 @@ def test_a_killed_service_keeps_only_its_volumes(project_of):
 
 
 def test_a_cut_breaks_the_connections_until_it_is_repaired(project_of):
-    server = {"image": "nats", "command": ["--port", "4222"]}
+    nats = {"image": "nats", "command": ["--port", "4222"]}
     client = shell("exec bash -c 'exec 3<>/dev/tcp/server/4222 && cat <&3'", restart="always")
-    project = project_of({"server": server, "client": client})
+    project = project_of({"server": nats, "client": client})
 
     def is_connected():
         return project.sandbox.peers("client", 4222) == ["server"]
@@ -129,6 +133,62 @@ def test_the_host_reaches_a_published_port(project_of):
     line = "test -e compose.yaml && nats --server 127.0.0.1:19000 publish greeting hello"
     assert project.wait(lambda: "Server is ready" in project.log_path("server").read_text(), HANG_SECONDS)
     assert "Published 5 bytes" in project.run_on_host(line).stdout
+
+
+def server(script="true", **keys):
+    """Return a service that is healthy after a script, and that ends at a SIGTERM."""
+    lasting = f"trap exit TERM; {script}; touch /tmp/ready; sleep infinity & wait"
+    return shell(lasting, healthcheck={"test": "test -e /tmp/ready"}, **keys)
+
+
+def test_a_start_recreates_only_the_services_whose_definitions_have_changed(project_of, tmp_path):
+    same = {"mounting": server(volumes=["./text:/text"]), "reading": server(env_file=["./variables"])}
+    old = {**same, "labelled": server(labels={"digest": "1"}), "orphan": server(), "dependent": server()}
+    project = project_of(old, text="old", variables="WORD=old")
+    assert project.up(HANG_SECONDS)
+    new = {**same, "labelled": server(labels={"digest": "2"}), "new": server(), "dependent": server(depends_on=["new"])}
+    applied = project.apply(write_folder(tmp_path / "changed", new, text="new", variables="WORD=new"))
+    assert project.up(HANG_SECONDS)
+    assert applied == Applied(added=["new"], recreated=["labelled", "reading"], removed=["orphan"], killed=[])
+    assert project.launches == {"mounting": 1, "reading": 2, "labelled": 2, "orphan": 1, "dependent": 1, "new": 1}
+    assert project.sandbox.path("mounting", "/text").read_text() == "old"
+    hosts = project.sandbox.path("mounting", "/etc/hosts").read_text().split()
+    assert ("new" in hosts, "orphan" in hosts) == (True, False)
+
+
+@pytest.mark.parametrize(
+    ("name", "volume", "compose_name", "starts"),
+    [("renamed", "data", "shop", 2), ("first", "other", "shop", 1), ("first", "data", "estate", 1)],
+)
+def test_a_volume_belongs_to_its_name_in_a_project(project_of, tmp_path, name, volume, compose_name, starts):
+    project = project_of({"first": server("echo >> /data/starts", volumes=["data:/data"])})
+    assert project.up(HANG_SECONDS)
+    changed = {name: server("echo >> /data/starts", volumes=[f"{volume}:/data"])}
+    project.apply(write_folder(tmp_path / "changed", changed, compose_name))
+    assert project.up(HANG_SECONDS)
+    assert project.sandbox.path(name, "/data/starts").read_text() == starts * "\n"
+
+
+def test_an_ended_job_runs_again_in_its_container_with_the_new_files(project_of, tmp_path):
+    services = {"job": shell("cat /text >> /tmp/all; cat /tmp/all", volumes=["./text:/text"], restart="on-failure")}
+    project = project_of(services, text="old\n")
+    assert project.up(HANG_SECONDS, awaits_jobs=True)
+    project.apply(write_folder(tmp_path / "changed", services, text="new\n"))
+    assert project.up(HANG_SECONDS, awaits_jobs=True)
+    assert project.log_path("job").read_text().split() == ["old", "old", "new"]
+
+
+def test_a_service_that_ignores_its_stop_is_killed(project_of, tmp_path):
+    project = project_of({"deaf": shell("sleep infinity", stop_grace_period="500ms"), "other": server()})
+    assert project.up(HANG_SECONDS)
+    assert project.apply(write_folder(tmp_path / "changed", {"other": server()})).killed == ["deaf"]
+
+
+def test_an_interrupted_job_runs_again_until_it_ends(project_of):
+    script = "test -e /tmp/half && exit; touch /tmp/half; echo half; sleep infinity"
+    project = project_of({"job": shell(script, restart="on-failure:1")})
+    assert project.up(HANG_SECONDS, awaits_jobs=True, interrupts=True)
+    assert project.interruptions["job"] == project.launches["job"] - 1 >= 1
 
 
 def test_the_clock_ignores_a_process_that_has_ended(monkeypatch):

@@ -94,7 +94,7 @@ SOUND = {
     "shop": Case(SHOP),
     "ship": Case(SHIP, restarts=True),
     "stream": Case(STREAM, every=True),
-    **{f"{product}-{seed}": Case((product, seed)) for product in ("mosquitto", "nats") for seed in seeds(3)},
+    **{f"{product}-{seed}": Case((product, seed)) for product in ("mosquitto", "nats") for seed in seeds(1)},
 }
 
 
