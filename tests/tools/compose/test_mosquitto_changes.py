@@ -92,6 +92,14 @@ def test_a_backlog_follows_its_link_to_another_receiver(run):
     assert ids("shop") == ["remote_clientid shop-to-spare", "local_clientid local.shop-to-hub"]
 
 
+def test_a_backlog_relies_on_no_subscription_that_may_not_exist_yet(run):
+    """`office` dials `spare` because of the denial, and may never have connected."""
+    onward = "from: spare, to: office, topics: ["
+    before, after = (through(relay).replace(onward, f"{onward}{NO_CARDS}, ") for relay in ("hub", "spare"))
+    changed(run, before)
+    assert "may wait in the session `local.shop-to-hub`" in refused(run, after)
+
+
 def test_a_new_receiver_gets_no_backlog_of_a_removed_one(run):
     before, after = (design(UPLINK, topics=SALES).replace("hub", name) for name in ("hub", "office"))
     changed(run, before, after, arguments=["--allow-loss"])

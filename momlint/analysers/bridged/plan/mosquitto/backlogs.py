@@ -8,7 +8,7 @@ design's ``durable`` entries, so it ignores a route that the design has dropped.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cache, cached_property
 from typing import NamedTuple
 
@@ -63,7 +63,7 @@ def _steps_of(session: Session, filter_: str) -> Iterator[_Step]:
 class _Network:
     """The sessions of one plan. `allows` selects the steps that a filter may take."""
 
-    def __init__(self, sessions: Iterable[Session], allows: Callable[[str, _Step], bool]) -> None:
+    def __init__(self, sessions: Iterable[Session], allows: Callable[[str, _Step], bool] = lambda *_: True) -> None:
         self._by_name = {session.name: session for session in sessions}
         self._by_host: dict[str, list[Session]] = defaultdict(list)
         for session in self._by_name.values():
@@ -75,8 +75,12 @@ class _Network:
         steps = (step for session in sessions for step in _steps_of(session, filter_))
         return [step for step in steps if self._allows(filter_, step)]
 
-    def walk(self, first: Iterable[_Step]) -> Iterator[_Step]:
-        """Yield some steps, and all that follow them. No path takes a bridge twice, so none returns or loops."""
+    def walk(self, first: Iterable[_Step], subscribed: Collection[str] | None = None) -> Iterator[_Step]:
+        """Yield some steps, and all that follow them. No path takes a bridge twice, so none returns or loops.
+
+        A backlog may arrive before another broker's bridge has connected for the first time. Of the saved remote
+        sessions, it can therefore rely only on those in `subscribed`.
+        """
         pending: list[tuple[_Step, tuple[str, ...]]] = [(step, ()) for step in first]
         seen = set()
         while pending:
@@ -84,17 +88,23 @@ class _Network:
             session = step.session
             if session.link in links or (session.name, step.sent) in seen:
                 continue
+            if subscribed is not None and session.is_saved and not (session.is_local or session.name in subscribed):
+                continue
             seen.add((session.name, step.sent))
             yield step
             taken = (*links, session.link)
             for receiver in session.receivers:
                 pending += ((onward, taken) for onward in self.steps_at(receiver, step.received))
 
-    def reached(self, name: str, filter_: str) -> set[str]:
-        """Return the hosts at which the messages that wait in the session `name` arrive after a restart."""
+    def path(self, name: str, filter_: str, subscribed: Collection[str] | None = None) -> list[Session]:
+        """Return the sessions that the messages in the session `name` pass after a restart."""
         session = self._by_name.get(name)
         first = self._steps_in([session], filter_) if session is not None and session.is_saved else []
-        return {receiver for step in self.walk(first) for receiver in step.session.receivers}
+        return [step.session for step in self.walk(first, subscribed)]
+
+
+def _receivers(path: Iterable[Session]) -> set[str]:
+    return {receiver for session in path for receiver in session.receivers}
 
 
 class Backlogs:
@@ -102,19 +112,20 @@ class Backlogs:
 
     def __init__(self, earlier: Iterable[Session], routes: Sequence[DurableRoute]) -> None:
         self._earlier = {session.name: session for session in earlier if not session.is_retired}
+        self._network = _Network(self._earlier.values())
         self._routes = routes
 
     @cached_property
     def waiting(self) -> list[Backlog]:
         """Return every backlog."""
-        network = _Network(self._earlier.values(), lambda *_: True)
+        network = self._network
         backlogs = []
         for route in self._routes:
             first = (step for publisher in route.publishers for step in network.steps_at(publisher, route.filter))
             for step in network.walk(first):
                 if not any(MQTT_FILTERS.overlap(queued, step.sent) for queued in step.session.queued_filters):
                     continue
-                if subscribers := route.subscribers & network.reached(step.session.name, step.sent):
+                if subscribers := route.subscribers & _receivers(network.path(step.session.name, step.sent)):
                     backlogs.append(Backlog(route, step.session, step.sent, subscribers))
         return backlogs
 
@@ -124,13 +135,14 @@ class Backlogs:
         if all(_continues(old, by_name.get(name)) for name, old in self._earlier.items()):
             return
         before = _Network(self._earlier.values(), self._takes_all)
-        wholly, partly = _Network(sessions, self._takes_all), _Network(sessions, self._takes_some)
+        wholly, partly = _Network(sessions, self._takes_all), _Network(sessions)
         for backlog in self.waiting:
             start = backlog.session.name, backlog.filter
-            missing = backlog.subscribers - wholly.reached(*start)
+            subscribed = {session.name for session in self._network.path(*start)}
+            missing = backlog.subscribers - _receivers(wholly.path(*start, subscribed))
             if missing:
                 # If a subscriber got only some of these topics on this path, then some are still enough.
-                missing -= partly.reached(*start) - before.reached(*start)
+                missing -= _receivers(partly.path(*start, subscribed)) - _receivers(before.path(*start))
             if missing:
                 yield backlog._replace(subscribers=missing)
 
@@ -140,17 +152,9 @@ class Backlogs:
 
     def _takes_all(self, filter_: str, step: _Step) -> bool:
         new_denials = (denial for denial in step.session.denials if denial not in self._denials)
-        if step.sent != filter_ or any(MQTT_FILTERS.overlap(denial, step.remote_filter) for denial in new_denials):
-            return False
-        return self._takes_some(filter_, step)
-
-    def _takes_some(self, filter_: str, step: _Step) -> bool:
-        """Return whether a session is subscribed at the start. A backlog may arrive before a new bridge connects."""
-        session = step.session
-        if session.is_local or not session.is_saved:
-            return True
-        old = self._earlier.get(session.name)
-        return old is not None and any(MQTT_FILTERS.overlap(line.filter, filter_) for line in old.lines)
+        return step.sent == filter_ and not any(
+            MQTT_FILTERS.overlap(denial, step.remote_filter) for denial in new_denials
+        )
 
 
 def _continues(old: Session, new: Session | None) -> bool:
