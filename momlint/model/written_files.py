@@ -14,6 +14,8 @@ LIST_FILE: Final = "momlint-files.json"
 WAITING_SCRIPT: Final = "wait-for-links.sh"
 #: No client can publish below this local prefix. An ``out`` line with it only makes a Mosquitto bridge unsubscribe.
 UNSUBSCRIBING_PREFIX: Final = "$SYS/unsubscribe/"
+#: The program of the job that applies the plan of a Kafka cluster.
+KAFKA_JOB: Final = "apply-plan.sh"
 LIST_VERSION: Final = 2
 
 

@@ -11,10 +11,11 @@ verdict:
   unaffected: The other rules check the state that the broker keeps.
 why: >-
   RabbitMQ skips a queue or exchange that already exists when it imports definitions. A broker that keeps its data
-  therefore keeps the old type and arguments, and reports no error. Only `check --base` runs this rule.
+  therefore keeps the old type and arguments, and reports no error. `kafka-topics --create` leaves an existing
+  topic as it is in the same way. Only `check --base` runs this rule.
 remedy: >-
   Set the value in a policy, which an import overwrites. If no policy can set it, declare a second object under a new
-  name.
+  name. For a Kafka topic, also run `kafka-configs --alter` or `kafka-reassign-partitions`.
 mend: >-
   No automatic fix: the files do not show what the running system holds.
 base: |

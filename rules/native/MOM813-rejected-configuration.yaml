@@ -24,6 +24,7 @@ reported_by:
   - readers/products/kafka/nodes/setting_checks.py
   - readers/products/kafka/packaging/mirror_workers.py
   - readers/products/kafka/packaging/strimzi_neighbours.py
+  - readers/products/kafka/packaging/written_plan.py
   - readers/products/mqtt/bridges.py
   - readers/products/mqtt/emqx_settings.py
   - readers/products/mqtt/hocon_syntax.py

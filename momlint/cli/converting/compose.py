@@ -87,6 +87,9 @@ def _render(run: Run, path: str, name: str | None, output: str, progress: Progre
     confirmation = check(future)
     if confirmation.has_failed:
         without_owner = confirmation if future == unedited else check(unedited)
+        if without_owner.has_failed and rendering.project.refusals_if_failed:
+            write(compose_output.refusal_text(design.loaded, rendering.project.refusals_if_failed))
+            return exits.FINDINGS
         if without_owner.has_failed:
             raise compose_output.own_fault(without_owner)
         write(confirmation.with_real_paths(render_report(confirmation.report, run.arguments, _STYLE).text))

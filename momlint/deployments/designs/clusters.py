@@ -24,6 +24,7 @@ from momlint.findings.verdict import Limit
 from momlint.model.facts.stores import StoreSetting, replica_count
 from momlint.model.topology.covering import TopicIndex, covers
 from momlint.model.topology.resolution.designed_members import namesakes_in
+from momlint.model.written_files import KAFKA_JOB
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster, Location, Store
@@ -83,8 +84,13 @@ class ClusterComparison:
         if vote is None or vote.copies is None:
             if self._topology.syntax_facts.has_topic_logs:
                 self.limits.add(Limit("unknown-cluster-size", (name,)))
-        elif vote.copies != designed_voters:
+        elif vote.copies > designed_voters or (vote.copies < designed_voters and not self._keeps_voters):
             yield self._other_size(name, members, vote.location, counted(vote.copies, "controller"), designed_voters)
+
+    @cached_property
+    def _keeps_voters(self) -> bool:
+        """Whether ``render`` wrote the files. It adds a Kafka server as a broker only, and the proof uses the rest."""
+        return self._sides.runs_script(KAFKA_JOB)
 
     def _other_size(
         self,

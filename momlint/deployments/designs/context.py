@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import posixpath
 import re
 from collections.abc import Collection, Hashable, Iterable
 from dataclasses import replace
@@ -196,6 +197,11 @@ class Sides:
     def services(self) -> Iterable[Service]:
         """Return the services of the deployment's projects."""
         return self._opened.workloads.values() if isinstance(self._opened, OpenedDeployment) else ()
+
+    def runs_script(self, name: str) -> bool:
+        """Return whether the command of a service names a script."""
+        bodies = (service.definition.body for service in self.services if service.definition is not None)
+        return any(posixpath.basename(word.value) == name for body in bodies for word in body.scalars("command"))
 
     @property
     def is_complete(self) -> bool:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import posixpath
 from collections.abc import Callable, Iterator
 
 from momlint.base.loading import load
@@ -19,9 +18,7 @@ def refused_waiting_job(
     sides: Sides, login: str, direction: Direction, topic: str, is_asked: Callable[[Broker], bool]
 ) -> Iterator[Difference]:
     """Yield a difference for each broker that the job asks, and at which its `login` may not use a `topic`."""
-    bodies = (service.definition.body for service in sides.services if service.definition is not None)
-    commands = (word.value for body in bodies for word in body.scalars("command"))
-    if WAITING_SCRIPT not in map(posixpath.basename, commands):
+    if not sides.runs_script(WAITING_SCRIPT):
         return
     rights_of = None
     for number, (owner, node) in sides.nodes.items():

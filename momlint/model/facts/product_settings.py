@@ -94,7 +94,7 @@ KAFKA_OFFSET_RESET: Final = ProductSetting(
     "auto.offset.reset",
     "latest",
     "failover-clients",
-    "after a failover, a group meets topics without its offsets, and would skip their earlier records",
+    "a group has no offsets in a new partition or at a standby, and would skip the earlier records there",
 )
 KAFKA_SHARE_OFFSET_RESET: Final = KAFKA_OFFSET_RESET._replace(name="share.auto.offset.reset", only_with="share groups")
 

@@ -73,6 +73,8 @@ class ImportedObject:
     fields: Mapping[str, ManagedField]
     data: BrokerData
     delete_command: str
+    #: The fields that further commands apply to an existing object. ``*`` stands for all.
+    applied_fields: frozenset[str] = frozenset()
 
     @property
     def settings(self) -> dict[str, str]:
@@ -92,6 +94,7 @@ class BrokerImports(NamedTuple):
     data: BrokerData
     #: The node name and the volume that select the broker's data. An unknown one is empty.
     data_location: tuple[str, str]
+    has_node_name: bool = True
 
 
 def value_at(value: Value, path: str) -> Value:

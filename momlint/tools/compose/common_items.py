@@ -10,7 +10,7 @@ from functools import partial
 from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.servers import servers_of
+from momlint.analysers.bridged.plan.servers import servers_by_host
 from momlint.base.phrasing import listed
 from momlint.base.versions import parse_version
 from momlint.model.recorded_plan import RecordedPlan
@@ -99,13 +99,12 @@ def common_items(design: Design, services: Sequence[Service]) -> Iterator[Item]:
 
 def volume_items(design: Design, images: Mapping[str, str]) -> Iterator[Item]:
     """Yield the brokers with their volumes. `images` has the image of each service that has a volume."""
-    for number, broker in enumerate(design.topology.brokers):
-        servers = [server for server in servers_of(design, number) if server.host in images]
-        volumes = [f"{server.host}-data" for server in servers]
-        for server, volume in zip(servers, volumes, strict=True):
-            yield Item(VOLUME, volume, {"broker": broker.id, "image": images[server.host]}, server.place.key)
+    for broker, servers in zip(design.topology.brokers, servers_by_host(design, images), strict=True):
+        for host, server in servers.items():
+            yield Item(VOLUME, f"{host}-data", {"broker": broker.id, "image": images[host]}, server.place.key)
         if servers:
-            yield Item(BROKER, broker.id, {"volumes": sorted(volumes)}, servers[0].place.key)
+            volumes = sorted(f"{host}-data" for host in servers)
+            yield Item(BROKER, broker.id, {"volumes": volumes}, next(iter(servers.values())).place.key)
 
 
 def _definition_digest(service: Service) -> str:

@@ -7,7 +7,7 @@ from typing import Final
 import yaml
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
-from momlint.analysers.bridged.plan.servers import servers_of
+from momlint.analysers.bridged.plan.servers import servers_by_host
 from momlint.base.phrasing import listed
 from momlint.model.recorded_plan import RecordedPlan
 from momlint.model.written_files import COMPOSE_FILE
@@ -58,8 +58,7 @@ def _has_volume(name: str, service: dict[str, list[str]]) -> bool:
 
 def _require_known_volumes(design: Design, hosts: list[str]) -> None:
     """Refuse a design without the server of a volume. The files do not say which broker and routes it served."""
-    brokers = range(len(design.topology.brokers))
-    present = {server.host for broker in brokers for server in servers_of(design, broker)}
+    present = {host for servers in servers_by_host(design, hosts) for host in servers}
     if lost := [f"{host}-data" for host in hosts if host not in present]:
         place = design.topology.section_places.get(VOLUME.section, design.topology.place).key
         reason = f"no server would have the data in {listed(lost)}, and the list of 0.11 does not say what it is"

@@ -1,7 +1,7 @@
 """Prints the plan of a Kafka design for the image ``apache/kafka``.
 
-Each cluster gets a folder with the ``server.properties`` of its servers, and a script for its topics and ACLs. That
-script runs once all brokers are up. Each flow has its own file in ``mirrors/``, and its workers start last.
+Each cluster gets a folder with the ``server.properties`` of its servers, and the plan of its topics and ACLs. A job
+applies it once all brokers are up. Each flow has its own file in ``mirrors/``, and its workers start last.
 """
 
 from __future__ import annotations
@@ -11,7 +11,8 @@ import hashlib
 import math
 import re
 import shlex
-from collections.abc import Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from momlint.analysers.bridged.model.mirrored_names import MirroredNames
@@ -19,6 +20,8 @@ from momlint.analysers.bridged.plan.design import Design, Refusal
 from momlint.analysers.bridged.plan.foreign_keys import is_left_out
 from momlint.analysers.bridged.plan.kafka.acls import Acl, flow_login, planned_acls
 from momlint.analysers.bridged.plan.kafka.building import kafka_plan
+from momlint.analysers.bridged.plan.kafka.existing_topics import Needs, existing_topics
+from momlint.analysers.bridged.plan.kafka.history import History, item_name
 from momlint.analysers.bridged.plan.kafka.records import (
     PlannedCluster,
     PlannedFlow,
@@ -26,12 +29,16 @@ from momlint.analysers.bridged.plan.kafka.records import (
     changed_values,
 )
 from momlint.analysers.bridged.plan.kafka.refusals import cluster_refusals, flow_refusals
+from momlint.analysers.bridged.plan.kafka.retentions import Retention, TopicKey, planned_retentions
 from momlint.analysers.bridged.plan.logins import OPERATOR, application_login, server_login
 from momlint.base.phrasing import counted, listed
 from momlint.base.regex import expression_in
 from momlint.base.versions import parse_version
 from momlint.model.facts import product_settings as facts
-from momlint.tools.compose.kafka_acls import acl_commands
+from momlint.model.written_files import KAFKA_JOB
+from momlint.tools.compose import kafka_items
+from momlint.tools.compose.items import NEW_FOLDER, Item
+from momlint.tools.compose.kafka_0_11 import plan_of_files
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import (
     AUTHORITY_PATH,
@@ -48,6 +55,8 @@ from momlint.tools.compose.project import (
 )
 from momlint.tools.compose.text import rendered
 
+__all__ = ["plan_of_files", "project"]
+
 _REPOSITORY: Final = "apache/kafka"
 _RELEASE: Final = (4, 4, 0)
 #: The first release with an official image, and the first that has the settings of share groups.
@@ -58,7 +67,8 @@ _CONTROLLER_PORT: Final = 9093
 #: The image reads its settings from this file. Its user may write to this folder, which it declares as a volume.
 _SERVER_FILE: Final = "/mnt/shared/config/server.properties"
 _DATA_FOLDER: Final = "/var/lib/kafka/data"
-_SCRIPT: Final = "/etc/kafka/create-topics.sh"
+_JOB_PROGRAM: Final = Mount(KAFKA_JOB, f"/etc/kafka/{KAFKA_JOB}")
+_PLAN_FILE: Final = "/etc/kafka/plan.txt"
 _MIRROR_FILE: Final = "/etc/kafka/mm2.properties"
 _WORKER_SCRIPT: Final = Mount("run-worker.sh", "/etc/kafka/run-worker.sh")
 _JOB_SETTINGS: Final = Mount("operator.properties", "/etc/kafka/operator.properties")
@@ -77,11 +87,7 @@ def project(design: Design, numbers: Numbers) -> Project:
     """Return the services and files of a design. Raises `Refused` and `TooLarge`."""
     plan = kafka_plan(design)
     clusters = [cluster for cluster in plan.clusters if not cluster.is_external]
-    refusals = [
-        *cluster_refusals(design, plan.clusters),
-        *_version_refusals(clusters),
-        *_partition_refusals(clusters, numbers),
-    ]
+    refusals = [*cluster_refusals(design, plan.clusters), *_version_refusals(clusters)]
     flows: dict[str, PlannedFlow] = {}
     left_out: list[str] = []
     for flow in plan.flows:
@@ -96,10 +102,13 @@ def project(design: Design, numbers: Numbers) -> Project:
     summary = counted(sum(len(cluster.servers) for cluster in clusters), "Kafka broker")
     if flows:
         summary += f" and {counted(len({link.place for flow in flows.values() for link in flow.links}), 'link')}"
-    printer = _Printer(Project(summary, settings_file=_BROKER_OVERRIDES), numbers, clusters)
-    acls = planned_acls(clusters, flows.values(), MirroredNames(design.net))
+    history, mirrors = History(design.earlier), MirroredNames(design.net)
+    printer = _Printer(Project(summary, kinds=kafka_items.KINDS, settings_file=_BROKER_OVERRIDES), numbers, clusters)
+    acls, existing = planned_acls(clusters, flows.values(), mirrors), existing_topics(clusters, flows.values())
+    retentions = planned_retentions(plan.clusters, [*flows.values()], mirrors, history)
     for cluster in clusters:
-        printer.add_cluster(cluster, acls[cluster.name])
+        printer.add_cluster(cluster)
+        printer.add_plan(cluster, acls[cluster.name], existing[cluster.name], retentions, history)
     for flow in flows.values():
         printer.add_flow(flow)
     printer.add_clients(design, clusters)
@@ -118,18 +127,30 @@ class _Printer:
         self._readiness: dict[str, dict[str, Condition]] = {}
         project.files[_HEAP_FILE] = rendered("kafka/heap.env.j2", megabytes=_HEAP_MB, owner_file=_BROKER_OVERRIDES)
 
-    def add_cluster(self, cluster: PlannedCluster, acls: Sequence[Acl]) -> None:
-        """Add the servers of a cluster, and the job that creates its topics and ACLs."""
+    def add_cluster(self, cluster: PlannedCluster) -> None:
+        """Add the servers of a cluster, and the job that applies its plan."""
         if _BROKER_OVERRIDES not in self.project.owner_files:
             self.project.owner_files[_BROKER_OVERRIDES] = rendered("kafka/overrides.env.j2", is_broker=True)
             self.project.files[_JOB_SETTINGS.path] = _client_settings(Certificate(OPERATOR).path, AUTHORITY_PATH)
+            self.project.files[_JOB_PROGRAM.path] = rendered("kafka/apply-plan.sh.j2")
         node_ids = {server.name: self._numbers.node_id(cluster.name, server.name) for server in cluster.servers}
         controllers = [server for server in cluster.servers if server.is_controller]
         voters = [f"{node_ids[server.name]}@{server.host}:{_CONTROLLER_PORT}" for server in controllers]
         for server in cluster.servers:
             self._add_server(cluster, server, node_ids[server.name], voters)
         self._readiness[cluster.name] = {server.host: "service_healthy" for server in cluster.brokers}
-        self._add_job(cluster, acls)
+        self._add_job(cluster)
+        self.project.items += kafka_items.server_items(cluster)
+        if cluster.non_voters and cluster.has_members:
+            self._explain_voters(cluster, [server.host for server in controllers])
+
+    def _explain_voters(self, cluster: PlannedCluster, voters: Sequence[str]) -> None:
+        """Say that a cluster has fewer controllers than its design. The check of the files uses the real ones."""
+        kept = f"`{cluster.name}` keeps the controller{'s' if voters[1:] else ''} {listed(voters)}"
+        self.project.notes.append(f"The cluster {kept}. Its further servers are brokers only.")
+        reason = f"the proof needs further controllers, but {kept}, because new ones could replace its metadata"
+        advice = f"tolerate only the failures that the present controllers survive, or {NEW_FOLDER}"
+        self.project.refusals_if_failed.append(Refusal(cluster.non_voters[0].written.place.key, reason, advice))
 
     def _add_server(self, cluster: PlannedCluster, server: PlannedServer, node_id: int, voters: Sequence[str]) -> None:
         release = _release(server)
@@ -171,32 +192,45 @@ class _Printer:
         )
         self.project.services.append(service)
 
-    def _add_job(self, cluster: PlannedCluster, acls: Sequence[Acl]) -> None:
-        topics = [topic for topic in cluster.topics.values() if not topic.is_wildcard]
-        path = f"{cluster.name}/create-topics.sh"
-        self.project.files[path] = rendered(
-            "kafka/create-topics.sh.j2",
-            cluster=cluster,
-            addresses=_addresses(cluster),
-            topics=topics,
-            acl_commands=acl_commands(acls),
-            settings=_JOB_SETTINGS.target,
-            retention_ms=facts.retention_ms,
-        )
+    def _add_job(self, cluster: PlannedCluster) -> None:
         service = Service(
             self._free_name(f"{cluster.name}-topics"),
             _image(_release(cluster.servers[0])),
-            comment=f"Creates the topics and ACLs of {cluster.name}, and ends.",
-            command=["sh", _SCRIPT],
+            comment=f"Brings the topics and ACLs of {cluster.name} to its plan, and ends.",
+            command=["sh", _JOB_PROGRAM.target, _PLAN_FILE, _JOB_SETTINGS.target],
             secrets=[Certificate(OPERATOR)],
-            mounts=[Mount(path, _SCRIPT), _JOB_SETTINGS],
+            mounts=[_JOB_PROGRAM, Mount(_plan_path(cluster), _PLAN_FILE), _JOB_SETTINGS],
             depends_on=self._readiness[cluster.name],
             runs_once=True,
         )
         self.project.services.append(service)
         self._readiness[cluster.name] = {service.name: "service_completed_successfully"}
-        for topic in topics:
-            self.project.stored.append(f"{cluster.name} {topic.name} {topic.replication} {topic.retention}")
+
+    def add_plan(
+        self,
+        cluster: PlannedCluster,
+        acls: Sequence[Acl],
+        existing: Mapping[Needs, str],
+        retentions: Mapping[TopicKey, Retention],
+        history: History,
+    ) -> None:
+        """Add the data of a cluster's job, and its items."""
+        reasons = {acl.line: acl.reason for acl in acls}
+        by_reason: dict[str, list[str]] = defaultdict(list)
+        for line, reason in reasons.items():
+            by_reason[reason].append(line)
+            self.project.items.append(Item(kafka_items.ACL, item_name(cluster.name, line), {}, cluster.place))
+        named = (topic for topic in cluster.topics.values() if not topic.is_wildcard)
+        self.project.files[_plan_path(cluster)] = rendered(
+            "kafka/plan.txt.j2",
+            cluster=cluster,
+            addresses=_addresses(cluster),
+            topics=[(topic, retentions[cluster.name, topic.name]) for topic in named],
+            existing=existing,
+            acls=by_reason,
+            revoked=[line for line in history.acls[cluster.name] if line not in reasons],
+        )
+        self.project.items += kafka_items.topic_items(cluster, retentions, history.topics[cluster.name])
 
     def add_flow(self, flow: PlannedFlow) -> None:
         """Add the file and the workers of a flow."""
@@ -211,7 +245,7 @@ class _Printer:
         certificate = Certificate(flow_login(flow))
         # The workers trust only each other, so their certificate needs no authority.
         key_store = KeyStore(Certificate(server_login(name), workers, is_self_signed=True), _STORE_PASSWORD)
-        self.project.files[path] = rendered(
+        settings = rendered(
             "kafka/mm2.properties.j2",
             flow=flow,
             addresses=_addresses,
@@ -223,6 +257,8 @@ class _Printer:
             key_store=key_store,
             text=_property_text,
         )
+        self.project.files[path] = settings + _config_topic_setting(flow, settings)
+        self.project.items.append(kafka_items.flow_item(flow))
         waits_for = self._readiness.get(flow.source.name, {}) | self._readiness.get(flow.target.name, {})
         comment = f"The flow {flow.name}."
         if workers:
@@ -271,6 +307,16 @@ class _Printer:
             name = f"{wanted}-{number}"
         self._service_names.add(name.lower())
         return name
+
+
+def _plan_path(cluster: PlannedCluster) -> str:
+    return f"{cluster.name}/plan.txt"
+
+
+def _config_topic_setting(flow: PlannedFlow, settings: str) -> str:
+    """Return the lines that give the workers a topic for their tasks, whose name follows from their `settings`."""
+    digest = hashlib.sha256(re.sub(r"(?m)^#.*\n", "", settings).encode()).hexdigest()[:8]
+    return rendered("kafka/config-topic.properties.j2", flow=flow, digest=digest)
 
 
 def _client(certificate: Certificate, servers: str) -> Client:
@@ -335,17 +381,6 @@ def _version_refusals(clusters: Sequence[PlannedCluster]) -> Iterator[Refusal]:
         if _release(server) < _FIRST_IMAGE:
             reason = f"`{_REPOSITORY}` has no image for the version `{server.written.version}`"
             yield Refusal(server.written.place.below("version"), reason, "state 3.7.0 or later, or remove `version`")
-
-
-def _partition_refusals(clusters: Sequence[PlannedCluster], numbers: Numbers) -> Iterator[Refusal]:
-    """Yield a refusal for each topic to which an earlier run gave more partitions."""
-    for cluster in clusters:
-        for topic in cluster.topics.values():
-            if (most := numbers.most_partitions(cluster.name, topic.name, topic.partitions)) > topic.partitions:
-                stating = topic.partitioned_by
-                place = topic.entry.place.key if stating is None else stating.place.below("partitions")
-                reason = f"`{topic.name}` has {most} partitions at `{cluster.name}`, and Kafka cannot remove one"
-                yield Refusal(place, reason, f"write `partitions: {most}`, or give the topic a new name")
 
 
 def _property_text(text: object) -> str:

@@ -28,13 +28,6 @@ class Numbers:
         """Return the id of a server in its cluster. The first one is 1."""
         return self._number(f"node ids of {cluster}", server, 1)
 
-    def most_partitions(self, cluster: str, topic: str, wanted: int) -> int:
-        """Return the most partitions that any run has given a topic, including this one. Kafka cannot remove one."""
-        series = f"partitions in {cluster}"
-        if wanted > self.series.get(series, {}).get(topic, 1):
-            self.series.setdefault(series, {})[topic] = wanted
-        return self.series.get(series, {}).get(topic, 1)
-
     def _number(self, series: str, name: str, first: int) -> int:
         numbers = self.series.setdefault(series, {})
         if name not in numbers:

@@ -188,6 +188,8 @@ class Project:
     kinds: Sequence[Kind] = ()
     #: These take the place of the verdict's settings with the same names, which know nothing of an earlier plan.
     client_settings: Sequence[Setting] = ()
+    #: Where the files differ from the design to keep data. If their check then fails, these say why.
+    refusals_if_failed: list[Refusal] = field(default_factory=list)
     #: Sentences for the user, such as the links that were left out.
     notes: list[str] = field(default_factory=list)
     #: The applications, the operator, and the external brokers that dial in.

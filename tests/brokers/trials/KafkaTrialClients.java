@@ -143,6 +143,7 @@ public class KafkaTrialClients {
                 try {
                     consumer.poll(POLL).forEach(record -> report(reader, record));
                     if (!consumer.assignment().isEmpty() || !hasTopics(consumer)) {
+                        consumer.assignment().forEach(consumer::position);
                         joined.add(Thread.currentThread());
                     }
                 } catch (KafkaException error) {
@@ -183,6 +184,11 @@ public class KafkaTrialClients {
                     }
                     consumer.subscribe(topics);
                     consumer.poll(POLL).forEach(unsaved::add);
+                    if (!joined.contains(Thread.currentThread()) && isAssigned(admin, reader)) {
+                        // A share group gets its first offset with its first fetch.
+                        consumer.poll(POLL).forEach(unsaved::add);
+                        joined.add(Thread.currentThread());
+                    }
                     var errors = consumer.commitSync().values();
                     if (!errors.isEmpty() && errors.stream().allMatch(Optional::isEmpty)) {
                         unsaved.forEach(record -> report(reader, record));
@@ -193,6 +199,11 @@ public class KafkaTrialClients {
                 }
             }
         }
+    }
+
+    private static boolean isAssigned(Admin admin, String group) throws ExecutionException, InterruptedException {
+        var members = admin.describeShareGroups(List.of(group)).all().get().get(group).members();
+        return members.stream().anyMatch(member -> !member.assignment().topicPartitions().isEmpty());
     }
 
     private static List<String> publish(String[] words) {

@@ -22,7 +22,7 @@ from tests.brokers.trials.images import (
     mirror_program,
 )
 from tests.brokers.trials.project import CLIENTS, FOLDER, Project
-from tests.brokers.trials.promises import Promises, outage_seconds
+from tests.brokers.trials.promises import Promises, outage_seconds, subscribed
 from tests.support.timing import HANG_SECONDS
 
 _PRODUCER_TIMEOUTS = {
@@ -57,6 +57,8 @@ class KafkaClients(Clients):
         self._program = JavaProgram(Path(__file__).with_name("KafkaTrialClients.java"), "kafka-4")
         self._names: dict[Reader, str] = {}
         self._open: set[Reader] = set()
+        #: The new groups of durable entries that start at the latest record. They subscribe by finding that record.
+        self._without_offsets: set[str] = set()
         self._has_received = False
         self._failures = 0
         self._topic_counts: list[str] = []
@@ -94,17 +96,23 @@ class KafkaClients(Clients):
     def subscribe(self, readers: Collection[Reader]) -> bool:
         for reader in self._open.difference(readers):
             self._ask("close", self._names[reader])
+        durable = {subscribed(entry) for entry in self.promises.entries if entry.durable}
         for reader in set(readers) - self._open:
+            is_new = reader not in self._names
             name = self._names.setdefault(reader, f"reader-{len(self._names)}")
             listed = self.promises.client_settings("consumer", reader.filter, reader.broker)
             settings = {**listed, **_CONSUMER_TIMEOUTS, "group.id": name}
             if reader.filter is None:
                 settings["auto.offset.reset"] = "earliest"
+            elif is_new and reader.filter in durable and "auto.offset.reset" not in settings:
+                self._without_offsets.add(name)
             self._start_reader(reader, settings)
         self._open = set(readers)
         # Probes show when the other readers work. Nothing would show that a wildcard has missed a leak.
         wildcards = {self._names[reader] for reader in readers if reader.filter is None}
-        return wildcards.isdisjoint(self._ask("waiting"))
+        waiting = self._ask("waiting")
+        self._without_offsets.intersection_update(waiting)
+        return not self._without_offsets and wildcards.isdisjoint(waiting)
 
     def publish(self, batch: Batch, seconds: float) -> list[str]:
         listed = self.promises.client_settings("producer", batch.filter, batch.broker)
@@ -179,7 +187,7 @@ class KafkaClients(Clients):
         yield from (attempt(action, topics[-1]) for action in ("change", "grant"))
         for source in self.promises.brokers:
             if self._workers(source, cluster):
-                yield attempt("read", f"mm2-configs.{source}.internal")
+                yield attempt("read", f"mm2-offsets.{source}.internal")
                 yield attempt("join", f"{source}-mm2")
 
     def _attempts_of_flow(self, source: str, target: str) -> Iterator[Attempt]:
@@ -214,8 +222,8 @@ class KafkaClients(Clients):
             )
 
     def _created_topics(self, cluster: str) -> list[str]:
-        (script,) = (path for path in self.project.mounted_files(f"{cluster}-topics") if path.suffix == ".sh")
-        return re.findall(r"(?m)^create --topic (\S+)", script.read_text())
+        (plan,) = (path for path in self.project.mounted_files(f"{cluster}-topics") if path.name == "plan.txt")
+        return re.findall(r"(?m)^topic (\S+)", plan.read_text())
 
     def _existing_topics(self, cluster: str) -> list[str]:
         """Return the planned and the internal topics of a cluster."""

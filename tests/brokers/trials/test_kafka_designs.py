@@ -62,16 +62,17 @@ MISSING_SETTINGS = {
         Case(yaml.safe_load(FILTERED), without("mirrors", "shop->lake.replication.factor")), "start"
     ),
     "standby-topic": Broken(
-        Case(yaml.safe_load(STANDBY), Edit("west/*.sh", "create --topic orders .*", "")), "without east-1"
+        Case(yaml.safe_load(STANDBY), Edit("west/plan.txt", "topic orders .*", "")), "without east-1"
     ),
     "replicas-in-shared-flow": Broken(
         SOUND["shared-flow"]._replace(
-            edit=Edit("core/*.sh", "logs --replication-factor 2", "logs --replication-factor 1")
+            edit=Edit("core/plan.txt", "logs partitions=1 replicas=2", "logs partitions=1 replicas=1")
         ),
         "without core-",
     ),
     "spare-replica-of-mirror": Broken(
-        Case(yaml.safe_load(AGGREGATE), Edit("core/*.sh", "factor 3", "factor 2"), every=True), "without core-"
+        Case(yaml.safe_load(AGGREGATE), Edit("core/plan.txt", "=1 replicas=3", "=1 replicas=2"), every=True),
+        "without core-",
     ),
 }
 for topic, client_kind in {

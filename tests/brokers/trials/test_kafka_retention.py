@@ -53,10 +53,10 @@ def test_a_flow_overwrites_the_retention_of_its_mirrors_unless_it_is_told_not_to
     (tmp_path / "topology.yaml").write_text(DESIGN)
     write_files(tmp_path / "topology.yaml", written)
     for cluster, topics in DECLARED.items():
-        script = written / cluster / "create-topics.sh"
-        script.write_text(re.sub(r"(?m)^create --topic.*\n", "", script.read_text()))
+        plan = written / cluster / "plan.txt"
+        plan.write_text(re.sub(r"(?m)^topic .*\n", "", plan.read_text()))
         for topic, days in topics.items():
-            append(script, f"create --topic {topic}" + (f" --config retention.ms={days * DAY}\n" if days else "\n"))
+            append(plan, f"topic {topic} partitions=1 replicas=1" + (f" retention.ms={days * DAY}\n" if days else "\n"))
     append(written / "east/east.properties", "log.retention.hours=100\n")
     append(written / "mirrors/west-to-east.properties", "west->east.sync.topic.configs.enabled = false\n")
     with ExitStack() as stack:

@@ -94,7 +94,7 @@ topics:
 failures: {tolerate: {brokers: 1}}
 """
 #: Matches the ACL with which a Kafka flow reads, up to the name of its topic.
-READ_GRANT = r"--operation Read --operation DescribeConfigs \\\n  --topic "
+READ_GRANT = r"allow \S+ Read,DescribeConfigs topic literal "
 
 
 class Rejected(NamedTuple):
@@ -251,7 +251,7 @@ DESIGNS = {
         "min_insync_replicas: 2",
         "min_insync_replicas: 3",
         "MOM504",
-        [Edit("main/*.sh", "insync.replicas=2", "insync.replicas=3")],
+        [Edit("main/plan.txt", "insync.replicas=2", "insync.replicas=3")],
         ("without k-", "undelivered"),
     ),
     "kafka-no-witness": Rejected(
@@ -269,7 +269,7 @@ DESIGNS = {
         "MOM820",
         [
             Edit("mirrors/*", "topics = orders", "topics = refunds"),
-            Edit("east/*.sh", f"({READ_GRANT})orders", r"\1refunds"),
+            Edit("east/plan.txt", f"({READ_GRANT})orders", r"\1refunds"),
         ],
         ("standby for east-1", "undelivered"),
     ),
@@ -280,7 +280,7 @@ DESIGNS = {
         "MOM819",
         [
             Edit("mirrors/*", "shop->lake.topics.exclude.*", ""),
-            Edit("shop/*.sh", "acl --deny-principal User:link-.*\n.*cards-pii", ""),
+            Edit("shop/plan.txt", "deny link-.* cards-pii", ""),
         ],
         ("", "leaked"),
     ),
@@ -291,7 +291,7 @@ DESIGNS = {
         "MOM804",
         [
             Edit("mirrors/*", "topics = stock", "topics = stock, orders"),
-            Edit("shop/*.sh", f"{READ_GRANT}stock", r"\g<0> --topic orders"),
+            Edit("shop/plan.txt", f"({READ_GRANT})stock", r"\g<0>\n\1orders"),
         ],
         ("", "duplicated"),
     ),
@@ -300,7 +300,7 @@ DESIGNS = {
         "max_age: 144h",
         "max_age: 72h",
         "MOM820",
-        [Edit("region/*.sh", f"retention.ms={144 * 3_600_000}", f"retention.ms={72 * 3_600_000}")],
+        [Edit("region/plan.txt", f"retention.ms={144 * 3_600_000}", f"retention.ms={72 * 3_600_000}")],
         ("outage of lake--region", "not durable"),
         client_kind=BackdatingClients,
     ),

@@ -35,7 +35,7 @@ BREAKING = {
         ("compose.yaml", "- ./create-streams.sh:", None),
     ],
     "kafka": [
-        ("west/create-topics.sh", "create --topic orders", None),
+        ("west/plan.txt", "topic orders", None),
         ("mirrors/east-to-west.properties", "east->west.enabled", "east->west.enabled = false"),
     ],
 }
@@ -155,13 +155,12 @@ topics:
 """
 
 
-@pytest.mark.parametrize("start", ["create() {", "}"])
+@pytest.mark.parametrize("start", ["kafka() {", "}"])
 def test_a_mirror_that_waits_for_an_invalid_script_is_not_proved(start, tmp_path):
     files = round_trip(MIRRORED_WILDCARD, tmp_path).files
-    report = checked_after(edit_of(files, "hub/create-topics.sh", start, None), files, tmp_path)
+    report = checked_after(edit_of(files, "apply-plan.sh", start, None), files, tmp_path)
     assert report.verdict.status != "proved"
-    (finding,) = report.findings
-    assert (finding.code, finding.file.endswith("hub/create-topics.sh")) == ("MOM856", True)
+    assert "MOM856" in {finding.code for finding in report.findings if finding.file.endswith("apply-plan.sh")}
 
 
 @pytest.mark.parametrize(("replicas", "status"), [("0", "failed"), ("-2", "failed"), ("-1", "proved")])
@@ -206,8 +205,8 @@ def test_a_list_that_joins_the_host_name_is_one_block_at_its_line(tmp_path):
 
 def test_a_topic_without_partitions_is_not_created(tmp_path):
     files = round_trip(TWO_KAFKA_BROKERS, tmp_path).files
-    edit = edit_of(files, "main/create-topics.sh", "/opt/kafka/bin/kafka-topics.sh", None)
-    edit = edit._replace(new=edit.old.replace("--partitions 1", "--partitions 0"))
+    edit = edit_of(files, "main/plan.txt", "topic ", None)
+    edit = edit._replace(new=edit.old.replace("partitions=1", "partitions=0"))
     assert checked_after(edit, files, tmp_path).verdict.status != "proved"
 
 

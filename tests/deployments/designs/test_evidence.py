@@ -159,7 +159,7 @@ def test_the_entry_states_the_average_size_that_fits(folder, limit, size):
 
 
 def add_to_topic(folder: Path, config: str) -> Path:
-    return edit(folder, "main/create-topics.sh", "--topic orders", f"--topic orders --config {config}")
+    return edit(folder, "main/plan.txt", " min.insync.replicas=", f" {config} min.insync.replicas=")
 
 
 @pytest.mark.parametrize(
@@ -188,7 +188,7 @@ def test_one_lossy_kafka_server(folder, line):
 def test_a_kafka_topic_overrides_its_servers(folder):
     written(folder, KAFKA, TIMED)
     edit(folder, "main/k2.properties", "node.id=", "unclean.leader.election.enable=true\nnode.id=")
-    add_to_topic(folder, "unclean.leader.election.enable=false --config retention.bytes=6000")
+    add_to_topic(folder, "unclean.leader.election.enable=false retention.bytes=6000")
     assert "average at most 10 bytes" in verdict_text(folder)
 
 

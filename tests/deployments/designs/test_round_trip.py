@@ -52,8 +52,8 @@ def test_among_fails_a_plain_kafka_broker_as_a_whole_beside_a_cluster(tmp_path):
     failures = "failures: {tolerate: {brokers: 1, among: [shop]}, takeover: {shop: [hub]}}\n"
     assert round_trip(PLAIN_BROKER_AND_CLUSTER + failures, tmp_path)[:2] == ("confirmed", ())
     # The producers move to `hub` only if all of `shop` is lost. They then need the topic there.
-    script = tmp_path / "deploy/hub/create-topics.sh"
-    script.write_text(script.read_text().replace("create --topic clicks ", "create --topic other "))
+    plan = tmp_path / "deploy/hub/plan.txt"
+    plan.write_text(plan.read_text().replace("topic clicks ", "topic other "))
     assert check(tmp_path).verdict.status == "failed"
 
 

@@ -2,7 +2,6 @@
 
 import json
 import re
-import shlex
 import tempfile
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -18,7 +17,7 @@ from momlint.readers.products.properties_syntax import read_properties
 from momlint.source.decoding import Text
 from tests.support.budget import SCALE
 from tests.tools.compose.designs import contents, render
-from tests.tools.compose.kafka_files import FLOW, ORDERS, SAFE, TWO_CLUSTERS, design, written
+from tests.tools.compose.kafka_files import FLOW, ORDERS, SAFE, TWO_CLUSTERS, created, design, written
 
 ONE_CLUSTER = '{"k{n}": {for_each: {n: 1..3}, cluster: east}}'
 
@@ -31,20 +30,13 @@ def properties(path, folder="deploy"):
     return {key.text: value.text for key, value in read_properties(Text(contents(folder)[path].decode("latin-1")))}
 
 
-def created(cluster, folder="deploy"):
-    """Return the options of each topic in a cluster's script."""
-    lines = contents(folder)[f"{cluster}/create-topics.sh"].decode().splitlines()
-    commands = [shlex.split(line) for line in lines if line.startswith("create ")]
-    return {words[2]: " ".join(words[3:]) for words in commands}
-
-
 def services():
     return yaml.safe_load(contents()["compose.yaml"])["services"]
 
 
 def test_a_mirror_is_created_before_its_flow_starts(run):
     written(run, design(ORDERS.replace("}", f", {SAFE}}}"), links=[FLOW], brokers=TWO_CLUSTERS))
-    assert created("west") == {"east.orders": "--replication-factor 3 --config min.insync.replicas=2"}
+    assert created("west") == {"east.orders": "partitions=1 replicas=3 min.insync.replicas=2"}
     assert properties("west/west-1.properties")["auto.create.topics.enable"] == "false"
     assert [*services()["west-topics"]["depends_on"]] == ["west-1", "west-2", "west-3"]
     assert [*services()["mirror-east-to-west"]["depends_on"]] == ["east-topics", "west-topics"]
@@ -55,8 +47,8 @@ def test_a_mirror_without_numbers_cannot_stop_a_flow_that_must_survive(run, tole
     orders = ORDERS.replace("}", f", {SAFE}{tolerate}}}")
     text = design(orders, ORDERS.replace("orders", "logs"), links=[FLOW], brokers=TWO_CLUSTERS)
     written(run, text)
-    assert created("west")["east.logs"] == f"--replication-factor {replicas} --config min.insync.replicas=1"
-    assert created("east")["logs"] == "--replication-factor 1 --config min.insync.replicas=1"
+    assert created("west")["east.logs"] == f"partitions=1 replicas={replicas} min.insync.replicas=1"
+    assert created("east")["logs"] == "partitions=1 replicas=1 min.insync.replicas=1"
     settings = momlint.check_text(text).verdict.settings
     assert any("east.logs" in setting.where.names for setting in settings) == (replicas > 1)
 
@@ -85,7 +77,7 @@ def test_a_cluster_without_members_gets_a_server_for_each_replica(run):
     brokers = '{east: , "west-{n}": {for_each: {n: 1..3}, cluster: west}}'
     written(run, design(ORDERS.replace("}", f", {SAFE}}}"), links=[FLOW], brokers=brokers))
     assert {"east-1", "east-2", "east-3"} <= services().keys()
-    assert created("east") == {"orders": "--replication-factor 3 --config min.insync.replicas=2"}
+    assert created("east") == {"orders": "partitions=1 replicas=3 min.insync.replicas=2"}
 
 
 def test_the_brokers_give_a_wildcard_its_numbers(run):
@@ -99,7 +91,7 @@ def test_the_brokers_give_a_wildcard_its_numbers(run):
         "offsets.retention.minutes": "14400",
     }
     assert expected.items() <= properties("east/k1.properties").items()
-    assert created("east") == {"tmp": "--replication-factor 1 --config min.insync.replicas=1"}
+    assert created("east") == {"tmp": "partitions=1 replicas=1 min.insync.replicas=1"}
 
 
 def test_a_flow_does_not_overwrite_a_planned_retention(run):
@@ -107,7 +99,7 @@ def test_a_flow_does_not_overwrite_a_planned_retention(run):
     entry = "{publishers: [east], subscribers: [west], arrives_as: hub.east.NAME, durable: true, max_outage: 8d}"
     topics = [f'"{name}": {entry.replace("hub.east.NAME", json.dumps("hub.east." + name))}' for name in ("a", "b-?")]
     written(run, design(*topics, links=links, brokers="[east, hub, west]"))
-    assert created("hub")["east.a"].endswith(" --config retention.ms=1728000000")
+    assert created("hub")["east.a"].endswith(" retention.ms=1728000000")
     flow = properties("mirrors/east-to-hub.properties")
     assert flow["east->hub.sync.topic.configs.enabled"] == "false"
     excluded = flow["east->hub.config.properties.exclude"].replace(", ", "|")

@@ -2,7 +2,6 @@
 
 import os
 import re
-import shlex
 import signal
 import subprocess
 from pathlib import Path
@@ -13,7 +12,7 @@ from cryptography.hazmat.primitives.serialization import pkcs12
 from tests.deployments.designs.round_trip import check, round_trip
 from tests.support.timing import HANG_SECONDS
 from tests.tools.compose.designs import contents
-from tests.tools.compose.kafka_files import FLOW, ORDERS, SAFE, TWO_CLUSTERS, design, written
+from tests.tools.compose.kafka_files import FLOW, ORDERS, SAFE, TWO_CLUSTERS, design, plan_lines, written
 
 LINK = "link-east-to-west"
 CARDS = "cards: {publishers: [east], subscribers: [east], never: [west]}"
@@ -24,23 +23,14 @@ def confirmed(text):
     assert (trip.outcome, trip.details) == ("confirmed", ())
 
 
-def commands(cluster):
-    script = Path("deploy", cluster, "create-topics.sh").read_text()
-    return re.findall(r"(?m)^acl (?:.*\\\n)*.*\n", script)
-
-
 def may(cluster, user, operation, topic):
     """Decide as Kafka's authoriser does: some ACL must allow the operation, and none may deny it."""
     effects = set()
-    for command in commands(cluster):
-        words = shlex.split(command.replace("\\\n", ""))[1:]
-        options = [*zip(words[::2], words[1::2], strict=True)]
-        names = [value for option, value in options if option == "--topic"]
-        is_prefixed = ("--resource-pattern-type", "prefixed") in options
-        matches = any(topic.startswith(name) if is_prefixed else name in (topic, "*") for name in names)
-        if matches and {("--operation", operation), ("--operation", "All")}.intersection(options):
-            effects.update(option for option, value in options if value == f"User:{user}")
-    return effects == {"--allow-principal"}
+    for effect, login, operations, kind, pattern, name in map(str.split, plan_lines(cluster, "allow", "deny")):
+        matches = topic.startswith(name) if pattern == "prefixed" else name in (topic, "*")
+        if matches and (login, kind) == (user, "topic") and {operation, "All"}.intersection(operations.split(",")):
+            effects.add(effect)
+    return effects == {"allow"}
 
 
 def errors():
@@ -93,17 +83,17 @@ def test_a_flow_that_keeps_all_names_cannot_use_the_state_of_another():
 @pytest.mark.parametrize(
     ("cluster", "grant", "lacking"),
     [
-        ("east", "--operation Read", "read the topic `orders`"),
-        ("west", "--resource-pattern-type prefixed", "write to the topic `east.orders`"),
-        ("west", "--group east-mm2", "read the group `east-mm2`"),
+        ("east", "Read", "read the topic `orders`"),
+        ("west", "Write,Create,Alter", "write to the topic `east.orders`"),
+        ("west", "group literal east-mm2", "read the group `east-mm2`"),
         ("east", "", "read the topic `orders`"),
     ],
 )
 def test_a_flow_without_a_grant_fails(cluster, grant, lacking):
     confirmed(design(ORDERS, links=[f"{FLOW}, topics: [orders]"]))
-    for command in commands(cluster):
-        if LINK in command and grant in command:
-            replace(f"{cluster}/create-topics.sh", command, "")
+    for line in plan_lines(cluster, "allow"):
+        if LINK in line and grant in line:
+            replace(f"{cluster}/plan.txt", line, "")
     assert any(finding.code == "MOM808" and lacking in finding.message for finding in errors())
 
 
@@ -124,7 +114,7 @@ def test_a_job_or_a_server_that_cannot_log_in_fails(file, old, new, reason, at):
 
 def test_applications_without_their_grant_fail():
     confirmed(design(ORDERS, links=[f"{FLOW}, topics: [orders]"]))
-    replace("west/create-topics.sh", commands("west")[-1], "")
+    replace("west/plan.txt", "allow app-west All topic literal *", "")
     assert [finding.code for finding in errors()] == ["MOM803"]
 
 

@@ -18,8 +18,8 @@ def design(*entries, product="kafka", kind="identity"):
 
 
 def created(cluster):
-    script = Path("deploy", cluster, "create-topics.sh").read_text()
-    return {name: int(count) for name, count in re.findall(r"(?m)^create --topic (\S+) --partitions (\d+)", script)}
+    plan = Path("deploy", cluster, "plan.txt").read_text()
+    return {name: int(count) for name, count in re.findall(r"(?m)^topic (\S+) partitions=(\d+)", plan)}
 
 
 def test_the_narrowest_entry_decides_for_a_topic_and_its_mirror():
@@ -38,7 +38,7 @@ def test_the_narrowest_entry_decides_for_a_topic_and_its_mirror():
 
 @pytest.mark.parametrize(
     ("key", "file", "old"),
-    [("orders", "create-topics.sh", "--partitions 6"), ('"orders-?"', "east.properties", "num.partitions=6")],
+    [("orders", "plan.txt", "partitions=6"), ('"orders-?"', "east.properties", "num.partitions=6")],
 )
 def test_another_number_in_the_files_fails_at_its_line(key, file, old):
     assert round_trip(design(f"{key}: {{{ENDS}, partitions: 6}}"), Path.cwd()).outcome == "confirmed"

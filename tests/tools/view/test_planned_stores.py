@@ -30,8 +30,8 @@ def gathered(text):
 def written_stores(design, files):
     """Yield the broker, the name and the replicas of each topic, queue or stream in the files of a design."""
     for number, broker in enumerate(design.topology.brokers):
-        script = files.get(f"{broker.id}/create-topics.sh", "")
-        for name, replicas in re.findall(r"^create --topic (\S+) --replication-factor (\d+)", script, re.MULTILINE):
+        plan = files.get(f"{broker.id}/plan.txt", "")
+        for name, replicas in re.findall(r"^topic (\S+) partitions=\d+ replicas=(\d+)", plan, re.MULTILINE):
             yield number, name, int(replicas)
         paths = (f"{folder}/definitions.json" for folder in (broker.id, servers_of(design, number)[0].host))
         for path in {*paths} & files.keys():

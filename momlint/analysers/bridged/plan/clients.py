@@ -15,14 +15,16 @@ from momlint.findings.settings import Setting, SettingScope
 from momlint.model.facts import product_settings as facts
 from momlint.model.facts.forwarding import forwarding_of
 from momlint.model.facts.settings import ProductSetting
+from momlint.model.topology.covering import is_filter
 from momlint.model.topology.load import LoadedTopology
 
-#: When clients need a setting: in any ``replicated`` cluster, for a ``durable`` entry, or for its ``failover``.
-_Occasion: TypeAlias = Literal["replicated", "durable", "failover"]
+#: When clients need a setting: in any ``replicated`` cluster, for a ``durable`` entry, or if its subscribers can meet
+#: ``unread`` partitions: after a failover, in a new topic of a wildcard, or after ``partitions`` has grown.
+_Occasion: TypeAlias = Literal["replicated", "durable", "unread"]
 _Role: TypeAlias = Literal["producer", "consumer"]
 _NEEDED: Final[dict[tuple[str, _Role, _Occasion], dict[ProductSetting, str | int]]] = {
     ("kafka", "producer", "replicated"): {facts.KAFKA_ACKS: "all"},
-    ("kafka", "consumer", "failover"): {
+    ("kafka", "consumer", "unread"): {
         facts.KAFKA_OFFSET_RESET: "earliest",
         facts.KAFKA_SHARE_OFFSET_RESET: "earliest",
     },
@@ -45,8 +47,9 @@ def client_settings(loaded: LoadedTopology, routes: Sequence[RouteEnds], assumed
         occasions: list[_Occasion] = ["replicated"] if "acks-all" in assumed else []
         if topic.durable:
             occasions.append("durable")
-            if ends.publisher_standbys or ends.subscriber_standbys:
-                occasions.append("failover")
+            may_grow = (topic.partitions or 1) > 1 or is_filter(ends.filter, "kafka")
+            if may_grow or ends.publisher_standbys or ends.subscriber_standbys:
+                occasions.append("unread")
         if not occasions:
             continue
         publishers = topic.named_publishers if topic.clients else ends.requirement.publishers

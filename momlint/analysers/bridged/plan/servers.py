@@ -12,7 +12,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from momlint.analysers.bridged.plan.design import Design, Refusal
@@ -93,6 +93,25 @@ def is_host_name(name: str) -> bool:
     if len(name) > _LONGEST_HOST or not _HOST_NAME.fullmatch(name):
         return False
     return not (_NUMBER.fullmatch(name.rpartition(".")[2]) or is_loopback(name.lower()))
+
+
+def without_number(host: str) -> str:
+    """Return the host of a broker without members, given one of its servers. Kafka may need ``log-1`` to ``log-3``."""
+    return re.sub(r"-[0-9]+$", "", host)
+
+
+def servers_by_host(design: Design, hosts: Iterable[str]) -> list[dict[str, Server]]:
+    """Return for each broker those of some `hosts` that run it, each with its entry in the design."""
+    brokers = design.topology.brokers
+    owners = {server.host: (number, server) for number in range(len(brokers)) for server in servers_of(design, number)}
+    has_logs = design.topology.syntax_facts.has_topic_logs
+    found: list[dict[str, Server]] = [{} for _ in brokers]
+    for host in hosts:
+        if owner := owners.get(host) or (has_logs and owners.get(without_number(host))):
+            number, server = owner
+            if host == server.host or brokers[number].id not in design.loaded.origins.members:
+                found[number][host] = server
+    return found
 
 
 def host_refusals(design: Design) -> Iterator[Refusal]:

@@ -183,6 +183,7 @@ def imported_object(imported: ImportedObject, project: Project, scope: str) -> M
         broker=imported.vhost,
         persistence=persistence_of(*imported.data),
         delete_command=imported.delete_command,
+        ignored_fields=imported.applied_fields,
     )
 
 

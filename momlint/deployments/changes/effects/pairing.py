@@ -87,12 +87,12 @@ def _with_other_fields(entry: DeployedResource, managed: ManagedObject, other: M
 
 
 def _comparable(managed: ManagedObject, other: ManagedObject) -> ManagedObject:
-    """Keep the fields that both versions have, so that a new JBOD volume is no edit. A new argument is one."""
+    """Keep the fields that both versions have, so that a new JBOD volume is no edit. A new argument or config is."""
     fields = {name: value for name, value in managed.fields.items() if name in other.fields}
     if "arguments" in managed.fields or "arguments" in other.fields:  # A placeholder stands for all of them.
         fields["arguments"] = managed.fields.get("arguments", FieldValue(None))
     else:
-        fields |= {name: value for name, value in managed.fields.items() if name.startswith("arguments.")}
+        fields |= {name: value for name, value in managed.fields.items() if name.startswith(("arguments.", "config."))}
     for name, value in other.fields.items():
         # The same text is no edit, even if only one revision can evaluate it.
         if value.value is None and name in fields and fields[name].expression == value.expression:

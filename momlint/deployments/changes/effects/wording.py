@@ -75,6 +75,8 @@ def _effect(change: Change) -> str:
             return phrase("change-cascaded", subject=subject, dependants=_listed(change.dependants), cause=cause)
         case ChangeEffect.CASCADED:
             return phrase("change-may-cascade", subject=subject, cause=cause)
+        case ChangeEffect.IGNORED if change.old.kind.startswith("command."):
+            return phrase("change-not-recreated", subject=subject, cause=cause)
         case ChangeEffect.IGNORED:
             return phrase("change-ignored", subject=subject, cause=cause)
         case ChangeEffect.LEFT_BEHIND if kind.tool is DeployingTool.CLOUDFORMATION:

@@ -79,6 +79,7 @@ KAFKA = Product(
     launch=f"{__name__}.nodes.server_launch:launch",
     isolation=f"{__name__}.clustering.forming:isolation",
     is_cluster_server=True,
+    imports=f"{__name__}.created_topics:describe",
     managed_resources=f"{__name__}.packaging.strimzi_managed:describe",
 )
 MIRRORMAKER = Product(

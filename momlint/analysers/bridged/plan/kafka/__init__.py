@@ -18,5 +18,8 @@ The plan of this design is built in three steps:
 3. `flows` gives the link the flow ``east->west`` with ``topics = orders[.].*``. If the mirror had a retention of its
    own, the flow would also get ``sync.topic.configs.enabled = false``, because MirrorMaker would overwrite it.
 
+After an earlier run, `history` has what the brokers may hold. `clusters` then keeps the voters. `retentions` and
+`existing_topics` find what the job must change in the topics that exist.
+
 `records` defines the result. `settings` lists what the user must set, and `refusals` finds what no file can hold.
 """

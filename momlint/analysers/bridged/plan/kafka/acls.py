@@ -58,6 +58,13 @@ class Acl(NamedTuple):
     resource: Resource
     reason: str
 
+    @property
+    def line(self) -> str:
+        """Return its line in the plan of a job."""
+        kind, name, is_prefix = self.resource
+        effect, pattern = "allow" if self.allows else "deny", "prefixed" if is_prefix else "literal"
+        return f"{effect} {self.login.name} {','.join(self.operations)} {kind} {pattern} {name}"
+
 
 def flow_login(flow: PlannedFlow) -> Login:
     """Return the login of a flow's workers, at both of its ends."""
@@ -146,16 +153,20 @@ def _may_carry(flow: PlannedFlow, name: str, mirrors: MirroredNames) -> bool:
 
 
 def _offset_syncs(flow: PlannedFlow) -> Resource:
-    return Resource("topic", f"mm2-offset-syncs.{flow.target.name}.internal")
+    return Resource("topic", flow.offset_syncs_topic)
 
 
 def _worker_state(flow: PlannedFlow) -> list[Resource]:
-    topics = (Resource("topic", f"mm2-{use}.{flow.source.name}.internal") for use in ("configs", "offsets", "status"))
-    return [*topics, Resource("group", f"{flow.source.name}-mm2")]
+    topics = [Resource("topic", name) for name in flow.worker_topics]
+    return [
+        *topics,
+        Resource("topic", flow.config_topics_prefix, is_prefix=True),
+        Resource("group", f"{flow.source.name}-mm2"),
+    ]
 
 
 def _reports(flow: PlannedFlow) -> list[Resource]:
-    return [Resource("topic", HEARTBEATS), Resource("topic", f"{flow.source.name}.checkpoints.internal")]
+    return [Resource("topic", HEARTBEATS), Resource("topic", flow.checkpoints_topic)]
 
 
 def _globs(text: str) -> list[str] | None:

@@ -12,10 +12,11 @@ from functools import cache, partial
 from typing import Final
 
 from momlint.analysers.bridged.plan.design import Design
+from momlint.analysers.bridged.plan.kafka.history import History
 from momlint.analysers.bridged.plan.kafka.internal_topics import InternalTopics, Replication
 from momlint.analysers.bridged.plan.kafka.records import UNREPLICATED, PlannedCluster, PlannedServer, Value
 from momlint.analysers.bridged.plan.kafka.topics import ClusterUse, Inflow
-from momlint.analysers.bridged.plan.servers import servers_of
+from momlint.analysers.bridged.plan.servers import servers_of, without_number
 from momlint.model.facts import product_settings as facts
 from momlint.model.facts.designed_stores import EntryStore, store_at
 from momlint.model.facts.queue_limits import OFFSETS_RETENTION
@@ -26,13 +27,19 @@ from momlint.model.topology.resolved import Tolerate
 _USUAL_REPLICAS: Final = 3
 
 
-def planned_cluster(design: Design, broker: int, declared: Cluster | None, use: ClusterUse) -> PlannedCluster:
+def planned_cluster(
+    design: Design, broker: int, declared: Cluster | None, use: ClusterUse, history: History
+) -> PlannedCluster:
     """Return the plan of a broker. `declared` is its cluster, if the design lists the members."""
     resolved = design.topology.brokers[broker]
+    if declared is None:
+        servers = _chosen_servers(design, broker, use, history.servers[resolved.id])
+    else:
+        servers = _members(design, broker, declared)
     cluster = PlannedCluster(
         resolved.id,
         resolved.place,
-        servers=_chosen_servers(design, broker, use) if declared is None else _members(design, broker, declared),
+        servers=servers,
         topics=use.topics,
         has_members=declared is not None,
         is_external=resolved.external,
@@ -41,6 +48,8 @@ def planned_cluster(design: Design, broker: int, declared: Cluster | None, use: 
         has_consumers=use.has_consumers,
         consumer_outage=use.consumer_outage,
     )
+    if resolved.id in history.voters:
+        _keep_voters(cluster, history.voters[resolved.id])
     if declared is not None:
         for inflow in use.inflows.values():
             _replicate_unstated_mirrors(design, declared, inflow)
@@ -69,17 +78,28 @@ def _members(design: Design, broker: int, declared: Cluster) -> list[PlannedServ
     return servers
 
 
-def _chosen_servers(design: Design, broker: int, use: ClusterUse) -> list[PlannedServer]:
+def _chosen_servers(design: Design, broker: int, use: ClusterUse, earlier: Collection[str]) -> list[PlannedServer]:
     """Return one server for a cluster without members, or enough for the replicas of its topics.
 
-    Two servers would stop with either of them, so it then gets at least three.
+    Two servers would stop with either of them, so it then gets at least three. It keeps its `earlier` hosts.
     """
     (server,) = servers_of(design, broker)
     replicas = max((topic.replication.replicas for topic in use.topics.values()), default=1)
-    if replicas == 1 or server.is_external:
+    kept = [host for host in earlier if server.host in (host, without_number(host))]
+    if server.is_external or (replicas == 1 and kept in ([], [server.host])):
         return [PlannedServer(server.name, server.host, server)]
-    hosts = [f"{server.host}-{number}" for number in range(1, max(replicas, _USUAL_REPLICAS) + 1)]
-    return [PlannedServer(host, host, server) for host in hosts]
+    hosts = [f"{server.host}-{number}" for number in range(1, max(replicas, _USUAL_REPLICAS, len(kept)) + 1)]
+    if server.host in kept:
+        hosts[0] = server.host
+    return [PlannedServer(server.name if host == server.host else host, host, server) for host in hosts]
+
+
+def _keep_voters(cluster: PlannedCluster, voters: Collection[str]) -> None:
+    """Let each further server join as a broker only. New controllers could outvote those that have the metadata."""
+    for position, server in enumerate(cluster.servers):
+        if server.is_broker and server.is_controller and server.host not in voters:
+            cluster.servers[position] = server._replace(is_controller=False)
+            cluster.non_voters.append(server)
 
 
 def _replication_chooser(

@@ -48,6 +48,7 @@ def planned_flows(design: Design, uses: TopicUses, clusters: Sequence[PlannedClu
                 Value(facts.MIRROR_HEARTBEATS.replicas, target.mirror_maker_replicas),
             ],
             workers=2 if design.topology.may_lose_brokers else 1,
+            durable_topics={name: is_mirror for number in numbers for name, is_mirror in uses.durable[number].items()},
         )
         if retained[arcs[0].head]:
             carried = []
@@ -115,12 +116,11 @@ def _retention_values(
     flow: PlannedFlow, carried: Sequence[PlannedTopic], retained: Sequence[PlannedTopic]
 ) -> Iterator[Value]:
     """Yield the settings that stop a flow from copying the `carried` topics' retention to `retained` mirrors."""
-    prefix = "" if flow.keeps_names else f"{flow.source.name}."
     by_name = {topic.name: topic for topic in retained}
     wildcards = [topic for topic in retained if topic.is_wildcard]
     overwritten = []
     for topic in carried:
-        name = prefixed(prefix, topic.name)
+        name = prefixed(flow.prefix, topic.name)
         if topic.is_wildcard:
             mirrors = [mirror for mirror in retained if overlap(mirror.name, name, "kafka")]
         elif name in by_name:

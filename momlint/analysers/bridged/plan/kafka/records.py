@@ -102,6 +102,8 @@ class PlannedCluster:
     defaults: Replication = UNREPLICATED
     #: A wildcard whose replication `defaults` cannot provide, because other topics need another default.
     unserved_wildcard: PlannedTopic | None = None
+    #: The members that the design makes controllers, and that join the running cluster as brokers only.
+    non_voters: list[PlannedServer] = field(default_factory=list)
 
     @property
     def brokers(self) -> list[PlannedServer]:
@@ -156,6 +158,8 @@ class PlannedFlow:
     #: The settings that take the prefix ``source->target.`` in a file with several flows.
     values: list[Value]
     workers: int
+    #: The topics at its source that it carries on a durable route, each with whether it is a mirror itself.
+    durable_topics: dict[str, bool]
 
     @property
     def name(self) -> str:
@@ -166,6 +170,31 @@ class PlannedFlow:
     def keeps_names(self) -> bool:
         """Return whether it has the identity policy."""
         return self.links[0].kind == "identity"
+
+    @property
+    def prefix(self) -> str:
+        """Return what it adds to the name of a topic."""
+        return "" if self.keeps_names else f"{self.source.name}."
+
+    @property
+    def offset_syncs_topic(self) -> str:
+        """Return the name of its own topic at the source."""
+        return f"mm2-offset-syncs.{self.target.name}.internal"
+
+    @property
+    def checkpoints_topic(self) -> str:
+        """Return the name of the topic with its translated offsets."""
+        return f"{self.source.name}.checkpoints.internal"
+
+    @property
+    def worker_topics(self) -> list[str]:
+        """Return the names of the topics with its workers' offsets and status."""
+        return [f"mm2-{use}.{self.source.name}.internal" for use in ("offsets", "status")]
+
+    @property
+    def config_topics_prefix(self) -> str:
+        """Return the start of the names of the topics with its workers' tasks. Each version of a flow has its own."""
+        return f"mm2-configs.{self.source.name}.internal"
 
 
 class KafkaPlan(NamedTuple):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Hashable, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 from typing import NamedTuple
@@ -72,6 +72,8 @@ class TopicUses:
         self.clusters: dict[int, ClusterUse] = defaultdict(ClusterUse)
         #: The topics that each arc on a route fills at its target, by their names.
         self.filled: dict[int, dict[str, PlannedTopic]] = defaultdict(dict)
+        #: As `PlannedFlow.durable_topics`, for each arc.
+        self.durable: dict[int, dict[str, bool]] = defaultdict(dict)
         #: The replication at each broker that the entries with one `RouteFinder.replication_key` share.
         self._by_key: dict[tuple[Hashable, int], _TopicReplication] = {}
         self._partitioned_by = cache(StatedPartitions(design.topology.topics).entry_for)
@@ -104,6 +106,8 @@ class TopicUses:
                 inflow = self.clusters[target].inflows[source]
                 inflow.mirrors[topic.name] = topic
                 inflow.required.add((topic.replication, ends.tolerate))
+        if ends.requirement.topic.durable:
+            self._add_durable_hops(ends, hops, held)
         for broker in ends.subscribers:
             self.clusters[broker].has_consumers = True
         if ends.requirement.topic.max_outage is None:
@@ -119,6 +123,15 @@ class TopicUses:
                 for topic in topics:
                     topic.outage = max(topic.outage, outage)
                     topic.waits_for_subscriber |= broker in readers
+
+    def _add_durable_hops(
+        self, ends: RouteEnds, hops: Sequence[Hop], held: Mapping[tuple[int, Tokens], Sequence[PlannedTopic]]
+    ) -> None:
+        for hop in hops:
+            (source, rewrite), carried = hop.start, self.durable[hop.arc]
+            is_mirror = bool(rewrite.add) or source not in ends.publishers
+            for topic in held[source, rewrite.add]:
+                carried[topic.name] = is_mirror or carried.get(topic.name, False)
 
     def _add_unread_topics(self) -> None:
         """Add the published topics of the entries that have no route, such as one that only has ``never``."""

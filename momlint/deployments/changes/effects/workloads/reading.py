@@ -28,7 +28,7 @@ from momlint.readers.formats.storage import FixedValues
 from momlint.readers.formats.terraform import MODULE_SUFFIXES
 from momlint.readers.products.managed import BrokerImports, as_bytes, field_of
 from momlint.source.template_variables import unknown_names
-from momlint.source.values import Table, text_at
+from momlint.source.values import Table, Value, text_at
 
 NODE_NAME: Final = "node name"
 #: The name of each part of `FixedValues`.
@@ -145,7 +145,7 @@ def _fields(runner: _Runner) -> dict[str, FieldValue]:
         fields |= _defined_fields(service, service.definition, project)
     if service is not None and service.fixed_values is not None:
         fields |= _fixed_fields(service.fixed_values, project)
-    if runner.imports is not None and service is not None:
+    if runner.imports is not None and runner.imports.has_node_name and service is not None:
         fields[NODE_NAME] = _node_name(runner, runner.imports.data_location[0], fields)
     if service is not None and service.definition is not None and not service.definition.is_exact:
         fields = {name: replace(value, value=None) for name, value in fields.items()}
@@ -172,19 +172,28 @@ def _call_fields(runner: _Runner) -> dict[str, FieldValue]:
     fields: dict[str, FieldValue] = {}
     if runner.service is None:
         return fields
+    imported = {(entry.at.source.file, entry.at.span) for entry in runner.imports.objects} if runner.imports else set()
     for request in runner.service.container.requests:
         file, path = request.at.source.file, "/".join(segment.value for segment in request.path if segment.value)
         if file in resources or file.endswith(MODULE_SUFFIXES) or path.startswith("definitions"):
             continue
+        if request.method == "POST" and (file, request.at.span) in imported:
+            continue
         name, at = f"set-up of {path}", location_in(runner.project, request.at)
         if request.resets is not None and isinstance(request.body, Table):
             fields |= {f"{name}.{key}": FieldValue(text, at, text) for key, text in request.resets.items()}
-            for key, value in request.body.items():
+            for key, value in _keys_of(request.body):
                 fields[f"{name}.{key}"] = field_value(field_of(value), runner.project)
         else:
             earlier = fields.get(name, FieldValue("")).value
             fields[name] = FieldValue(digest(f"{earlier} {request.method} {field_of(request.body).written}"), at)
     return fields
+
+
+def _keys_of(body: Table) -> Iterator[tuple[str, Value]]:
+    """Yield the values of a request. Each of a Kafka topic's ``configs`` is one."""
+    yield from (item for item in body.items() if item[0] != "configs")
+    yield from ((f"configs.{key}", value) for key, value in body.table("configs").items())
 
 
 def _node_name(runner: _Runner, name: str, fields: Mapping[str, FieldValue]) -> FieldValue:

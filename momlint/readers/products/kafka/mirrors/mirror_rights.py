@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import cache
+from typing import Final
 
 from momlint.base.phrasing import phrase
 from momlint.base.regex import expression_in
@@ -22,6 +24,9 @@ from momlint.readers.products.kafka.model.acls import READ, WRITE, need_of
 from momlint.readers.products.kafka.model.servers import KafkaServer
 from momlint.readers.products.linker import Linker
 from momlint.source.gaps import Effect
+
+#: A prefix that is the whole name of a worker's topic. Only the further versions of that topic continue it.
+_WORKER_TOPICS: Final = re.compile(r"mm2-configs\..+\.internal\*")
 
 
 def apply_acls(linker: Linker, mirrors: Sequence[Broker], clusters: Sequence[Sequence[Broker]]) -> None:
@@ -111,6 +116,8 @@ def _may_block(denial: Grant, route: Route, direction: Direction) -> bool:
     if not denial.pattern.startswith(prefix):
         return True
     names = denial.pattern.removeprefix(prefix)
+    if _WORKER_TOPICS.fullmatch(names):
+        names = names.removesuffix("*")
     for entry in route.filters:
         if entry.denied and (covers(entry.pattern, names) or ("*" not in names and _meets(entry.pattern, names))):
             return False

@@ -137,6 +137,16 @@ def topic_request(topic: DeclaredTopic, method: str = "POST", *, is_certain: boo
     return ApiRequest(method, (topic.name.with_value(TOPICS), topic.name), body, topic.name, is_certain=is_certain)
 
 
+def kept_requests(kept: Table | None) -> list[ApiRequest]:
+    """Return the requests for the topics of an earlier revision, which exist before any command runs."""
+    names = ((entry, entry["name"]) for entry in (kept.entries(TOPICS) if kept else ()) if isinstance(entry, Table))
+    return [
+        ApiRequest("POST", (name.with_value(TOPICS), name), entry, name)
+        for entry, name in names
+        if isinstance(name, Scalar)
+    ]
+
+
 def declared_topics(requests: Iterable[ApiRequest]) -> dict[str, DeclaredTopic]:
     """Return the topics that exist after the requests, by name. A value that a request may change becomes unknown."""
     topics: dict[str, DeclaredTopic] = {}

@@ -21,7 +21,7 @@ from momlint.readers.formats.containers import ApiRequest, Container
 from momlint.readers.products.builder import BrokerBuilder
 from momlint.readers.products.context import ReaderContext
 from momlint.readers.products.data_folders import changing_host_name
-from momlint.readers.products.kafka.model.declared import DeclaredCluster, DeclaredTopic, topic_request
+from momlint.readers.products.kafka.model.declared import DeclaredCluster, DeclaredTopic, kept_requests, topic_request
 from momlint.readers.products.kafka.model.servers import (
     ADVERTISED,
     LISTENERS,
@@ -70,8 +70,9 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
     """Read the server or the cluster that a container stands for. Return None for a client, a script or a worker."""
     broker = _started(container, context)
     if broker is not None:
+        server = broker.settings_as(KafkaServer)
+        requests = server.requests = [*kept_requests(context.kept), *server.requests]
         # Reports need the text of each file that declares a topic or a user.
-        requests = broker.settings_as(KafkaServer).requests
         values = (value for request in requests for _, value in walk([*request.path, request.body]))
         texts, known = {value.source.file: value.source.text for value in values}, dict(broker.texts)
         broker.texts += [(file, text) for file, text in texts.items() if file not in known]

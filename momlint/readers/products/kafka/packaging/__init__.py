@@ -54,6 +54,8 @@ _STRIMZI_CLUSTERS = Operator(
 )
 _TOOLS = {"kafka-topics": "translate_topics", "kafka-configs": "translate_configs", "kafka-acls": "translate_acls"}
 _TOOL_PROGRAMS = {tool + suffix: function for tool, function in _TOOLS.items() for suffix in ("", ".sh")}
+#: The name under which a script's calls have the job of a written folder.
+JOB_TOOL = "momlint-kafka-job"
 _SERVERS = {
     "connect-mirror-maker": ServerProgram("apache/kafka", has_config_operand=True),
     **dict.fromkeys(("kafka-mirror-maker", "kafka-run-class"), ServerProgram("apache/kafka", reads_other_files=True)),
@@ -83,7 +85,8 @@ PACKAGING = Packaging(
             (b"connect", rb"-mirror-maker|ors\b(?<=/connectors)"),
             (b"kafka", rb"(?:-mirror-maker|\.tools\.MirrorMaker)(?s:.{0,1000}?)-consumer\.config"),
         ),
-        tools={program: f"{__name__}.topic_tools:{function}" for program, function in _TOOL_PROGRAMS.items()},
+        tools={program: f"{__name__}.topic_tools:{function}" for program, function in _TOOL_PROGRAMS.items()}
+        | {JOB_TOOL: f"{__name__}.written_plan:translate_job"},
         # These tools create no links, so a call implies nothing about the rest of its script.
         tool_mentions=dict.fromkeys(_TOOL_PROGRAMS, "(?!)"),
         apis=(f"{__name__}.api:API",),
@@ -91,6 +94,10 @@ PACKAGING = Packaging(
         launchers="connect-(?:mirror|distributed).*",
         # Each ``run-worker.sh`` that ``render`` has written.
         supervisors=("2280e3e48483d6cc0172087c12a031a26e29d300fbbc34db4c098a78de652bac",),
+        # Each ``apply-plan.sh`` that it has written.
+        written_programs={
+            "a03d759d58469e9582fbacb1fbef4cbe9cc2bfcadf708ff34c7c5c23ecb72d9b": f"{__name__}.written_plan:run_job"
+        },
         queries=r"curl\b.*/connectors|.*\bkafka-topics\b.* --(?:list|describe)\b",
         succeeding=r"nc .*\b8083\b|(?:curl|wget) .*(?::8083|/connectors|/connector-plugins)/?(?!\S)"
         r"|.*\b(?:cub (?:kafka|zk)-ready|kafka-broker-api-versions|kafka-topics\b.* --create)\b",

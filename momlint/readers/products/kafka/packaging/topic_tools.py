@@ -87,6 +87,14 @@ class _Command:
         return setup
 
 
+def client_setup(servers: Scalar, settings: Scalar, read: _Read) -> Setup:
+    """Return the empty set-up of a tool that connects to some `servers` with a file of `settings`."""
+    words = [servers, servers.with_value("--bootstrap-server"), servers, settings.with_value("--command-config")]
+    setup = _Command([*words, settings]).setup(read)
+    assert setup is not None
+    return setup
+
+
 def _add_certificate_login(setup: Setup, content: Scalar) -> None:
     """Add the TLS settings in the file of ``--command-config``, unless it logs in with SASL or is a template."""
     slicer = Slicer(content)
