@@ -152,8 +152,9 @@ def a_shared_search_gives_the_loss_of_a_single_failure(facts):
             failures = _single_failures(facts.net) + _some_pairs_of_failures(facts.net)
             for scenario in filter(shortcuts.decides, failures):
                 loss = shortcuts.loss(scenario)
-                if loss is None or not shortcuts.may_have_other_topics(scenario):
-                    yield _summary(loss) == _summary(loss_of(deliveries.interrupted(scenario).items()))
+                if loss is not None and shortcuts.may_have_other_topics(scenario):
+                    loss = loss_of(deliveries.interrupted(scenario, at_most=loss).items())
+                yield _summary(loss) == _summary(loss_of(deliveries.interrupted(scenario).items()))
 
 
 def _violations(net, requirements):

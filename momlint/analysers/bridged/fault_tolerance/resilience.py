@@ -40,7 +40,7 @@ def single_points(outcomes: Outcomes, normal: DeliveryVerdict) -> Iterator[Draft
         is_decided = shortcuts.decides(scenario)
         lost = shortcuts.loss(scenario, counted) if is_decided else None
         if not is_decided or (lost is not None and shortcuts.may_have_other_topics(scenario)):
-            interrupted = deliveries.interrupted(scenario)
+            interrupted = deliveries.interrupted(scenario, at_most=lost)
             lost = loss_of((interrupted if counted is None else counted(interrupted)).items())
         if lost is not None:
             yield loss_finding("MOM501", scenario, lost)

@@ -10,7 +10,7 @@ A delivery is a pair of a publishing broker and a subscription. `Deliveries` map
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from functools import cached_property
 
@@ -35,8 +35,8 @@ from momlint.analysers.bridged.search.races import meets_race
 from momlint.findings import Affected, Draft
 from momlint.model.topology.forbidden import NO_BROKERS
 
-#: With more topic classes than this, the failures of a small topology share one search, like those of a large one.
-SHARE_FROM = 500
+#: Above this product of topic classes and links, the failures of a small topology share one search, as in a large one.
+SHARE_FROM = 5_000
 
 
 class NormalDeliveries:
@@ -47,6 +47,8 @@ class NormalDeliveries:
         self._requirements = [_only_delivery(entry) for entry in requirements if entry.subscribers]
         #: For each requirement, its subscribers with their positions in `BridgedNetwork.wanted` and their publishers.
         self._routes: dict[str, list[tuple[Subscriber, int, int]]] = defaultdict(list)
+        #: The keys in `_routes` of each `Need.entry`.
+        self._keys_by_entry: dict[str | None, set[str]] = defaultdict(set)
         numbers = {(need.name, need.place, need.broker): number for number, need in enumerate(net.wanted)}
         split = split_nodes(net)
         broken: Deliveries = defaultdict(int)
@@ -58,15 +60,23 @@ class NormalDeliveries:
                 remote = publishers if subscriber.broker in split else publishers & ~(1 << subscriber.broker)
                 if number is not None and remote:
                     self._routes[key].append((subscriber, number, remote))
+                    self._keys_by_entry[net.wanted[number].entry].add(key)
                     self.sources[number] |= remote
                     broken[number] |= normal.undelivered.get((key, subscriber), 0)
         for number, publishers in broken.items():
             self.sources[number] &= ~publishers
 
-    def interrupted(self, scenario: Scenario) -> Deliveries:
-        """Return the deliveries that a failure stops, unless an end has failed without failover. Raises `TooLarge`."""
+    def interrupted(self, scenario: Scenario, at_most: Loss | None = None) -> Deliveries:
+        """Return the deliveries that a failure stops, unless an end has failed without failover. Raises `TooLarge`.
+
+        `at_most` is a loss that includes them all. The search then follows only the topics of its entries.
+        """
         moves = scenario.moved
-        requirements = [entry for entry in self._requirements if entry.topic.name in self._routes]
+        keys: Collection[str] = self._routes
+        if at_most is not None:
+            entries = {scenario.normal.wanted[number].entry for number in at_most.needs}
+            keys = {key for entry in entries for key in self._keys_by_entry[entry]}
+        requirements = [entry for entry in self._requirements if entry.topic.name in keys]
         undecided: list[str] = []
         verdict = check_requirements(scenario.working, moved=moves, requirements=requirements, undecided=undecided)
         missing = {(key, end.destination): servers for (key, end), servers in verdict.undelivered.items()}
@@ -99,7 +109,7 @@ def _coverage(outcomes: Outcomes) -> PublicationCoverage | None:
     net = outcomes.net
     if outcomes.reduction is not None:
         return outcomes.coverage
-    if len(outcomes.analysed) <= SHARE_FROM or net.asks or net.has_deduplication:
+    if len(outcomes.analysed) * len(net.arcs) <= SHARE_FROM or net.asks or net.has_deduplication:
         return None
     try:
         return PublicationCoverage(net)

@@ -57,7 +57,7 @@ def with_clients(
     paths = NetworkPaths(brokers, repository)
     index = AddressIndex(brokers, claims=claims, services=clients, hosts=hosts, with_path=paths.with_path)
     reaches = {client: [*reaches_of(client, index, repository)] for client in clients}
-    if advertised := advertised_by(brokers):
+    if advertised := advertised_by(brokers, (peer for deployment in deployments for peer in deployment.cluster_peers)):
         for client, own_reaches in reaches.items():
             own_reaches.extend([*advertised_reaches(client, own_reaches, advertised, index)])
     uses = _by_source(reaches, collected, workspace)

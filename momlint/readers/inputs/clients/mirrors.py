@@ -36,7 +36,8 @@ def with_mirror_paths(peers: ClusterPeers, servers: Sequence[BrokerEndpoint], re
     clients = {mirror: _sessions_by_node(mirror, repository.claims.workspace) for mirror in mirrors}
     ends = [client for by_node in clients.values() for client in by_node]
     index = AddressIndex(servers, claims=repository.claims, services=ends)
-    paths, advertised = NetworkPaths(servers, repository), advertised_by(servers)
+    paths = NetworkPaths(servers, repository)
+    advertised = advertised_by(servers, (peer for own in peers.values() for peer in own.items()))
     clusters: dict[Hashable, list[BrokerEndpoint]] = defaultdict(list)
     for server in servers:
         for key in _cluster_keys(server):

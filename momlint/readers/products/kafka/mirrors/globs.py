@@ -50,6 +50,8 @@ def covers(wide: str, narrow: str) -> bool:
     """
     if expression_in(wide) or expression_in(narrow):
         return wide in ("*", narrow)
+    if "?" not in wide and "*" not in wide[:-1]:  # Nearly all filters and ACLs are names or prefixes.
+        return narrow.startswith(wide[:-1]) if wide.endswith("*") else wide == narrow
     return subsumes(glob_words(wide), glob_words(narrow))
 
 
