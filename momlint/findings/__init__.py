@@ -490,8 +490,8 @@ class Proof:
     faulty_links: int = 0
     #: The conditions that the claims need and no check established, each with the number of links that need it.
     assumed: dict[str, int] = field(default_factory=dict)
-    #: One record for each entry of ``topics``.
-    requirements: tuple[CheckedRequirement, ...] = ()
+    #: One record for each entry of ``topics``. Those of a large table are `momlint.findings.folded.Folded`.
+    requirements: Sequence[CheckedRequirement] = ()
     #: The SMT solver that the run selected.
     solver: str = "z3"
     #: The number of applications that use a checked broker, and those that reach all their brokers.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from momlint.findings import Finding
+from momlint.findings.folded import abridged, unabridged
 from momlint.findings.verdict import Verdict
 
 
@@ -18,6 +19,6 @@ def citing_instead(verdict: Verdict, replacements: Iterable[tuple[Finding, Findi
     reasons = {citation(old): citation(new) for old, new in replacements}
     requirements = [
         entry._replace(reason=reasons[entry.reason]) if entry.reason in reasons else entry
-        for entry in verdict.requirements
+        for entry in abridged(verdict.requirements)
     ]
-    return verdict._replace(requirements=tuple(requirements))
+    return verdict._replace(requirements=unabridged(verdict.requirements, requirements))

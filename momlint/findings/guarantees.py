@@ -6,7 +6,7 @@ phrases already, such as "2,100 brokers (`shop-*`)", so that a record stays smal
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 
 class CoveredLoss(NamedTuple):
@@ -86,6 +86,10 @@ class UnprotectedEnds(NamedTuple):
     #: Those of the brokers that may hold a JetStream origin of other brokers' clients, and the keys of its entries.
     stream_holders: tuple[str, ...] = ()
     stored: tuple[str, ...] = ()
+
+
+#: Stands between the key of a written entry and a match, in the key of a requirement.
+BEFORE_MATCH: Final = " for "
 
 
 class RowName(NamedTuple):

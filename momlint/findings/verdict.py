@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal, NamedTuple, TypeAlias
 
 from momlint.findings.census import CensusEntry
@@ -366,7 +366,7 @@ class Verdict(NamedTuple):
 
     status: Status = Status.NOTHING_TO_PROVE
     properties: tuple[PropertyState, ...] = ()
-    requirements: tuple[RequirementState, ...] = ()
+    requirements: Sequence[RequirementState] = ()
     assumptions: tuple[Assumption, ...] = ()
     coverage: Coverage = Coverage()
     census: tuple[CensusEntry, ...] = ()

@@ -14,6 +14,7 @@ from typing import Final
 from momlint.base.phrasing import fields_of, listed
 from momlint.findings import Affected, Finding, Related, Severity, Span
 from momlint.findings.citations import citation
+from momlint.findings.folded import abridged, unabridged
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import Evidence, Property, Verdict
 
@@ -64,12 +65,13 @@ def with_merged_evidence(verdict: Verdict, findings: Sequence[Finding]) -> Verdi
     def cited(evidence: Sequence[Evidence]) -> tuple[Evidence, ...]:
         return tuple(dict.fromkeys(reported.get(entry, entry) for entry in evidence))
 
+    requirements = (
+        entry._replace(findings=cited(entry.findings), reason=reasons.get(entry.reason, entry.reason))
+        for entry in abridged(verdict.requirements)
+    )
     return verdict._replace(
         properties=tuple(entry._replace(findings=cited(entry.findings)) for entry in verdict.properties),
-        requirements=tuple(
-            entry._replace(findings=cited(entry.findings), reason=reasons.get(entry.reason, entry.reason))
-            for entry in verdict.requirements
-        ),
+        requirements=unabridged(verdict.requirements, requirements),
     )
 
 

@@ -15,6 +15,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from momlint.findings import Finding, Severity
+from momlint.findings.folded import abridged
 from momlint.findings.meaning import FindingRole
 from momlint.findings.verdict import STATED, State, Verdict
 from momlint.lint.options import Options
@@ -52,7 +53,7 @@ def enforced_severities(result: FileResult, options: Options) -> dict[Finding, S
     """
     if not result.proof.states_requirements:
         return {}
-    if any(entry.input_error for entry in result.proof.requirements):
+    if any(entry.input_error for entry in abridged(result.proof.requirements)):
         return {}  # That error fails the run, and the warnings may only follow from it.
     of_custom_rules = {policy.code: policy.rule.severity for policy in options.policies}
     severities = {}
@@ -115,7 +116,7 @@ def has_open_requirement(
 def _is_open(result: FileResult, verdict: Verdict, is_accepted: Callable[[Finding], bool], options: Options) -> bool:
     if not result.proof.states_requirements:
         return False
-    states = {entry.state for entry in verdict.requirements}
+    states = {entry.state for entry in abridged(verdict.requirements)}
     states.update(entry.state for entry in verdict.properties if entry.name in STATED)
     if result.summary.complete and states <= {State.HOLDS}:
         return False

@@ -22,6 +22,7 @@ from momlint.findings import (
     Summary,
 )
 from momlint.findings.census import CensusEntry
+from momlint.findings.folded import concatenated
 from momlint.findings.verdict import STATED, Property, add_engine_uses, total_coverage
 from momlint.lint.options import Options
 from momlint.model.read_names import is_no_topology, with_private_words
@@ -252,7 +253,8 @@ def add_proof(total: Proof, part: Proof) -> None:
     total.assumed_objects += part.assumed_objects
     total.written_only += part.written_only
     total.gaps += part.gaps
-    total.requirements += part.requirements
+    if part.requirements:
+        total.requirements = concatenated([total.requirements, part.requirements])
     total.guarantees += part.guarantees
     total.topology_sizes += part.topology_sizes
     total.without_classes += part.without_classes

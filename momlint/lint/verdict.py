@@ -22,6 +22,7 @@ from typing import Final
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.findings import CheckedRequirement, Finding, Proof, RequirementId, Severity, Summary
 from momlint.findings.citations import citation
+from momlint.findings.folded import Folded, abridged, by_location, concatenated, unabridged
 from momlint.findings.meaning import FindingRole
 from momlint.findings.settings import merged_settings
 from momlint.findings.verdict import (
@@ -54,8 +55,8 @@ MAX_EVIDENCE: Final = 20
 def decide(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Verdict:
     """Return the verdict of one deployment or topology file."""
     properties = tuple(_property_states(proof, summary, findings))
-    requirements = tuple(_requirement_states(proof, summary, findings))
-    states = {entry.state for entry in properties} | {entry.state for entry in requirements}
+    requirements = _states_of_requirements(proof, summary, findings)
+    states = {entry.state for entry in properties} | {entry.state for entry in abridged(requirements)}
     if State.FAILS in states:
         status = Status.NOT_PROVED
     elif summary.undecided or any(finding.meaning.role is FindingRole.BUG for finding in findings):
@@ -145,9 +146,22 @@ def _doubted(finding: Finding, proof: Proof) -> set[Property]:
     return doubts & {*proof.checked, Property.LINKS}
 
 
-def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Iterator[RequirementState]:
-    """Yield the state of each entry of ``topics``."""
-    if not proof.requirements:
+def _states_of_requirements(proof: Proof, summary: Summary, findings: Sequence[Finding]) -> Sequence[RequirementState]:
+    """Return the state of each entry of ``topics``. Folded ones stay folded if they all hold."""
+    requirements = proof.requirements
+    if isinstance(requirements, Folded):
+        single = {entry.id for entry in requirements.single}
+        if all(single.issuperset(finding.concerns or ()) for finding in findings):
+            states = [*_requirement_states(abridged(requirements), proof, summary, findings)]
+            if all(entry.state is State.HOLDS for entry in states[len(requirements.single) :]):
+                return unabridged(requirements, states)
+    return tuple(_requirement_states(requirements, proof, summary, findings))
+
+
+def _requirement_states(
+    requirements: Sequence[CheckedRequirement], proof: Proof, summary: Summary, findings: Sequence[Finding]
+) -> Iterator[RequirementState]:
+    if not requirements:
         return
     about: dict[RequirementId, list[Finding]] = defaultdict(list)
     by_code: dict[str, list[Finding]] = defaultdict(list)
@@ -163,7 +177,7 @@ def _requirement_states(proof: Proof, summary: Summary, findings: Sequence[Findi
     # A gap in the durability of one entry leaves the others decided.
     is_known = summary.complete or _has_only_durability_gaps(proof)
 
-    for entry in proof.requirements:
+    for entry in requirements:
         depends_on_gap = not is_known or (not summary.complete and bool(entry.unchecked))
         own = about.get(entry.id, ())
         refuting = [finding for finding in own if finding.meaning.refutes & REQUIRED]
@@ -229,7 +243,7 @@ def _may_affect(finding: Finding, entry: CheckedRequirement) -> bool:
 
 def against_requirements(proof: Proof, findings: Iterable[Finding]) -> Iterator[Finding]:
     """Yield the findings that refute a stated requirement, put it in doubt, or explain why it cannot be checked."""
-    unchecked = {entry.id for entry in proof.requirements if entry.unchecked and entry.input_error is None}
+    unchecked = {entry.id for entry in abridged(proof.requirements) if entry.unchecked and entry.input_error is None}
     for finding in findings:
         meaning = finding.meaning
         is_required_duplicate = meaning.is_about_repeats and finding.concerns is not None and bool(meaning.refutes)
@@ -255,7 +269,8 @@ def _reason(findings: Sequence[Finding], by_code: Mapping[str, Sequence[Finding]
 def _assumptions(proof: Proof) -> Iterator[Assumption]:
     """Yield the conditions that the claims need, and that no check established."""
     yield from (Assumption(condition, links) for condition, links in sorted(proof.assumed.items()))
-    of_clients = {condition for entry in proof.requirements for client in entry.clients for condition in client.assumed}
+    clients = (client for entry in abridged(proof.requirements) for client in entry.clients)
+    of_clients = {condition for client in clients for condition in client.assumed}
     of_clients.update(condition for client in proof.reaching for condition in client.assumed)
     yield from map(Assumption, sorted(of_clients))
     if proof.healing:
@@ -286,10 +301,9 @@ def combine(verdicts: Sequence[Verdict]) -> Verdict:
         for assumption in verdict.assumptions:
             assumed[assumption.condition] += assumption.links
     properties = tuple(_worst(by_name[name]) for name in Property if name in by_name)
-    requirements = [requirement for verdict in verdicts for requirement in verdict.requirements]
-    requirements.sort(key=lambda requirement: (requirement.file, requirement.line, requirement))
+    requirements = by_location(concatenated(verdict.requirements for verdict in verdicts))
 
-    if State.FAILS in {entry.state for entry in properties} | {entry.state for entry in requirements}:
+    if State.FAILS in {entry.state for entry in properties} | {entry.state for entry in abridged(requirements)}:
         status = Status.NOT_PROVED
     else:
         status = min((verdict.status for verdict in verdicts), key=_STATUS_ORDER.index, default=_STATUS_ORDER[-1])
@@ -303,7 +317,7 @@ def combine(verdicts: Sequence[Verdict]) -> Verdict:
     return Verdict(
         status,
         properties,
-        tuple(requirements),
+        requirements,
         assumptions,
         coverage,
         exemptions=tuple(exemptions),
@@ -347,15 +361,16 @@ def as_reported(verdict: Verdict, reported: Sequence[Finding], *, fails_on_warni
         ]
         return tuple(sorted(flagged, key=lambda evidence: evidence.is_hidden)[:MAX_EVIDENCE])
 
+    requirements = (
+        entry._replace(findings=marked(entry.findings)) if entry.findings else entry
+        for entry in abridged(verdict.requirements)
+    )
     status = _reported_status(verdict.status, reported, fails_on_warnings=fails_on_warnings)
     return verdict._replace(
         status=status,
         settings=verdict.settings if status is Status.PROVED else (),
         properties=tuple(entry._replace(findings=marked(entry.findings)) for entry in verdict.properties),
-        requirements=tuple(
-            entry._replace(findings=marked(entry.findings)) if entry.findings else entry
-            for entry in verdict.requirements
-        ),
+        requirements=unabridged(verdict.requirements, requirements),
     )
 
 
@@ -395,7 +410,7 @@ def fails_strict_run(verdict: Verdict, proof: Proof) -> bool:
     Declared subscriptions have no entries of their own, so the state of delivery stands for them. Nor do the routes of
     a routed topology without topics, or the specifications.
     """
-    required: list[RequirementState | PropertyState] = [*verdict.requirements]
+    required: list[RequirementState | PropertyState] = [*abridged(verdict.requirements)]
     if proof.with_subscriptions:
         required += (entry for entry in verdict.properties if entry.name is Property.DELIVERY)
     if proof.estates:

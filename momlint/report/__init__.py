@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.base.loading import load
+from momlint.findings.folded import abridged
 from momlint.findings.verdict import BASE_RUNS
 from momlint.report.options import FORMATS, FailOn, Format, Notes, RuleInfo
 
@@ -57,7 +58,7 @@ def render(
         from momlint.report.old_lines import with_old_lines_quoted
 
         report = with_old_lines_quoted(report)
-    if report.findings and any(entry.row for entry in report.proof.requirements):
+    if report.findings and any(entry.row for entry in abridged(report.proof.requirements)):
         from momlint.report.row_names import with_row_names
 
         report = with_row_names(report, keeps_keys=name in ("json", "sarif"))

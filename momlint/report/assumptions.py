@@ -8,6 +8,7 @@ from typing import Final
 
 from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Proof, Report
+from momlint.findings.folded import abridged
 from momlint.findings.verdict import ACCEPTED_EXEMPTIONS, BASE_RUNS, WRITTEN_ONLY, State, Status, Unshown, Verdict
 from momlint.report.conditions import (
     CLIENT_CONDITIONS,
@@ -124,7 +125,7 @@ def _of_links(links_of: dict[str, int]) -> Iterator[str]:
 def _of_clients(report: Report, names: Names) -> Iterator[str]:
     """Yield the conditions of the clients that a claim concerns. Those of the same clients share a sentence."""
     conditions_of: dict[str, set[str]] = defaultdict(set)
-    for requirement in report.verdict.requirements:
+    for requirement in abridged(report.verdict.requirements):
         if requirement.clients and requirement.state is State.HOLDS:
             for client in requirement.clients:
                 conditions_of[client.name].update(client.assumed)

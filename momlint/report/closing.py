@@ -9,6 +9,7 @@ from typing import Final
 
 from momlint.base.phrasing import counted, joined, listed
 from momlint.findings import Report
+from momlint.findings.folded import abridged
 from momlint.findings.verdict import State, Status
 from momlint.report import assumptions, causes, claims, engines, obstacles
 from momlint.report.census import unchecked_lines, unchecked_summary
@@ -131,7 +132,7 @@ def _proof(report: Report, names: Names) -> WordedVerdict:
 
 def _exempt(report: Report, names: Names) -> tuple[Item, ...]:
     verdict, proof = report.verdict, report.proof
-    has_exempt_entries = any(entry.exempt for entry in verdict.requirements)
+    has_exempt_entries = any(entry.exempt for entry in abridged(verdict.requirements))
     if not (verdict.exemptions or verdict.unprotected or proof.accepted or proof.exempt_routes or has_exempt_entries):
         return ()
     from momlint.report.exemptions import exempt_sentences
@@ -171,10 +172,11 @@ def _no_proof(report: Report, names: Names) -> WordedVerdict:
             remarks = []  # The line of each deployment has its step.
     remarks += covered_lines(verdict.coverage)
     # Beside a fault such as a loop, "3 hold" would read as a contradiction.
-    if verdict.requirements and not (has_failed and all(entry.state is State.HOLDS for entry in verdict.requirements)):
+    requirements = abridged(verdict.requirements)
+    if requirements and not (has_failed and all(entry.state is State.HOLDS for entry in requirements)):
         from momlint.report.requirements import requirement_lines
 
-        remarks += requirement_lines(verdict.requirements, MAX_LINES, names.row_topics)
+        remarks += requirement_lines(requirements, MAX_LINES, names.row_topics)
     has_claims = _claims_something(report) and not has_failed
     if has_claims or (names.is_full and verdict.status is Status.NOTHING_TO_PROVE):
         assumed = assumptions.assumed_by_claims(report, names)
@@ -202,14 +204,14 @@ def _packed(sentences: Iterable[str]) -> list[str]:
 def _claims_something(report: Report) -> bool:
     """Return whether a run that is no proof still reports a requirement or a deployment as proved."""
     verdict = report.verdict
-    return any(entry.state is State.HOLDS for entry in verdict.requirements) or bool(proved_share(report))
+    return any(entry.state is State.HOLDS for entry in abridged(verdict.requirements)) or bool(proved_share(report))
 
 
 def _class_remarks(report: Report, *, verbose: bool) -> Iterator[str]:
     """Say that alike topics were checked once, or why a large table was not checked in that way."""
     requirements = report.verdict.requirements
-    total = sum(entry.alike for entry in requirements)
-    if total > len(requirements) and any(entry.state is State.HOLDS for entry in requirements):
+    total = sum(entry.alike for entry in abridged(requirements))
+    if total > len(requirements) and any(entry.state is State.HOLDS for entry in abridged(requirements)):
         yield f"Alike topics were checked once: {counted(len(requirements), 'requirement')} stood for {total:,}."
     if verbose:
         yield from (f"{clause}." for clause in report.proof.without_classes)

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Final, NamedTuple
 
 from momlint.base.name_groups import NameGroups
 from momlint.base.phrasing import LISTED, counted, joined, listed
 from momlint.findings import Report
+from momlint.findings.folded import abridged
 from momlint.findings.guarantees import CoveredLoss, EntryGuarantee, Guarantees, LevelGuarantee, Scope, Variables
 from momlint.report.worded import Item, sentence
 
@@ -90,9 +91,9 @@ class Names:
         return [entry for topology in self._topologies for entry in topology.variables]
 
     @cached_property
-    def row_topics(self) -> dict[str, str]:
+    def row_topics(self) -> Mapping[str, str]:
         """Return the topic of each requirement whose key has the cells of its row."""
-        if not any(entry.row for entry in self._proof.requirements):
+        if not any(entry.row for entry in abridged(self._proof.requirements)):
             return {}
         from momlint.report.row_names import topics_by_key
 

@@ -7,6 +7,7 @@ from typing import Final
 
 from momlint.base.phrasing import counted, joined
 from momlint.findings import Report
+from momlint.findings.folded import abridged
 from momlint.findings.guarantees import UnprotectedEnds
 from momlint.findings.verdict import MAX_EXEMPTIONS, ExemptionReason, ExemptRoute
 from momlint.report.entries import Names
@@ -32,7 +33,7 @@ def exempt_sentences(report: Report, names: Names) -> list[str]:
         sentences += _in_scenarios(routes, names)
     if not any(route.reason == "no-path" for route in routes):
         sentences += map(sentence, report.proof.accepted)
-    has_exemptions = report.proof.exempt_routes or any(entry.exempt for entry in report.verdict.requirements)
+    has_exemptions = report.proof.exempt_routes or any(entry.exempt for entry in abridged(report.verdict.requirements))
     if has_exemptions and not routes:
         sentences.append("Some routes need not deliver in a failure scenario.")
     elif len(routes) >= MAX_EXEMPTIONS and (names.is_full or all(route.colour is not None for route in routes)):

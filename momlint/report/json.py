@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from momlint.base.escaping import json_printable
 from momlint.base.old_files import is_old, plain_name
 from momlint.findings import span_object
+from momlint.findings.folded import abridged
 from momlint.findings.masking import mask
 from momlint.findings.verdict import LevelScope, Limit, SolverCheck, Status
 from momlint.report.census import census_object
@@ -59,7 +60,8 @@ def render(report: Report) -> str:
 
 def _array(items: Iterable[object], indent: str) -> str:
     """Render an array with one item per line. `indent` precedes its closing bracket."""
-    lines = ",\n".join(f"{indent} {json.dumps(item, ensure_ascii=False)}" for item in items)
+    encode = json.JSONEncoder(ensure_ascii=False, check_circular=False).encode
+    lines = ",\n".join(f"{indent} {encode(item)}" for item in items)
     return f"[\n{lines}\n{indent}]" if lines else "[]"
 
 
@@ -74,10 +76,11 @@ def _verdict_text(verdict: Verdict) -> str:
 def verdict_object(verdict: Verdict) -> dict[str, Any]:
     """Convert a verdict to a JSON object."""
     acknowledgements = [*map(_acknowledgement_object, verdict.acknowledgements)]
+    counts = count_by_state(abridged(verdict.requirements))
     return {
         "status": verdict.status.value,
         "properties": [_property_object(checked) for checked in verdict.properties],
-        "requirement_counts": {state.value: count for state, count in count_by_state(verdict.requirements).items()},
+        "requirement_counts": {state.value: count for state, count in counts.items()},
         "requirements": [requirement_object(requirement) for requirement in verdict.requirements],
         "assumptions": [assumption._asdict() for assumption in verdict.assumptions],
         "coverage": coverage_object(verdict.coverage),

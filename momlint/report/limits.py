@@ -132,9 +132,11 @@ def _lost_acknowledgements(report: Report, names: Names) -> Iterator[str]:
     """Yield the covered failures that can take every replica that has acknowledged a write, in unknown racks."""
     nouns = {words_of(topology).messages for topology in report.proof.guarantees}
     noun = nouns.pop() if len(nouns) == 1 else "messages"
+    exposed = [claim for claim in report.verdict.acknowledgements if claim.lost_in]
+    if not exposed:
+        return
     # The others have a finding.
     holding = {entry.topic for entry in report.verdict.requirements if entry.state is State.HOLDS}
-    exposed = (claim for claim in report.verdict.acknowledgements if claim.lost_in)
     at_risk = [claim for claim in exposed if not holding.isdisjoint(claim.topics)]
     shown = at_risk if names.is_full or len(at_risk) <= LISTED + 1 else at_risk[:LISTED]
     for topics, cluster, lost_in in shown:

@@ -16,6 +16,7 @@ from momlint.base.nouns import BROKER, common_noun
 from momlint.base.phrasing import counted, joined, reason_of
 from momlint.findings import Proof, Report, Severity
 from momlint.findings.census import WorkloadRole
+from momlint.findings.folded import abridged
 from momlint.findings.meaning import FindingRole, Meaning
 from momlint.findings.verdict import Property, State, Verdict
 from momlint.report import claims
@@ -99,7 +100,7 @@ def _obstacle(report: Report) -> str:
         name, codes = next(iter(doubted.items()))
         return f"a finding puts {name.replace('-', ' ')} in doubt ({codes})"
     warned = sorted({finding.code for finding in report.findings if finding.is_loss_warning})
-    states = {entry.state for entry in verdict.properties} | {entry.state for entry in verdict.requirements}
+    states = {entry.state for entry in verdict.properties} | {entry.state for entry in abridged(verdict.requirements)}
     if warned and states <= {State.HOLDS}:
         return f"some messages may be lost or may not be forwarded ({joined(warned)})"
     return _unmet_property(verdict)
@@ -108,7 +109,7 @@ def _obstacle(report: Report) -> str:
 def _unmet_property(verdict: Verdict) -> str:
     from momlint.report.requirements import worst_state_clause
 
-    if clause := worst_state_clause(verdict.requirements):
+    if clause := worst_state_clause(abridged(verdict.requirements)):
         return clause
     names = {
         state: [entry.name.replace("-", " ") for entry in verdict.properties if entry.state is state]
@@ -132,7 +133,7 @@ def _hidden_faults(proof: Proof) -> str:
 def _hidden_findings(verdict: Verdict) -> Iterator[str]:
     """Yield the locations of the findings behind the states, if the report shows none of them."""
     findings = {evidence for entry in verdict.properties for evidence in entry.findings}
-    findings.update(evidence for requirement in verdict.requirements for evidence in requirement.findings)
+    findings.update(evidence for requirement in abridged(verdict.requirements) for evidence in requirement.findings)
     if findings and all(evidence.is_hidden for evidence in findings):
         places = [f"{evidence.code} at {evidence.file}:{evidence.line}" for evidence in sorted(findings)]
         more = " and others" if len(places) > _MAX_HIDDEN else ""
@@ -150,7 +151,7 @@ def incomplete(report: Report) -> tuple[str, list[str]]:
     """Count the gaps, and locate the first."""
     gaps = report.proof.gaps
     start = f"no {'errors' if report.summary.warnings else 'problems'} found, but "
-    if any(entry.state is not State.HOLDS for entry in report.verdict.requirements):
+    if any(entry.state is not State.HOLDS for entry in abridged(report.verdict.requirements)):
         start = ""
     if report.failures:
         return f"{counted(len(report.failures), 'input')} could not be read", []

@@ -10,7 +10,18 @@ from typing import Any
 
 from momlint.base.rule_files import traits_of
 from momlint.findings import Finding, Problem, Related, Report
-from momlint.findings.masking.text import MASK, WORD_PATTERN, MaskedLines, map_strings, mask, mask_data, mask_lines
+from momlint.findings.folded import abridged, unabridged
+from momlint.findings.masking.text import (
+    MASK,
+    WORD_PATTERN,
+    MaskedLines,
+    has_remembered_secrets,
+    map_strings,
+    mask,
+    mask_data,
+    mask_lines,
+    mask_names,
+)
 from momlint.findings.meaning import FindingRole
 from momlint.findings.root_causes import CutExtent, RootCause
 from momlint.findings.settings import Acknowledgement, with_names
@@ -30,7 +41,7 @@ def mask_report(report: Report) -> None:
     report.known = [mask_finding(finding, report.sources, cached) for finding in report.known]
     if unread:
         report.proof.gaps = tuple(replace(gap, **_common_fields(gap, cached)) for gap in report.proof.gaps)
-    report.verdict = _mask_verdict(report.verdict, cached)
+    report.verdict = _mask_verdict(report.verdict, cached, has_unread=bool(unread))
     report.failures = [rewritten(failure, mask) for failure in report.failures]
     report.proof.external = mask_data(report.proof.external)
     report.proof.external_resources = tuple((noun, mask(name)) for noun, name in report.proof.external_resources)
@@ -84,8 +95,13 @@ def _mask_requirement(requirement: RequirementState, mask_text: Callable[[str], 
     return requirement._replace(topic=topic, reason=mask_text(requirement.reason), clients=clients)
 
 
-def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
-    requirements = tuple(_mask_requirement(requirement, mask_text) for requirement in verdict.requirements)
+def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str], *, has_unread: bool) -> Verdict:
+    def mask_topics(topics: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(map(mask_text, topics)) if has_unread else mask_names(topics)
+
+    # A folded requirement has no secret that a pattern finds, but its slice did not know the secrets of other inputs.
+    states = tuple(verdict.requirements) if has_unread or has_remembered_secrets() else verdict.requirements
+    requirements = unabridged(states, (_mask_requirement(entry, mask_text) for entry in abridged(states)))
     assumptions = tuple(
         assumption._replace(condition=mask_text(assumption.condition)) for assumption in verdict.assumptions
     )
@@ -113,10 +129,10 @@ def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
     return verdict._replace(
         requirements=requirements,
         assumptions=assumptions,
-        limits=tuple(limit._replace(subjects=tuple(map(mask_text, limit.subjects))) for limit in verdict.limits),
+        limits=tuple(limit._replace(subjects=mask_topics(limit.subjects)) for limit in verdict.limits),
         settings=tuple(with_names(setting, mask_text) for setting in verdict.settings),
         acknowledgements=tuple(
-            Acknowledgement(tuple(map(mask_text, claim.topics)), mask_text(claim.cluster), mask_text(claim.lost_in))
+            Acknowledgement(mask_topics(claim.topics), mask_text(claim.cluster), mask_text(claim.lost_in))
             for claim in verdict.acknowledgements
         ),
         census=census,
@@ -124,7 +140,7 @@ def _mask_verdict(verdict: Verdict, mask_text: Callable[[str], str]) -> Verdict:
         exemptions=exemptions,
         unprotected=tuple(map(mask_text, verdict.unprotected)),
         service_levels=tuple(
-            level._replace(topics=tuple(map(mask_text, level.topics)), survives=mask_text(level.survives))
+            level._replace(topics=mask_topics(level.topics), survives=mask_text(level.survives))
             for level in verdict.service_levels
         ),
     )

@@ -35,8 +35,7 @@ def find_secrets(text: str, *, prose: bool = False) -> list[tuple[int, int]]:
 
     Set `prose` for a message, where a word such as "token" is usually not the name of a setting.
     """
-    lower = text.lower()
-    if not any(map(lower.__contains__, _HINTS)):
+    if not _has_hint(text):
         return []
     from momlint.findings.masking.scanner import scan  # compiling its patterns would slow down every start
 
@@ -69,6 +68,20 @@ def mask(text: str) -> str:
     if misplaced := _MISPLACED.get():
         secrets = merged([*secrets, *(place for secret in misplaced for place in places_of(secret, text))])
     return substitute(text, secrets, lambda _: MASK)
+
+
+def _has_hint(text: str) -> bool:
+    return any(map(text.lower().__contains__, _HINTS))
+
+
+def mask_names(names: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the `mask` of each name. Most long lists have no secret, which one search shows."""
+    return tuple(map(mask, names)) if has_remembered_secrets() or _has_hint("\n".join(names)) else names
+
+
+def has_remembered_secrets() -> bool:
+    """Return whether `mask` replaces more here than in another process."""
+    return bool(_MISPLACED.get())
 
 
 def places_of(secret: str, text: str) -> Iterator[tuple[int, int]]:

@@ -18,8 +18,9 @@ A *slice* is the same topology file with the rows of some units, and passes the 
 1. `conditions` refuses every key that is not known to keep the units independent. The ordinary check runs instead.
 2. `table_files` opens each table, and `rows` reads it into arrays, as its `momlint.model.topology.table_layout` says.
 3. `units` groups the rows by stem, and `anchors` picks the anchors.
-4. `partition` divides the other units into classes by their `signatures`, and `index` counts them.
+4. `partition` divides the other units into classes by their `signatures`, and `index` has their `counts`.
 5. `slices` checks one unit of each class. If a unit has a finding, all units of its class are checked themselves.
+   `folding` adds up the units without a finding.
 6. `combining` merges the results, and `tallies` makes sure that they stand for all rows.
 
 One process keeps all rows in a `catalogue`. On Spark, executors run steps 2 to 5 and send each other `blocks` of rows

@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from momlint.base.read_cache import Parsed
 from momlint.base.spreading import spread
 from momlint.base.table_limit import Dependent
+from momlint.lint.classes.folding import check_and_fold
 from momlint.lint.classes.index import ClassIndex, read_documents, slices_of
 from momlint.lint.classes.partition import Partition
 from momlint.lint.classes.rows import TableRows
-from momlint.lint.classes.slices import Check, Slice, SliceResult
+from momlint.lint.classes.slices import Check, OwnUnits, Slice, SliceResult
 from momlint.lint.classes.table_files import TableFile, opening_of, reading_tables, table_files
 
 if TYPE_CHECKING:
@@ -82,15 +83,17 @@ class Catalogue(ClassIndex):
         return self.cut([units])[0]
 
     def check(
-        self, groups: Sequence[Collection[int]], options: Options | None, services: FleetServices, check: Check
+        self, groups: Sequence[Mapping[int, int]], options: Options | None, services: FleetServices, check: Check
     ) -> list[SliceResult]:
         """Check the slices, on the workers of the run if it has any."""
-        slices, results = self.cut(groups, options), None
+        slices, results = [], None
+        for slice_, weights in zip(self.cut(groups, options), groups, strict=True):
+            slices.append(slice_._replace(own=OwnUnits(self.stems, self._partition.by_stem(weights))))
         if services.spread is not None and not self._needs_folder:
             seconds = [(len(group) + len(self.anchors)) * SECONDS_PER_UNIT for group in groups]
             results = services.spread.slices(slices, check, seconds)
         if results is None:
-            results = list(spread([partial(slice_.check, check) for slice_ in slices]))
+            results = list(spread([partial(check_and_fold, slice_, check) for slice_ in slices]))
         return [*results]
 
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from momlint.base.table_limit import Dependent
@@ -51,18 +52,17 @@ def check_classes(catalogue: ClassIndex, options: Options, services: FleetServic
     """Return the result of a file whose tables are read, or raise `Dependent`."""
     sizes = catalogue.sizes
 
-    def checked_slices(units: Sequence[int], own: Options | None, *, is_repeat: bool) -> Iterator[CheckedSlice]:
-        groups = _divided(units, options)
+    def checked_slices(weights: Mapping[int, int], own: Options | None, *, is_repeat: bool) -> Iterator[CheckedSlice]:
+        groups = _divided(weights, options)
         for group, outcome in zip(groups, catalogue.check(groups, own, services, check), strict=True):
-            weights = {unit: 1 if is_repeat else sizes[unit] for unit in group}
-            yield CheckedSlice(outcome, weights, catalogue, is_repeat)
+            yield CheckedSlice(outcome, group, catalogue, is_repeat)
 
-    slices = [*checked_slices([*sizes], None, is_repeat=False)]
+    slices = [*checked_slices(sizes, None, is_repeat=False)]
     # After an input error, a requirement is unchecked unless it is violated.
     has_input_error = input_error_of(slices) is not None
     if not has_input_error and len({numbers for checked in slices for numbers in checked.outcome.mirror_numbers}) > 1:
         # A mirror with other numbers may stop the flow of another unit. Only a slice with both shows that.
-        (together,) = [slices[0].outcome] if len(slices) == 1 else catalogue.check([[*sizes]], None, services, check)
+        (together,) = [slices[0].outcome] if len(slices) == 1 else catalogue.check([sizes], None, services, check)
         _require_working_flows(together.result)
     units_of = _violated_units if has_input_error else _faulty_units
     faulty = {unit for checked in slices for unit in units_of(checked)} - catalogue.anchors
@@ -73,7 +73,7 @@ def check_classes(catalogue: ClassIndex, options: Options, services: FleetServic
         # The comparison of `--base` leaves the search for causes to the slice.
         searching = replace(options, edited_topologies=frozenset())
         slices = [checked.without(faulty) for checked in slices]
-        slices += checked_slices(units, searching if with_causes else None, is_repeat=True)
+        slices += checked_slices(dict.fromkeys(units, 1), searching if with_causes else None, is_repeat=True)
     result = combined(catalogue, slices)
     result.rows_by_class = max(catalogue.row_counts.values())
     result.sources |= catalogue.sources(_located_units(slices, result.findings) if result.findings else None)
@@ -104,10 +104,12 @@ def _mistakes(error: Unreadable, options: Options, check: Check) -> FileResult:
     return replace(result, summary=summary, proof=Proof(), sources=result.sources | error.sources, is_stopped=True)
 
 
-def _divided(units: Sequence[int], options: Options) -> list[Sequence[int]]:
+def _divided(weights: Mapping[int, int], options: Options) -> list[dict[int, int]]:
     """Divide units into equal runs. These depend only on the data, so every runner gives the same report."""
-    count = max(1, -(-len(units) // options.units_per_slice))
-    return [units[len(units) * number // count : len(units) * (number + 1) // count] for number in range(count)]
+    total, remaining = len(weights), iter(weights.items())
+    count = max(1, -(-total // options.units_per_slice))
+    lengths = (total * (number + 1) // count - total * number // count for number in range(count))
+    return [dict(islice(remaining, length)) for length in lengths]
 
 
 def _faulty_units(checked: CheckedSlice) -> Iterator[int]:

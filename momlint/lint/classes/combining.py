@@ -14,8 +14,10 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from momlint.base.rule_files import traits_of
 from momlint.base.table_limit import Dependent
 from momlint.findings import Affected, CheckedRequirement, Finding, RequirementId, Severity
+from momlint.findings.folded import abridged, concatenated, unabridged
+from momlint.lint.classes.folding import weighted
 from momlint.lint.classes.proofs import combined_proof
-from momlint.lint.classes.slices import SliceResult, locations_of
+from momlint.lint.classes.slices import SliceResult
 from momlint.lint.classes.tallies import require_all_rows, total_rows
 from momlint.lint.results import FileResult
 
@@ -47,14 +49,7 @@ class CheckedSlice(NamedTuple):
             # A note about the network, such as a single point of failure, names a topic only as an example.
             unit = self.outcome.lines.get((finding.file, finding.span.start.line))
             return {unit} if unit is not None and unit in self.weights else set()
-        units = {self.outcome.lines.get(location) for location in locations_of(finding)}
-        keys = [key for _, _, key in finding.concerns or ()]
-        keys += (route.topic for route in finding.faults)
-        for key in (*keys, *(finding.affected or Affected()).topics):
-            units.add(self.catalogue.unit_of(self.outcome.filters.get(key, key)))
-        if finding.witness is not None and finding.witness.topic:
-            units.add(self.catalogue.unit_of(finding.witness.topic))
-        return {unit for unit in units if unit is not None and unit in self.weights}
+        return {unit for unit in self.outcome.units_in(finding, self.catalogue.unit_of) if unit in self.weights}
 
     def weight_of(self, name: str) -> int | None:
         """Return the number of topics that a name stands for here, or None if every slice has it."""
@@ -63,7 +58,7 @@ class CheckedSlice(NamedTuple):
 
     def without(self, units: Collection[int]) -> CheckedSlice:
         """Return the slice in which some units stand for nothing, because they are checked again."""
-        return self._replace(weights={unit: 0 if unit in units else weight for unit, weight in self.weights.items()})
+        return self._replace(weights={**self.weights, **dict.fromkeys(self.weights.keys() & units, 0)})
 
 
 def input_error_of(slices: Sequence[CheckedSlice]) -> CheckedRequirement | None:
@@ -95,7 +90,8 @@ def combined(catalogue: ClassIndex, slices: Sequence[CheckedSlice]) -> FileResul
         require_all_rows(total_rows([tally.accounted for tally in tallies], weights), catalogue.row_counts)
         _require_requirements(slices)
     unselected = total_rows([tally.unselected for tally in tallies], weights)
-    requirements = _requirements(finished, is_whole=is_whole)
+    folded = concatenated([_requirements(finished, is_whole=is_whole), *(part.outcome.folded for part in finished)])
+    requirements = abridged(folded)
     if error is not None:
         requirements = [
             entry._replace(unchecked=error.unchecked, input_error=error.input_error) for entry in requirements
@@ -114,12 +110,12 @@ def combined(catalogue: ClassIndex, slices: Sequence[CheckedSlice]) -> FileResul
         undecided=sum(checked.result.summary.undecided for checked in slices),
         complete=all(checked.result.summary.complete for checked in slices),
     )
-    searched = [checked for checked in finished if checked.result.is_stopped == is_stopped]
+    searched = [checked.outcome for checked in finished if checked.result.is_stopped == is_stopped]
     return replace(
         first,
         findings=findings,
         summary=summary,
-        proof=combined_proof(catalogue, [checked.outcome for checked in searched], requirements, unselected),
+        proof=combined_proof(catalogue, searched, unabridged(folded, requirements), unselected),
         sources=dict(first.sources),
         topology_files=tuple(sorted({file for checked in slices for file in checked.result.topology_files})),
         had_extra_copies=any(checked.result.had_extra_copies for checked in slices),
@@ -141,7 +137,7 @@ def _require_requirements(slices: Sequence[CheckedSlice]) -> None:
 
 
 def _requirements(slices: Sequence[CheckedSlice], *, is_whole: bool) -> list[CheckedRequirement]:
-    """Return one record for each requirement of a class, and for each shared one."""
+    """Return one record for each shared requirement, and for each one of a class that is not folded."""
     own = []
     shared: dict[RequirementId, CheckedRequirement] = {}
     seen: Counter[RequirementId] = Counter()
@@ -154,11 +150,8 @@ def _requirements(slices: Sequence[CheckedSlice], *, is_whole: bool) -> list[Che
                     raise Dependent(f"the routes of `{entry.topic}` depend on other topics")
                 shared[entry.id] = _worse(earlier, entry)
                 seen[entry.id] += 1
-            elif weight == 1:
-                own.append(entry)
             elif weight:
-                routes, forbidden, exempt = entry.routes * weight, entry.forbidden * weight, entry.exempt * weight
-                own.append(entry._replace(routes=routes, forbidden=forbidden, exempt=exempt, alike=weight))
+                own.append(weighted(entry, weight))
     for (_, _, key), count in seen.items():
         if is_whole and count != len(slices):
             raise Dependent(f"the requirement `{key}` depends on other topics")
@@ -241,5 +234,5 @@ def _refuted_by_other_slices(slices: Sequence[CheckedSlice]) -> set[Hashable]:
 
 
 def _entries_with_routes(checked: CheckedSlice) -> frozenset[str]:
-    requirements = checked.result.proof.requirements
+    requirements = (*checked.result.proof.requirements, *abridged(checked.outcome.folded))
     return frozenset(checked.outcome.entries[entry.topic] for entry in requirements if entry.routes)

@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 from momlint.base.table_limit import Dependent
 from momlint.lint.classes.anchors import Misspelt, Network, network_of
 from momlint.lint.classes.conditions import require_known_keys, require_whole_levels
-from momlint.lint.classes.partition import ClassCount, Partition, StemsByUnit, Survey
+from momlint.lint.classes.counts import merged_counts
+from momlint.lint.classes.partition import Partition, StemsByUnit, Survey
 from momlint.lint.classes.slices import Check, Slice, SliceResult
 from momlint.lint.classes.units import Stems
 from momlint.model.topology.files import IncludedFiles, is_pattern
@@ -103,7 +104,6 @@ class ClassIndex(ABC):
         self._first_rows: dict[str, list[int]] = {}
         #: The units whose stem the driver knows, which include those of every slice.
         self._known: dict[str, int] = {}
-        self._keys: dict[int, bytes] = {}
         self.anchors: set[int] = set()
         self.sizes: dict[int, int] = {}
 
@@ -113,9 +113,9 @@ class ClassIndex(ABC):
 
     @abstractmethod
     def check(
-        self, groups: Sequence[Collection[int]], options: Options | None, services: FleetServices, check: Check
+        self, groups: Sequence[Mapping[int, int]], options: Options | None, services: FleetServices, check: Check
     ) -> list[SliceResult]:
-        """Check a slice for each group of units. By default, it searches for no causes."""
+        """Check a slice for each group of units with their weights. By default, it searches for no causes."""
 
     @abstractmethod
     def _slice_of(self, units: Collection[int]) -> Slice:
@@ -161,30 +161,19 @@ class ClassIndex(ABC):
         if misspelt := self._misspelt_units(surveys):
             self._add_anchors(misspelt)
             counts = self._ask(partial(Partition.classes, anchors=self.anchors), "count classes")
-        with_anchor = set()
-        for key, size, first, entries in _merged(counts):
-            # An entry with a wildcard may require nothing, or something else, in a slice without any of its topics.
-            taken = 0
-            if entries and entries not in with_anchor:
-                taken = 1
-                with_anchor.add(entries)
-                self._add_anchors(dict(first[:1]))
-            if size > taken:
-                unit, stem = first[taken]
-                self.sizes[unit], self._keys[unit] = size - taken, key
-                if stem is not None:
-                    self._known[stem] = unit
+        self._classes, anchors = merged_counts(counts)
+        self._add_anchors(anchors)
+        self.sizes = dict(zip(self._classes.units.tolist(), self._classes.sizes.tolist(), strict=True))
+        self._learn(zip(self.sizes, self._classes.stems, strict=True))
         if len(self.anchors) > sum(len(survey.first) for survey in surveys) + MAX_FURTHER_ANCHORS:
             raise Dependent(f"over {MAX_FURTHER_ANCHORS:,} of its topics share a written entry or a subscription")
 
-    def _learn(self, stems: StemsByUnit) -> None:
-        for unit, stem in stems.items():
-            if stem is not None:
-                self._known[stem] = unit
+    def _learn(self, stems: Iterable[tuple[int, str | None]]) -> None:
+        self._known.update({stem: unit for unit, stem in stems if stem is not None})
 
     def _add_anchors(self, stems: StemsByUnit) -> None:
         self.anchors.update(stems)
-        self._learn(stems)
+        self._learn(stems.items())
 
     def _misspelt_units(self, surveys: Sequence[Survey]) -> StemsByUnit:
         """Return the units that MOM834 compares. They may be in different partitions."""
@@ -209,7 +198,7 @@ class ClassIndex(ABC):
 
     def members(self, units: Iterable[int]) -> dict[int, StemsByUnit]:
         """Return all units, in order, of the classes for which some `units` stand."""
-        by_key = {self._keys[unit]: unit for unit in units}
+        by_key = {self._classes.key_of(unit): unit for unit in units}
         members: dict[int, StemsByUnit] = {unit: {} for unit in by_key.values()}
         if by_key:
             for answer in self._ask(partial(Partition.members, keys=[*by_key]), "list the topics of classes"):
@@ -224,7 +213,7 @@ class ClassIndex(ABC):
         expanded: list[int] = []
         representatives = [unit for unit in units if unit in self.sizes]
         for stems in self.members(representatives).values():
-            self._learn(stems)
+            self._learn(stems.items())
             expanded += stems
         return sorted(expanded)
 
@@ -256,18 +245,6 @@ class ClassIndex(ABC):
         if units is None:
             return {file: () for table in self.tables for file in table.files()}
         return sources_of(self.tables, self._slice_of(set(units)))
-
-
-def _merged(counts: Sequence[Sequence[ClassCount]]) -> list[ClassCount]:
-    """Add up the counts of each class, and order the classes by their first unit."""
-    merged: dict[bytes, ClassCount] = {}
-    for of_partition in counts:
-        for count in of_partition:
-            earlier = merged.setdefault(count.key, count)
-            if earlier is not count:
-                first = sorted([*earlier.first, *count.first])[:2]
-                merged[count.key] = ClassCount(count.key, earlier.size + count.size, first, count.entries)
-    return sorted(merged.values(), key=lambda count: count.first[0][0])
 
 
 def slices_of(

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 import numpy as np
 
 from momlint.lint.classes.anchors import Anchors, Misspelt, Network
+from momlint.lint.classes.counts import KEY_BYTES, ClassCounts, CountedUnit
 from momlint.lint.classes.signatures import Signer, skipped_filters
 from momlint.lint.classes.units import Stems, Units
 from momlint.model.facts.syntaxes import Syntax, has_wildcards
@@ -30,20 +31,6 @@ _LocalKey: TypeAlias = tuple[frozenset[int], tuple[str, ...], bytes, int | None]
 _POSITION_BITS: Final = 50
 #: This bit puts the units without a stem last, as `Units` does.
 _WITHOUT_STEM: Final = 1 << 60
-_DIGEST_BYTES: Final = 16
-
-
-class ClassCount(NamedTuple):
-    """The `size` of a class in one partition, and its `first` two units with their stems.
-
-    `key` is equal in all partitions. `entries` are the filters that match its stems, and that change a slice only if
-    it has such a stem: those of written entries, and the `skipped_filters`.
-    """
-
-    key: bytes
-    size: int
-    first: list[tuple[int, str | None]]
-    entries: frozenset[str]
 
 
 class Survey(NamedTuple):
@@ -51,7 +38,7 @@ class Survey(NamedTuple):
 
     first: Collection[int]
     anchors: StemsByUnit
-    classes: Sequence[ClassCount]
+    classes: ClassCounts
     #: The first unit whose stem is a filter, with that stem.
     first_filter: tuple[int, str] | None
     #: For MOM834: the `Anchors.suspects`, and whether a row has ``never``.
@@ -111,7 +98,7 @@ class Partition:
         needing_anchor = written | skipped_filters(topology)
         for (beginnings, aliases, pattern, own_unit), members in alike.items():
             signature = sorted(beginnings), aliases, self._cells_of(pattern), own_unit
-            key = blake2b(ascii(signature).encode(), digest_size=_DIGEST_BYTES).digest()
+            key = blake2b(ascii(signature).encode(), digest_size=KEY_BYTES).digest()
             classes[key] = sorted(classes[key] + members) if key in classes else members
             if filters := signer.filters_of(beginnings) & needing_anchor:
                 self._entries[key] = filters
@@ -163,14 +150,22 @@ class Partition:
             listing[word] = self._ids[numbers[stem]], stem
         return self._stems_of(numbers[stem] for stem in misspelt.stems if stem in numbers), listing
 
-    def classes(self, anchors: Iterable[int]) -> list[ClassCount]:
+    def classes(self, anchors: Iterable[int]) -> ClassCounts:
         """Count the units of each class, without the `anchors`."""
-        excluded, counts = set(self._numbers_of(anchors)), []
+        excluded, rows = set(self._numbers_of(anchors)), []
         for key, members in self._classes.items():
-            if others := [number for number in members if number not in excluded]:
-                first = [*self._stems_of(others[:2]).items()]
-                counts.append(ClassCount(key, len(others), first, self._entries.get(key, frozenset())))
-        return counts
+            others = [number for number in members if number not in excluded]
+            entries = self._entries.get(key, frozenset())
+            size = len(others)
+            for unit, stem in self._stems_of(others[: 2 if entries else 1]).items():
+                rows.append(CountedUnit(unit, stem, key, size, entries))
+                size = 0
+        return ClassCounts.of(rows)
+
+    def by_stem(self, weights: Mapping[int, int]) -> dict[str, tuple[int, int]]:
+        """Return those of some units that this partition has, each with its weight."""
+        stems = self._stems_of(self._numbers_of(weights))
+        return {stem: (unit, weights[unit]) for unit, stem in stems.items() if stem is not None}
 
     def members(self, keys: Collection[bytes]) -> dict[bytes, StemsByUnit]:
         """Return the units of some classes, with any anchors that are like them."""

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import fields
+from itertools import chain
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from momlint.analysers.bridged.claims import FORBIDDEN
 from momlint.base.table_limit import Dependent
 from momlint.findings import CheckedRequirement, Proof, ProvedStatement
+from momlint.findings.folded import abridged
 from momlint.findings.guarantees import EntryGuarantee, Guarantees, LevelGuarantee, UnprotectedEnds
 from momlint.findings.settings import Acknowledgement, Setting
 from momlint.findings.verdict import MAX_EXEMPTIONS, LevelScope, Trusted, add_engine_uses
@@ -29,16 +31,16 @@ _PHRASES: Final = ("publishers", "subscribers", "never", "never_others", "arrive
 def combined_proof(
     catalogue: ClassIndex,
     slices: Sequence[SliceResult],
-    requirements: Sequence[CheckedRequirement],
+    all_requirements: Sequence[CheckedRequirement],
     unselected: Mapping[str, int],
 ) -> Proof:
-    """Return the claims about the whole file. `requirements`, and the `unselected` rows of each table, are merged."""
+    """Return the claims about the whole file. `all_requirements` and the `unselected` rows are already merged."""
     proofs = [outcome.result.proof for outcome in slices]
     total = Proof(engine_uses={})
     for field in fields(Proof):
         if field.name not in ("requirements", "guarantees", "engine_uses"):
             setattr(total, field.name, _union([getattr(proof, field.name) for proof in proofs]))
-    total.requirements = tuple(requirements)
+    total.requirements, requirements = all_requirements, abridged(all_requirements)
     total.engines = tuple(sorted(total.engines))
     total.questions = sum(proof.questions for proof in proofs)
     total.decided_twice = sum(proof.decided_twice for proof in proofs)
@@ -56,7 +58,7 @@ def combined_proof(
     total.limits = (total.limits - counted_in_slices) | unselected_rows(unselected)
     for proof in proofs:
         add_engine_uses(total.engine_uses, proof.engine_uses)
-    if any(size > 1 for size in catalogue.sizes.values()):
+    if max(catalogue.sizes.values(), default=1) > 1:
         total.engine_uses = {
             name: engine_use.trusting(Trusted.ALIKE_TOPICS) for name, engine_use in total.engine_uses.items()
         }
@@ -71,7 +73,7 @@ def _union(values: Sequence[Any]) -> Any:
     if isinstance(first, frozenset):
         return frozenset().union(*values)
     if type(first) is tuple:
-        return tuple(dict.fromkeys(item for value in values for item in value))
+        return tuple(dict.fromkeys(chain.from_iterable(values)))
     if isinstance(first, dict):
         keys = dict.fromkeys(key for value in values for key in value)
         return {key: _union([value[key] for value in values if key in value]) for key in keys}
@@ -164,7 +166,7 @@ def _entry(parts: Sequence[EntryGuarantee], by_key: Mapping[str, CheckedRequirem
         merged["failover"] = "its clients fail over as `takeover` says"
     merged["expression"] = parts[0].expression if len({part.expression for part in parts}) == 1 else ""
     entry = _merged(parts, **merged)
-    records = [by_key[key] for key in entry.matches if key in by_key]
+    records = [by_key[key] for key in filter(by_key.__contains__, entry.matches)]
     # A topic without a route or a prohibition is delivered to the subscribers of other entries, or is unchecked.
     delivered = [record for record in records if record.routes or not (record.forbidden or record.unchecked)]
     topics = {record.stated_filter or record.topic: record.alike for record in delivered}

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple, TypeAlias
 
 from momlint.base.read_cache import ReadCache
+from momlint.findings import Affected
 from momlint.lint.classes.tallies import Tally, tally_of
 from momlint.lint.failures import guarded
 from momlint.lint.options import Options
@@ -20,7 +21,8 @@ from momlint.source.large_tables import CsvPart, TablePart
 from momlint.units.opening import open_bytes
 
 if TYPE_CHECKING:
-    from momlint.findings import Finding
+    from momlint.findings import CheckedRequirement, Finding
+    from momlint.lint.classes.units import Stems
     from momlint.model.opened import Opened
     from momlint.model.topology.resolved import Topology
 
@@ -44,6 +46,30 @@ class SliceResult(NamedTuple):
     tally: Tally = Tally()
     #: The ``replicas`` and ``min_insync_replicas`` of its topics, if a stopped mirror can stop a shared flow.
     mirror_numbers: frozenset[tuple[int, int]] = frozenset()
+    #: The weighted requirements of the sound units, which the `result` lacks. See `momlint.lint.classes.folding`.
+    folded: Sequence[CheckedRequirement] = ()
+
+    def units_in(self, finding: Finding, unit_of: Callable[[str], int | None]) -> set[int]:
+        """Return the units that a finding points to, concerns or affects."""
+        units = {self.lines.get(location) for location in locations_of(finding)}
+        keys = [key for _, _, key in finding.concerns or ()]
+        keys += (route.topic for route in finding.faults)
+        for key in (*keys, *(finding.affected or Affected()).topics):
+            units.add(unit_of(self.filters.get(key, key)))
+        if finding.witness is not None and finding.witness.topic:
+            units.add(unit_of(finding.witness.topic))
+        return {unit for unit in units if unit is not None}
+
+
+class OwnUnits(NamedTuple):
+    """The units of a slice that are no anchors. `by_stem` has each, with the number of units that it stands for."""
+
+    stems: Stems
+    by_stem: Mapping[str, tuple[int, int]]
+
+    def unit_of(self, name: str) -> int | None:
+        """Return the unit of a name, if it is one of these."""
+        return self.by_stem.get(self.stems.split(name)[1], (None,))[0]
 
 
 class Slice(NamedTuple):
@@ -54,6 +80,7 @@ class Slice(NamedTuple):
     tables: Mapping[str, TablePart]
     options: Options
     lines: UnitsByLine = _NO_LINES
+    own: OwnUnits | None = None
 
     def open(self) -> tuple[Opened, Options]:
         """Open the slice. Return it with options under which the trials of an edit read the same rows."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 from momlint.base.table_limit import Dependent
 from momlint.model.topology.short_forms.row_accounts import Fate
@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 #: A number of rows, by table and unit. The rows of a table without names belong to no unit.
 RowCounts: TypeAlias = Mapping[tuple[str, int | None], int]
 _NO_ROWS: RowCounts = {}
+#: Stands for the folded units of a slice, whose rows are already weighted.
+_FOLDED: Final = -1
 
 
 class Tally(NamedTuple):
@@ -29,6 +31,20 @@ class Tally(NamedTuple):
     unselected: RowCounts = _NO_ROWS
     #: The units with a row that an entry of ``topics`` has selected.
     declaring: frozenset[int] = frozenset()
+
+    def with_folded(self, weights: Mapping[int, int]) -> Tally:
+        """Return the tally with one weighted sum for some units. Each of them must have a requirement."""
+
+        def folded(counts: RowCounts) -> RowCounts:
+            sums: Counter[tuple[str, int | None]] = Counter()
+            for (table, unit), rows in counts.items():
+                if unit in weights:
+                    sums[table, _FOLDED] += rows * weights[unit]
+                else:
+                    sums[table, unit] += rows
+            return dict(sums)
+
+        return Tally(folded(self.accounted), folded(self.unselected), self.declaring.difference(weights))
 
 
 def tally_of(loaded: LoadedTopology, units: Mapping[tuple[str, int], int]) -> Tally:
@@ -59,7 +75,10 @@ def total_rows(counts: Sequence[RowCounts], weights: Sequence[Mapping[int, int]]
         # Every slice has the anchors and the tables without names, so only the first one counts them.
         shared_weight = 0 if number else 1
         for (table, unit), rows in of_slice.items():
-            total[table] += rows * (shared_weight if unit is None else own.get(unit, shared_weight))
+            if unit == _FOLDED:
+                total[table] += rows
+            else:
+                total[table] += rows * (shared_weight if unit is None else own.get(unit, shared_weight))
     return total
 
 

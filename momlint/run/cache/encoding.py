@@ -26,6 +26,7 @@ _MODULES = frozenset(
         "momlint.run.cache.units",
         "momlint.findings.census",
         "momlint.findings",
+        "momlint.findings.folded",
         "momlint.findings.guarantees",
         "momlint.lint.results",
         "momlint.findings.locations",

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import ClassVar
 
 from momlint.lint import undecided_file
+from momlint.lint.classes.folding import check_and_fold
 from momlint.lint.classes.slices import Check, Slice, SliceResult
 from momlint.run.workers.work import UnitFault, Work
 
@@ -24,7 +25,7 @@ class CheckSlices(Work[SliceResult]):
         return len(self.slices)
 
     def run(self, unit: int) -> SliceResult:
-        return self.slices[unit].check(self.check)
+        return check_and_fold(self.slices[unit], self.check)
 
     def undecided(self, unit: int, fault: UnitFault) -> SliceResult:
         """Report the fault as MOM901 on the topology file."""

@@ -7,9 +7,9 @@ the topology file with the rows of only some stems. The *anchors* are the stems 
 |---|---|---|
 | `ReadTable` | CSV file, or split of another table | The header, the counts, and the rows that make the network |
 | `GroupByStem` | Block of rows | Nothing |
-| `Classify` | Stem | The anchors, and the size and the first stems of each class |
+| `Classify` | Stem | The anchors, and columns with the size and the first stem of each class |
 | `CutSlices` | Stem | Nothing |
-| `CheckSlice` | Class of topics | The result of each slice |
+| `CheckSlice` | Class of topics | The result of each slice, with its sound topics folded |
 | `Ask` | Stem | The stems of some classes, or the rows that a report shows |
 """
 
@@ -34,7 +34,7 @@ from momlint.run.workers.frames import unpacked
 from momlint.run.workers.shuffles import PackedStage, RemoteTable, ShuffleJob, ShuffleResult, SparkRows, Stop
 from momlint.run.workers.slices import undecided_slice
 from momlint.run.workers.table_contents import digest_on_disk, name_below
-from momlint.run.workers.table_reading import FileRead, ReadTable, TableSummary, spark_rows
+from momlint.run.workers.table_reading import BlockSizes, FileRead, ReadTable, TableSummary, spark_rows
 from momlint.run.workers.table_stages import (
     Ask,
     CheckSlice,
@@ -56,8 +56,10 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-#: Multiplied by `Options.units_per_slice`, these give the rows of a block and the usual limit for a partition. By
-#: default that is 50,000 and 100,000 rows, which take less than a second to pass through a task.
+#: Multiplied by `Options.units_per_slice`, these give the fewest rows that are worth a task, the most rows of a block
+#: and the usual limit for a partition. By default that is 10,000, 50,000 and 100,000 rows, which take less than a
+#: second to pass through a task.
+_TASK_ROWS_PER_UNIT: Final = 5
 _BLOCK_ROWS_PER_UNIT: Final = 25
 _PARTITION_ROWS_PER_UNIT: Final = 50
 #: Each block sends a record to each partition, so many partitions are costly. Beyond `_MANY_PARTITIONS`, each one
@@ -137,8 +139,9 @@ class SpreadCatalogue(ClassIndex):
                 items = [self._source_item(number, source) for number, source in enumerate(self._sources)]
         except Dependent as error:
             self._give_up(str(error))
-        block_rows = self._options.units_per_slice * _BLOCK_ROWS_PER_UNIT
-        stage = ReadTable(self.file, self._sources, self._by_spark, self._options, block_rows)
+        units = self._options.units_per_slice
+        sizes = BlockSizes(units * _TASK_ROWS_PER_UNIT, units * _BLOCK_ROWS_PER_UNIT, self._executors.workers_for(0))
+        stage = ReadTable(self.file, self._sources, self._by_spark, self._options, sizes)
         read = self._executors.run_shuffle_job(ShuffleJob(items, [PackedStage.of(stage, len(items))], is_cached=True))
         summaries: list[TableSummary] = self._answers(read)
         rows: Counter[str] = Counter()
@@ -205,10 +208,10 @@ class SpreadCatalogue(ClassIndex):
         return self._open_network(all_rows, unreadable)
 
     def _count_partitions(self, summaries: Sequence[TableSummary]) -> int:
-        """Return one partition for each worker, but none that is much smaller than a block or too large."""
+        """Return one partition for each worker, but none that is too small for a task or too large."""
         rows = sum(summary.rows for summary in summaries)
-        blocks = -(-rows // (self._options.units_per_slice * _BLOCK_ROWS_PER_UNIT))
-        workers = min(self._executors.workers_for(rows * _SECONDS_PER_ROW), blocks)
+        tasks = -(-rows // (self._options.units_per_slice * _TASK_ROWS_PER_UNIT))
+        workers = min(self._executors.workers_for(rows * _SECONDS_PER_ROW), tasks)
         usual = rows // (self._options.units_per_slice * _PARTITION_ROWS_PER_UNIT) + 1
         return max(workers, min(usual, _MANY_PARTITIONS), usual // _MOST_GROWTH)
 
@@ -240,13 +243,13 @@ class SpreadCatalogue(ClassIndex):
         return joined_slice(self._empty_slice(), self._outlines, [rows for (rows,) in answers])
 
     def check(
-        self, groups: Sequence[Collection[int]], options: Options | None, services: FleetServices, check: Check
+        self, groups: Sequence[Mapping[int, int]], options: Options | None, services: FleetServices, check: Check
     ) -> list[SliceResult]:
         """Cut the slices and check them, in one Spark job. A slice whose task exceeds a limit is undecided."""
         empty = self._empty_slice(options)
         stages = [
             PackedStage.of(CutSlices(self.anchors, groups), self._partition_count),
-            PackedStage.of(CheckSlice(empty, self._outlines, check), len(groups)),
+            PackedStage.of(CheckSlice(empty, self._outlines, self.stems, check), len(groups)),
         ]
         checked = self._executors.run_shuffle_job(ShuffleJob(self._partitions, stages))
         results: dict[int, SliceResult] = {}

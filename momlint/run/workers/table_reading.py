@@ -64,6 +64,18 @@ class SentBlock(NamedTuple):
     block: RowBlock | None
 
 
+class BlockSizes(NamedTuple):
+    """The `fewest` and the `most` rows of a file's blocks. Within those limits, each of the `workers` gets a block."""
+
+    fewest: int
+    most: int
+    workers: int
+
+    def for_rows(self, count: int) -> int:
+        """Return the size of the blocks of a file with `count` rows."""
+        return min(self.most, max(self.fewest, -(-count // self.workers)))
+
+
 def spark_rows(columns: Columns, location: str) -> SparkRows:
     """Return what Spark must read of the Parquet table or the DataFrame at a `location`."""
     if columns.frame is not None:
@@ -125,14 +137,14 @@ class ReadTable(ShuffleStage):
     """Reads a file or a chunk of the `tables` of a `topology_file`, and sends its rows on in blocks.
 
     `by_spark` has the columns of each table that arrives in chunks, by its number. A chunk becomes one block, and a
-    file becomes blocks of `block_rows`.
+    file becomes blocks of the given `sizes`.
     """
 
     topology_file: str
     tables: Sequence[TableFile]
     by_spark: Mapping[int, Columns]
     options: Options
-    block_rows: int
+    sizes: BlockSizes
     sharded_by: ClassVar[str] = "table"
 
     def run(self, key: int, records: Sequence[Record]) -> StageOutput:
@@ -149,7 +161,7 @@ class ReadTable(ShuffleStage):
             whole = block_of(summary.outline, rows, names)
         count = len(rows.positions)
         # The rows of a table without names all belong to the network, and to no unit.
-        block_rows = max(count, 1) if number in self.by_spark else self.block_rows
+        block_rows = max(count, 1) if number in self.by_spark else self.sizes.for_rows(count)
         starts = range(0, count if source.layout.core else 0, block_rows)
         network = whole.select(np.array(rows.network_rows(), np.intp))
 

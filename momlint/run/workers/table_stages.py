@@ -13,9 +13,10 @@ from typing import ClassVar, TypeAlias
 from momlint.base.table_limit import Dependent
 from momlint.lint.classes.anchors import Network
 from momlint.lint.classes.blocks import ReceivedRows, ReceivedTable, RowBlock, TableOutline
+from momlint.lint.classes.folding import check_and_fold
 from momlint.lint.classes.index import slices_of
 from momlint.lint.classes.partition import Partition
-from momlint.lint.classes.slices import Check, Slice
+from momlint.lint.classes.slices import Check, OwnUnits, Slice
 from momlint.lint.classes.units import Stems
 from momlint.run.workers.shuffles import Record, ShuffleStage, StageOutput, values_of
 from momlint.run.workers.table_reading import CHANGED
@@ -87,19 +88,18 @@ class Ask(ShuffleStage):
 
 @dataclass(frozen=True)
 class CutSlices(ShuffleStage):
-    """Sends each slice its rows from one partition. Slice i gets the `anchors` and the units in ``slice_units[i]``."""
+    """Sends each slice its rows from one partition. Slice i gets the `anchors` and the units in ``weights[i]``."""
 
     anchors: Collection[int]
-    slice_units: Sequence[Collection[int]]
+    weights: Sequence[Mapping[int, int]]
     sharded_by: ClassVar[str] = "stem"
     shuffles: ClassVar[bool] = False
 
     def run(self, key: int, records: Sequence[Record]) -> StageOutput:
-        """Send the `SliceRows`."""
+        """Send the `SliceRows`, with the part of `OwnUnits.by_stem` that this partition has."""
         (partition,) = values_of(records)
-        return StageOutput(
-            sends=enumerate(rows_of_slices(partition, [[*self.anchors, *units] for units in self.slice_units]))
-        )
+        rows = rows_of_slices(partition, [[*self.anchors, *units] for units in self.weights])
+        return StageOutput(sends=enumerate(zip(rows, map(partition.by_stem, self.weights), strict=True)))
 
 
 @dataclass(frozen=True)
@@ -108,12 +108,16 @@ class CheckSlice(ShuffleStage):
 
     empty: Slice
     outlines: Sequence[TableOutline]
+    stems: Stems
     check: Check
     sharded_by: ClassVar[str] = "class of topics"
 
     def run(self, key: int, records: Sequence[Record]) -> StageOutput:
         """Answer with the `SliceResult`."""
-        return StageOutput(joined_slice(self.empty, self.outlines, values_of(records)).check(self.check))
+        received = values_of(records)
+        own = OwnUnits(self.stems, {stem: unit for _, by_stem in received for stem, unit in by_stem.items()})
+        slice_ = joined_slice(self.empty, self.outlines, [rows for rows, _ in received])
+        return StageOutput(check_and_fold(slice_._replace(own=own), self.check))
 
 
 def rows_of_slices(partition: Partition, slice_units: Sequence[Collection[int]]) -> list[SliceRows]:

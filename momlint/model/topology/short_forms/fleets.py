@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from momlint.base.name_patterns import VARIABLE, Bindings, substitute
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Place
-from momlint.findings.guarantees import RowName
+from momlint.findings.guarantees import BEFORE_MATCH, RowName
 from momlint.model.topology.resolved import UNLISTED
 from momlint.model.topology.rows import Row
 from momlint.model.topology.sections.failures_model import selects_among
@@ -232,7 +232,7 @@ class FleetExpander:
         expansion, checked = self._expansion, self._expansion.checked
         name = filter_ = substitute(key, bindings)
         if match and (name in self._written or name in self._topics):
-            name = f"{name} for {match}"
+            name = f"{name}{BEFORE_MATCH}{match}"
             if name in self._written or name in self._topics:  # `a` and `b c` give the same label as `a b` and `c`.
                 name = f"{name} ({len(self._topics) + 1})"
         fields = {field: substituted(getattr(entry, field), bindings) for field in _TEXTS}
