@@ -18,13 +18,14 @@ its units if that is lower. Those units were cut for two cores.
 from __future__ import annotations
 
 import argparse
+import io
 import os
 import subprocess
 import sys
 import tempfile
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from contextlib import redirect_stderr, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import patch
@@ -36,7 +37,7 @@ from tests.run.workers.processes import descendants
 
 CORES, EXECUTORS = 2, 16
 ESTATES = ("tables=2", "budgets=2.8", "specs=2.3")
-_CHECK = ("check", "--no-cache", "--format", "json", "--timeout", "3600", "--max-file-mb", "1000")
+_CHECK = ("check", "--no-cache", "--timeout", "3600", "--max-file-mb", "1000")
 
 
 class Cost(NamedTuple):
@@ -46,6 +47,8 @@ class Cost(NamedTuple):
     cpu: float
     megabytes: float
     report: str
+    #: On Spark, the CPU seconds of this process and of the child that runs the check.
+    driver_cpu: float = 0.0
 
 
 class StageCost(NamedTuple):
@@ -62,13 +65,19 @@ class StageCost(NamedTuple):
         return self.task_seconds / min(CORES, self.units) - self.task_seconds / min(EXECUTORS, self.units)
 
 
+def cpu_seconds(process: int) -> float:
+    """Return the CPU seconds of a running process, and of the children that it has waited for."""
+    ticks = Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()[11:15]
+    return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+
+
 def tree_seconds() -> float:
-    """Return the CPU seconds of this process and its descendants, including those that a parent has waited for."""
-    ticks = 0
+    """Return the CPU seconds of this process and its descendants."""
+    seconds = 0.0
     for process in (os.getpid(), *descendants(os.getpid())):
         with suppress(OSError):  # The process has ended, so its parent counts it.
-            ticks += sum(map(int, Path(f"/proc/{process}/stat").read_text().rpartition(")")[2].split()[11:15]))
-    return ticks / os.sysconf("SC_CLK_TCK")
+            seconds += cpu_seconds(process)
+    return seconds
 
 
 def peak_megabytes(process: int) -> float:
@@ -77,9 +86,9 @@ def peak_megabytes(process: int) -> float:
     return int(status.partition("VmHWM:")[2].split()[0]) / 1024
 
 
-def by_command(file: Path, jobs: int) -> Cost:
+def by_command(file: Path, jobs: int, form: str = "json") -> Cost:
     """Check a file with a new command."""
-    command = [sys.executable, "-m", "momlint", *_CHECK, "--jobs", str(jobs), str(file)]
+    command = [sys.executable, "-m", "momlint", *_CHECK, "--format", form, "--jobs", str(jobs), str(file)]
     started = time.monotonic()
     with subprocess.Popen(command, cwd=CHECKOUT, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout is not None
@@ -89,7 +98,7 @@ def by_command(file: Path, jobs: int) -> Cost:
     return Cost(time.monotonic() - started, usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024, report)
 
 
-def on_spark(file: Path) -> tuple[Cost, list[StageCost]]:
+def on_spark(file: Path, form: str = "json") -> tuple[Cost, list[StageCost]]:
     """Check a file on the active session. Return the stages that run shares."""
     from momlint.cli import main
     from momlint.run.workers.divided import QueryStage
@@ -97,11 +106,12 @@ def on_spark(file: Path) -> tuple[Cost, list[StageCost]]:
     from momlint.run.workers.supervisor import ChildSupervisor
 
     stages, run = [], OnSpark.run
-    child_peaks, close = [], ChildSupervisor.close
+    child_peaks, child_seconds, close = [], [], ChildSupervisor.close
 
     def closing(supervisor: ChildSupervisor) -> None:
         if supervisor._child is not None:
             child_peaks.append(peak_megabytes(supervisor._child._process.pid))
+            child_seconds.append(cpu_seconds(supervisor._child._process.pid))
         close(supervisor)
 
     def recording(runner: OnSpark, work: Any, seconds: Sequence[float]) -> Iterator[Any]:
@@ -117,12 +127,14 @@ def on_spark(file: Path) -> tuple[Cost, list[StageCost]]:
         patch.object(OnSpark, "run", recording),
         patch.object(ChildSupervisor, "close", closing),
     ):
-        report = Path(folder, "report.json")
+        report = Path(folder, "report")
         Path("/proc/self/clear_refs").write_text("5")  # This resets the peak resident size.
-        started, cpu = time.monotonic(), tree_seconds()
-        main([*_CHECK, "--runner", "spark", "--quiet", "--output", str(report), str(file)])
+        started, cpu, own_cpu = time.monotonic(), tree_seconds(), time.process_time()
+        with redirect_stderr(io.StringIO()):  # `--quiet` would also drop the verdict of the text report.
+            main([*_CHECK, "--format", form, "--runner", "spark", "--output", str(report), str(file)])
+        driver_cpu = time.process_time() - own_cpu + sum(child_seconds)
         megabytes = peak_megabytes(os.getpid()) + max(child_peaks, default=0)
-        return Cost(time.monotonic() - started, tree_seconds() - cpu, megabytes, report.read_text()), stages
+        return Cost(time.monotonic() - started, tree_seconds() - cpu, megabytes, report.read_text(), driver_cpu), stages
 
 
 def compare(name: str, file: Path, worker_start: float, *, has_pool: bool) -> bool:

@@ -1,11 +1,13 @@
 """Measure the check of a topic registry on Spark.
 
-    python -m bench.parallel.bench_registry time [--topics 100000] [--teams] [--parquet]
+    python -m bench.parallel.bench_registry time [--topics 100000] [--teams] [--parquet] [--format text]
     python -m bench.parallel.bench_registry memory [--topics 100000]
 
 `time` gives each topic its own random ends, so that most topics are a class of their own. It compares one process with
 a warm `local[2]`, and fails if the reports differ. Run it on an idle Linux machine. With `--teams`, the topics share
 500 sets of ends. With `--parquet`, each table is a folder of 16 files, which Spark splits as it does for 16 cores.
+It also checks a quarter of the topics on Spark, and compares the CPU time of the Python driver. That time includes the
+start of the child that runs the check, but not that of the command and its session.
 
 The time with 16 executors is computed, and not measured. Spark records the duration of each task, with its time in
 Python and in Java. The benchmark replays the tasks of each stage on 2 and on 16 cores, and subtracts the difference
@@ -87,25 +89,27 @@ def stages_since(context: SparkContext, since: float) -> list[StageTimes]:
     return stages
 
 
-def compare_times(folder: Path, shape: str, topics: int, teams: int, *, is_parquet: bool) -> bool:
+def compare_times(folder: Path, shape: str, topics: int, teams: int, *, is_parquet: bool, form: str) -> bool:
     """Print the times of one process and of Spark. Return whether the reports are equal."""
     from momlint.run.workers import ShardLimits
     from momlint.run.workers.spark import OnSpark
 
     file, warm_up = registry(folder, shape, topics, teams), registry(folder / "warm-up", shape, 20_000, TEAMS)
+    quarter = registry(folder, shape, topics // 4, teams)
     if is_parquet:
-        as_parquet(file)
-        as_parquet(warm_up)
+        for written in (file, warm_up, quarter):
+            as_parquet(written)
     splits = {"spark.sql.files.minPartitionNum": str(EXECUTORS)}
     with OnSpark(f"local[{CORES}]", ShardLimits(), conf=splits) as session:
-        on_spark(warm_up)
+        on_spark(warm_up, form)
+        smaller, _ = on_spark(quarter, form)
         started = time.monotonic()
         session.worker_environments(CORES)
         worker_start = time.monotonic() - started
         since = time.time()
-        spark, _ = on_spark(file)
+        spark, _ = on_spark(file, form)
         stages = stages_since(session.session.spark.sparkContext, since)
-    serial = by_command(file, 1)
+    serial = by_command(file, 1, form)
     for runner, cost in (("one process", serial), ("Spark", spark)):
         ratios = f"{cost.elapsed / serial.elapsed:.2f} in elapsed time, {cost.cpu / serial.cpu:.2f} in CPU time"
         print(f"{runner:12} {cost.elapsed:6.1f} s elapsed {cost.cpu:6.1f} s of CPU {cost.megabytes:6,.0f} MB  {ratios}")
@@ -116,6 +120,10 @@ def compare_times(folder: Path, shape: str, topics: int, teams: int, *, is_parqu
     print(f"  outside tasks: {remainder:.1f} s; the start of a worker: {worker_start:.1f} s")
     computed = remainder + worker_start + sum(stage.seconds_on(EXECUTORS) for stage in stages)
     print(f"  computed for {EXECUTORS} executors: {computed:.1f} s, a speed-up of {serial.elapsed / computed:.1f}")
+    growth = (
+        f"{spark.driver_cpu / smaller.driver_cpu:.2f} times the {smaller.driver_cpu:.1f} s of {topics // 4:,} topics"
+    )
+    print(f"  the driver: {spark.driver_cpu:.1f} s of CPU, {growth}")
     return spark.report == serial.report != ""
 
 
@@ -141,11 +149,14 @@ def main() -> int:
     parser.add_argument("--shape", choices=SHAPES, default="kafka-lists")
     parser.add_argument("--teams", action="store_const", const=TEAMS, default=0)
     parser.add_argument("--parquet", action="store_true")
+    parser.add_argument("--format", choices=("json", "text"), default="json")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         if options.measure == "memory":
             compare_memory(Path(folder), options.shape, options.topics)
-        elif not compare_times(Path(folder), options.shape, options.topics, options.teams, is_parquet=options.parquet):
+        elif not compare_times(
+            Path(folder), options.shape, options.topics, options.teams, is_parquet=options.parquet, form=options.format
+        ):
             print("the reports differ")
             return 1
     return 0
