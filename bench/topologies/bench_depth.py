@@ -8,6 +8,7 @@ The meshes are those of `bench.topologies.meshes`. Each row is one whole command
     zones      the same, if a zone fails in place of one link or broker
     latency    `hops-3` with latency limits, to the same file with one tolerated failure
     size       `takeover-3` with ten times the brokers and topics, to itself
+    federation 30 federated RabbitMQ brokers that tolerate two failed links, to the same file without `tolerate`
     commands   `trace`, `why`, `diff`, `view`, `--base` and `--certificate`, to `check`
 
 The benchmark fails if a run reaches --limit, a sound mesh is not proved, or a mistake is not reported.
@@ -26,9 +27,9 @@ from typing import Any
 import yaml
 
 from bench.topologies.bench_estates import CHECKOUT, Run, check, command
-from bench.topologies.meshes import MESHES, mesh_topology, tolerating, with_latencies, with_zones
+from bench.topologies.meshes import MESHES, federation, mesh_topology, tolerating, with_latencies, with_zones
 
-CASES = ("depth", "zones", "latency", "size", "commands")
+CASES = ("depth", "zones", "latency", "size", "federation", "commands")
 
 
 @dataclass
@@ -88,6 +89,12 @@ class Benchmark:
         large = mesh._replace(brokers=10 * mesh.brokers, topics=10 * mesh.topics)
         usual = self.checked("takeover-3", mesh_topology(mesh, self.seed))
         self.checked("takeover-3, ten times", mesh_topology(large, self.seed), usual)
+
+    def federation(self) -> None:
+        """Time a bridged mesh."""
+        topology = federation(self.seed)
+        without = {key: value for key, value in topology.items() if key != "failures"}
+        self.checked("federation", topology, self.checked("federation, no failure", without))
 
     def commands(self) -> None:
         """Time the other commands. `diff` and `--base` compare each mesh with a copy that lacks one link."""

@@ -3,7 +3,8 @@
 `write` is the command without its check of the files. `check files` checks the design with the written files, as
 ``deployment`` and ``design: true`` do. A design without its standby addresses is timed too, which `render` refuses.
 
-The last lines time `render` for a RabbitMQ hub with shops. The hub has a queue, a policy and two links for each shop.
+Further lines time `render` for a RabbitMQ hub with shops. The hub has a queue, a policy and two links for each shop.
+The last lines time it for the irregular trees of `bench.topologies.trees`. An empty list of sizes skips a part.
 """
 
 from __future__ import annotations
@@ -11,10 +12,14 @@ from __future__ import annotations
 import argparse
 import sys
 import tempfile
+from collections.abc import Mapping
 from pathlib import Path
+
+import yaml
 
 from bench.deployments.bench_edges import MOMLINT, Command, Cost, measure, run, show
 from bench.topologies.bench_pictures import readme_estate
+from bench.topologies.trees import LINK_KINDS, tree_design
 
 _WITHOUT_CHECK = """\
 import sys
@@ -81,23 +86,32 @@ def _keys(folder: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in folder.glob("deploy/secrets/**/*.pem")}
 
 
-def rabbitmq_cost(shops: int, runs: int) -> Cost:
-    """Return the cost of `render` for a RabbitMQ hub with so many shops."""
-    with tempfile.TemporaryDirectory() as scratch:
-        folder = Path(scratch)
-        (folder / "topology.yaml").write_text(_RABBITMQ_SHOPS.replace("SHOPS", str(shops)), encoding="utf-8")
-        return measure([Command([*_TO_NEW_FOLDER, *MOMLINT, "render", "topology.yaml"], folder)], runs)[0]
+def show_growth(designs: Mapping[str, str], runs: int) -> None:
+    """Print the cost of `render` for each of some designs, by their titles. Compare it with that of the first."""
+    first: list[tuple[str, Cost]] = []
+    for title, text in designs.items():
+        with tempfile.TemporaryDirectory() as scratch:
+            folder = Path(scratch)
+            (folder / "topology.yaml").write_text(text, encoding="utf-8")
+            (cost,) = measure([Command([*_TO_NEW_FOLDER, *MOMLINT, "render", "topology.yaml"], folder)], runs)
+        show(f"render, {title}", cost, *first)
+        first = first or [(title, cost)]
+
+
+def _sizes(text: str) -> list[int]:
+    return [int(size) for size in text.split(",") if size]
 
 
 def main() -> None:
-    """Print four lines for each size of the estate, and one for each number of shops."""
+    """Print four lines for each size of the estate, and one for each number of shops and each tree."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--brokers", default="200,2107", help="the sizes of the fleets")
-    parser.add_argument("--shops", default="100,1000", help="the numbers of RabbitMQ shops")
+    parser.add_argument("--brokers", type=_sizes, default="200,2107", help="the sizes of the fleets")
+    parser.add_argument("--shops", type=_sizes, default="100,1000", help="the numbers of RabbitMQ shops")
+    parser.add_argument("--trees", type=_sizes, default="25,250", help="the numbers of brokers in a tree")
     parser.add_argument("--runs", type=int, default=3)
     options = parser.parse_args()
     smallest: list[tuple[str, dict[str, Cost]]] = []
-    for brokers in map(int, options.brokers.split(",")):
+    for brokers in options.brokers:
         cost = costs(fleet(brokers), options.runs)
         steps = Cost(cost["write"].seconds + cost["check files"].seconds, 0)
         for work, baseline in (("write", ("check", cost["check"])), ("render", ("write and check files", steps))):
@@ -106,11 +120,11 @@ def main() -> None:
         show(f"render again, {brokers:,} brokers", cost["render again"], ("render", cost["render"]))
         show(f"render with a mistake, {brokers:,} brokers", cost["render faulty"], ("check", cost["check faulty"]))
         smallest = smallest or [(f"{brokers:,} brokers", cost)]
-    fewest: list[tuple[str, Cost]] = []
-    for shops in map(int, options.shops.split(",")):
-        rendering = rabbitmq_cost(shops, options.runs)
-        show(f"render, {shops:,} RabbitMQ shops", rendering, *fewest)
-        fewest = fewest or [(f"{shops:,} shops", rendering)]
+    hubs = {f"{shops:,} RabbitMQ shops": _RABBITMQ_SHOPS.replace("SHOPS", str(shops)) for shops in options.shops}
+    show_growth(hubs, options.runs)
+    for product in LINK_KINDS:
+        trees = {f"{product} tree of {size:,}": yaml.safe_dump(tree_design(product, size)) for size in options.trees}
+        show_growth(trees, options.runs)
 
 
 if __name__ == "__main__":

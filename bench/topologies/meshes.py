@@ -1,4 +1,4 @@
-"""Write random regular meshes of routers in which several links or brokers may fail at once."""
+"""Write random regular meshes in which several links or brokers may fail at once."""
 
 from __future__ import annotations
 
@@ -53,6 +53,16 @@ def mesh_topology(mesh: Mesh, seed: int, *, has_mistake: bool = False) -> dict[s
     if mesh.has_takeover:
         failures["takeover"] = {name: (names * 2)[number + 1 : number + 4] for number, name in enumerate(names)}
     return {"momlint": 1, "brokers": names, "links": sorted(map(list, links)), "topics": topics, "failures": failures}
+
+
+def federation(seed: int) -> dict[str, Any]:
+    """Return 30 federated RabbitMQ brokers with four links each, whose five topics must survive two failed links."""
+    topology = mesh_topology(Mesh(30, 4, 5, {"links": 2}), seed)
+    links = [{"between": ends, "kind": "federation", "max_hops": 8} for ends in topology["links"]]
+    topics = {}
+    for name, entry in topology["topics"].items():
+        topics[name] = entry | {"subscribers": entry["subscribers"][:1], "duplicates": "allow"}
+    return topology | {"routing": {"product": "rabbitmq"}, "links": links, "topics": topics}
 
 
 def tolerating(topology: dict[str, Any], tolerate: dict[str, int]) -> dict[str, Any]:
