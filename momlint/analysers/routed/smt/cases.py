@@ -8,10 +8,11 @@ over branches to one with a working path.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Container, Iterable, Iterator, Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, reduce
 from itertools import pairwise
+from operator import or_
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeAlias
 
 import numpy as np
@@ -50,7 +51,8 @@ class RouteEnds(NamedTuple):
 class _Shape(NamedTuple):
     """A case without names. Its *parts* are the brokers of both ends, then its paths, and then the broker `down`.
 
-    Each element has its limits, and a bit for each part that it stops. Each path has the positions of its two ends.
+    Each element has its limits, and a bit for each part that it stops. The `failed` ones all fail, so they share their
+    bits. Each path has the positions of its two ends.
     """
 
     failed: tuple[tuple[_Limits, int], ...]
@@ -182,10 +184,15 @@ class CaseShapes:
                 for element in (member, *self._groups.get(member, ())):
                     stops[element] |= 1 << number
         limits = self._limits
-        failed = tuple(sorted((limits[element], stops.pop(element, 0)) for element in failure))
-        others = frozenset(
-            (limits[each], bits) for each, bits in stops.items() if limits[each] and each not in branches
-        )
+        stopped = reduce(or_, (stops.pop(element, 0) for element in failure), 0)
+        # Omit what can neither fail nor matter, so that more cases share a shape.
+        used = Counter(limit for element in failure for limit in limits[element])
+        spent = {(case, position) for (case, position), count in used.items() if count >= self._mosts[case][position]}
+        elements = {(limits[each], bits) for each, bits in stops.items() if each not in branches}
+        may_fail = [(own, bits) for own, bits in elements if not spent.issuperset(own)]
+        unused = _unused_standbys(ends, reduce(or_, (bits for _, bits in may_fail), stopped))
+        others = frozenset((own, kept) for own, bits in may_fail if (kept := bits & ~(stopped | unused)))
+        failed = tuple((own, stopped & ~unused) for own in sorted(limits[element] for element in failure))
         paths = tuple(positions for positions, _ in ways)
         self._shapes[_Shape(failed, others, len(ends.sources), len(ends.dests), paths, ends.down is not None)] = None
 
@@ -234,6 +241,15 @@ class CaseShapes:
                 heads[tail].append((head, number))
                 tails[head].append((tail, number))
         return {True: heads, False: tails}
+
+
+def _unused_standbys(ends: RouteEnds, may_stop: int) -> int:
+    """Return a bit for each broker that follows one which keeps working. `may_stop` has the parts that need not."""
+    unused = 0
+    for first, count in ((0, len(ends.sources)), (len(ends.sources), len(ends.dests))):
+        working = next((part for part in range(first, first + count) if not may_stop >> part & 1), first + count)
+        unused |= sum(1 << part for part in range(working + 1, first + count))
+    return unused
 
 
 def _positions(ends: RouteEnds, source: int, dest: int) -> list[tuple[int, int]]:
