@@ -181,7 +181,7 @@ class RabbitClients(SocketClients):
     def _has_all_members(self, cluster: str) -> bool:
         """Return whether each quorum queue has the fewest replicas that an entry states, and all are online."""
         nodes = self.services_of(cluster)
-        stated = [entry.replicas for entry in self.promises.entries if (entry.replicas or 1) > 1]
+        stated = [entry.replicas for entry in self.promises.entries if entry.replicas]
         needed = min(len(nodes), *stated or [1])
         return self._controls(nodes[0], "eval", _HAS_REPLICAS % needed)
 
