@@ -106,7 +106,7 @@ class ChangeTrial(Trial):
         self._try_first_messages()
 
         self._begin("count")
-        owed = [own for own in waiting if _is_kept(own.flow, own.subscriber, [old, *deployment.designs])]
+        owed = [own for own in waiting if is_kept(own.flow, own.subscriber, [old, *deployment.designs])]
         self._collect_waiting(owed)
         repeats, of_arrived = self._repeats(earlier_copies)
         # A killed service cannot save what it has passed on, so its successor rightly sends that again.
@@ -229,7 +229,7 @@ class ChangeTrial(Trial):
         repeated: Counter[str] = Counter()
         for copy in copies:
             flow, subscriber = self._sent[copy.text].flow, copy.reader.broker
-            if _is_kept(flow, subscriber, designs) and all(design.has_one_path(flow) for design in designs):
+            if is_kept(flow, subscriber, designs) and all(design.has_one_path(flow) for design in designs):
                 repeated[f"{flow.topic} from {flow.publisher} to {subscriber}"] += 1
         if repeated:
             raise BrokenPromiseError("repeated", f"these messages had arrived before the start: {dict(repeated)}")
@@ -241,7 +241,7 @@ class ChangeTrial(Trial):
             self._readers_of[text].add(reader)
 
 
-def _is_kept(flow: Flow, subscriber: str, designs: Iterable[Promises]) -> bool:
+def is_kept(flow: Flow, subscriber: str, designs: Iterable[Promises]) -> bool:
     """Return whether each design stores a route as well as the flow's entry does, and under the same name."""
 
     def keeps(design: Promises, entry: Topic) -> bool:

@@ -78,6 +78,14 @@ def test_the_trial_reports_a_planted_fault(name, trials):
     assert fault.kind == kind, fault
 
 
+@pytest.mark.release
+def test_the_trial_reports_a_job_that_removes_nothing(tmp_path):
+    nothing_retired = Edit("*/retired.json", r' *\{"kind".*\n', "")
+    outcome, _ = series_outcome(Series([OPEN_FEDERATION, NARROW_FEDERATION], [None, nothing_retired]), tmp_path)
+    assert outcome.fault is not None
+    assert outcome.fault.kind == "leaked", outcome.fault
+
+
 @pytest.mark.parametrize("name", SOUND)
 def test_running_brokers_follow_their_design(name, trials):
     outcome, _ = trials[name].result()
