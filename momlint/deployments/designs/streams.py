@@ -21,7 +21,8 @@ from momlint.deployments.designs.settings import lower_limit
 from momlint.findings import Draft, Place, RelatedDraft
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, Backlog, LimitKey
 from momlint.model.facts.stores import Location, replica_count
-from momlint.model.topology.covering import overlap
+from momlint.model.facts.streams import CopiedStream
+from momlint.model.topology.covering import covers, overlap
 from momlint.model.topology.nats_paths import Hop, forwards_all
 
 
@@ -92,6 +93,9 @@ class StreamComparison:
                 yield from self._limits(reading.hops, deployed)
         for copy in self.deployed.all_copies():
             yield from self._surplus(copy)
+        for deployed in self.deployed.all.values():
+            for source in deployed.facts.external_sources:
+                yield from self._external_surplus(deployed, source)
         if all(self.counterparts.values()):
             yield from self.denials.differences(self._overlapping)
 
@@ -231,6 +235,26 @@ class StreamComparison:
                 lines = [(file, span.start.line) for file, span in filter(None, [copy.source.fault])]
                 yield difference._replace(topics=self._overlapping(subject), fault_lines=lines)
                 return
+
+    def _external_surplus(self, deployed: DeployedStream, source: CopiedStream) -> Iterator[Difference]:
+        """Report a source that copies more from an external broker than designed. The proof follows only the design."""
+        (subject,) = source.subjects
+        wanted = [text for name in deployed.brokers for text in self._from_external.get(name, ())]
+        if not any(covers(text, subject, "nats") for text in wanted):
+            advice = f"set `filter_subject` to {listed(wanted)}" if wanted else "remove the source"
+            how = phrase("design-copies-more", subject=subject, origin=source.node)
+            stated = self._alone.section_places.get("links", self._alone.place).key
+            difference = self._other(deployed, how, source.location, advice, stated)
+            yield difference._replace(topics=self._overlapping(subject))
+
+    @cached_property
+    def _from_external(self) -> dict[str, list[str]]:
+        """Return the subjects that each broker copies from external ones, in the design."""
+        subjects = defaultdict(list)
+        for stream in self._layout.streams:
+            copied = (each.filter for each in stream.sources if self._alone.brokers[each.stream.broker].external)
+            subjects[self._names[stream.broker]] += copied
+        return subjects
 
     def _other(self, deployed: DeployedStream, how: str, location: Location, advice: str, stated: Place) -> Difference:
         return store_difference(deployed.cluster, deployed.store, stated, location, how=how, advice=advice)

@@ -10,7 +10,8 @@ from momlint.model.facts.settings import ProductSetting
 ORIGINS: Final = "jetstream-origin"
 SOURCES: Final = "jetstream-source"
 CLIENTS: Final = "jetstream-clients"
-SYSTEM_ACCOUNT_NAME: Final = "SYS"
+#: The system account of a server that names none. A cluster keeps its meta group in a folder with that name.
+SYSTEM_ACCOUNT_NAME: Final = "$SYS"
 
 
 def _nats(name: str, default: str | int | None, condition: str, reason: str) -> ProductSetting:

@@ -55,6 +55,8 @@ class StreamFacts(NamedTuple):
     is_certain: bool = True
     #: The filters of the `unreached` sources and mirrors.
     unreached_subjects: tuple[str, ...] = ()
+    #: Those of them that copy from an ``external`` broker of the design. The `node` of each is the name in its source.
+    external_sources: tuple[CopiedStream, ...] = ()
 
 
 class StreamSubscriber(NamedTuple):

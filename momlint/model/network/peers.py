@@ -110,6 +110,8 @@ class ManifestSettings(NamedTuple):
     stream_subscribers: tuple[StreamSubscriber, ...] = ()
     #: The pairs of servers that an ``assumed`` link of such a design joins, and whether it does only after a failover.
     assumed_pairs: Mapping[frozenset[str], bool] = {}
+    #: The JetStream domains of such a design's ``external`` brokers. The design says what may be copied from them.
+    external_domains: frozenset[str] = frozenset()
     #: Whether a subscriber that is named only by its broker reads a declared queue that is bound to its topics.
     reads_bound_queues: bool = False
     #: The queues from which `topics` requires each client to read, by the client's name.

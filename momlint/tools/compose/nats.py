@@ -235,6 +235,8 @@ class _Printer:
         gateways = {other.name: _urls("nats", other.servers, GATEWAY_PORT) for other in others}
         application = Certificate(application_login(cluster.name))
         denials = [*application_denials(supercluster, self._streams[supercluster.domain])]
+        account = self._plan.system_account_of(supercluster)
+        is_kept = account != SYSTEM_ACCOUNT_NAME
         for server in cluster.servers:
             if server.is_external:
                 if server.name in self._tls_peers or _own_in(supercluster):
@@ -260,7 +262,7 @@ class _Printer:
                 cluster=cluster,
                 supercluster=supercluster,
                 gateways=gateways,
-                system_account=SYSTEM_ACCOUNT_NAME,
+                system_account=account if supercluster.needs_system_account or is_kept else "",
                 authority=AUTHORITY_PATH,
                 operator=OPERATOR,
                 application=application.login,

@@ -12,6 +12,7 @@ from momlint.analysers.bridged.plan.nats.earlier import DOMAIN, STREAM
 from momlint.analysers.bridged.plan.nats.plan import NatsPlan
 from momlint.analysers.bridged.plan.servers import servers_of
 from momlint.base.phrasing import listed
+from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
 from momlint.model.recorded_plan import RecordedPlan, Values
 from momlint.tools.compose.items import NEW_FOLDER
 from momlint.tools.compose.nats_items import server_values, stream_values
@@ -56,7 +57,8 @@ def _domains(
         first = next(iter(servers))
         brokers = sorted({plan.names[broker_of[host]] for host in servers})
         name = _string("^  domain: ", configurations[first]) or plan.domains[broker_of[first]]
-        yield name, {"brokers": brokers, "servers": servers, "founders": len(servers)}
+        account = "SYS" if "\nsystem_account: SYS\n" in configurations[first] else SYSTEM_ACCOUNT_NAME
+        yield name, {"brokers": brokers, "servers": servers, "founders": len(servers), "system_account": account}
 
 
 def _string(before: str, text: str) -> str:

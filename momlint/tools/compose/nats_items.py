@@ -3,7 +3,7 @@
 | Kind | Name | Fields |
 |---|---|---|
 | stream | Its name | ``broker``, ``subject`` or ``sources`` (the copied stream by filter), ``replicas``, limits |
-| JetStream domain | Its name | ``brokers``, ``servers`` (by host), and the number of ``founders`` that it first had |
+| JetStream domain | Its name | ``brokers``, ``servers``, their first number as ``founders``, ``system_account`` |
 | stored route | ``FILTER from A to B`` | ``filter``, ``ends``, and the ``streams`` that a durable message passes |
 """
 
@@ -109,6 +109,7 @@ class NatsItems:
             "brokers": sorted(self._plan.names[broker] for each in supercluster.clusters for broker in each.brokers),
             "servers": dict(sorted(servers.items())),
             "founders": old.get("founders", len(servers)),
+            "system_account": self._plan.system_account_of(supercluster),
         }
         known = old.get("servers", {})
         changed = (server for server, _ in members if known.get(server.host) != servers.get(server.host))

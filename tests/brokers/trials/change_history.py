@@ -105,6 +105,8 @@ class History:
         if self._latest is not None and not allows_loss:
             _require_durable_routes(self._latest, promises, stage)
         self._require_same_files(kept, stage)
+        if self._latest is not None and promises.product == "nats":
+            promises.list_settings_of(self._repository / self._file)  # Only these name the streams to read.
         self._latest, self.asks_for_loss = promises, _ALLOW_LOSS in output
         self._undeployed.append((promises, description))
         return True

@@ -95,6 +95,12 @@ class Promises:
             for publisher in self.names(entry.publishers)
         ]
 
+    def list_settings_of(self, file: Path) -> None:
+        """Take the settings from the verdict about a design's `file` with its written folder, which keeps old names."""
+        report = momlint.check(file, root=file.parent, engine="graph", jobs=1)
+        assert report.verdict.status == "proved", render("concise", report).text
+        self.verdict["settings"] = json.loads(render("json", report).text)["verdict"].get("settings", ())
+
     def names(self, brokers: Collection[int]) -> list[str]:
         """Return the names of some brokers of the topology."""
         return [self.brokers[number] for number in brokers]

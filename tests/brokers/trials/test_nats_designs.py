@@ -106,7 +106,9 @@ OMISSIONS = {
     "server_tags": (Case(RACKS, without("servers/*", "server_tags.*")), "no start"),
     # A stream without a placement lies in the cluster of the client that creates it.
     "placement.cluster": (
-        Case(PLACED, [without("streams/*", r'"placement": [^}]*},'), Edit("*.sh", r"nats://\S*", "nats://east-1")]),
+        Case(
+            PLACED, [without("streams/*", r'"placement": [^}]*},'), Edit("streams.txt", r"nats://\S*", "nats://east-1")]
+        ),
         "undelivered",
     ),
 }

@@ -328,6 +328,31 @@ def test_an_external_leaf_node_may_use_any_server_of_its_hub(written):
     assert "servers/shop.conf" not in written(design.replace(", durable: true", ""))
 
 
+def test_a_source_may_copy_the_designed_subjects_from_an_external_broker(written, tmp_path):
+    design = f"""{HEAD}brokers: {{hub-1: {{cluster: hub}}, shop: {{external: true, hosts: [shop.example.net]}}}}
+links: [{{between: [shop, hub], kind: leaf, durable: true, topics: [sales.eu]}}]
+topics:
+  sales.eu: {{publishers: [shop], subscribers: [hub], replicas: 1, durable: true}}
+"""
+    files = edited(written(design), "streams/SALES_EU_shop_hub.json", '"sales.eu"', '"sales.>"')
+    report = checked(design, files, tmp_path)
+    assert report.verdict.status == "failed"
+    assert [block.help for block in blocks(report)] == ["set `filter_subject` to `sales.eu`, or change the design"]
+
+
+def test_a_publisher_without_a_zone_is_no_relay_of_a_route_with_a_budget(written):
+    design = f"""{HEAD}brokers:
+  "hub-{{n}}": {{for_each: {{n: 1..3}}, cluster: hub, zone: "z{{n}}"}}
+  shop:
+links: [{{between: [shop, hub], kind: leaf, durable: true, topics: [sales, orders]}}]
+topics:
+  sales: {{publishers: [shop], subscribers: [hub], replicas: 3, durable: true, max_hops: 2}}
+  orders: {{publishers: [hub], subscribers: [shop], replicas: 3, durable: true}}
+failures: {{tolerate: {{zones: 1}}}}
+"""
+    assert "streams/SALES_shop_hub.json" in written(design)
+
+
 def test_the_clients_of_a_failed_server_stay_in_their_cluster(written):
     design = f"""{HEAD}brokers:
   "{{c}}-{{n}}": {{for_each: {{c: [main, dr], n: 1..3}}, cluster: "{{c}}", site: "{{c}}", zone: "{{c}}{{n}}"}}

@@ -1,5 +1,6 @@
 """Changes of NATS designs in one folder. `tests/brokers/trials/test_nats_changes.py` applies them to real servers."""
 
+import hashlib
 import json
 from pathlib import Path
 from typing import NamedTuple
@@ -11,6 +12,7 @@ import momlint
 from momlint.analysers.bridged.plan.design import design_of
 from momlint.model.topology.load import load_source
 from momlint.readers.interface import link_design
+from momlint.readers.products.nats.packaging import PACKAGING
 from momlint.source import read_source
 from momlint.tools.compose.comparison import changes_of, next_record
 from momlint.tools.compose.items import Effect
@@ -158,6 +160,12 @@ def test_a_supercluster_keeps_its_domain_in_another_order():
     assert run.stream("A_eu_shop")["sources"][0]["external"]["api"] == "$JS.eu.API"
 
 
+def test_a_first_leaf_node_gives_a_supercluster_the_system_account_that_it_had_by_default():
+    run = last_run(two_hubs(GATEWAY), two_hubs(GATEWAY, leaf("shop", "eu")))
+    assert run.is_applied
+    assert '\nsystem_account: "$SYS"\n' in run.project.files["servers/us-1.conf"]
+
+
 def backlogs(*amounts):
     """Return a design in which a shop for each amount copies one stream."""
     links = [leaf(f"shop-{number}", backlog=amount) for number, amount in enumerate(amounts)]
@@ -257,6 +265,11 @@ def test_the_output_and_the_verdict_name_the_kept_streams(run):
     assert contents() == before
 
 
+def test_the_reader_knows_the_written_program():
+    program = last_run(local("a")).project.files["create-streams.sh"]
+    assert hashlib.sha256(program.encode()).hexdigest() in PACKAGING.scripts.written_programs
+
+
 def record_of_0_11(text, without=""):
     folder = json.loads(FOLDERS_OF_0_11.read_text())["nats"]
     files = {path.removeprefix("deploy/"): "\n".join(lines) + "\n" for path, lines in folder.items()}
@@ -286,3 +299,21 @@ def test_a_changed_design_keeps_the_names_of_0_11():
 def test_files_of_0_11_that_do_not_settle_a_stream_are_refused(subject, edited, reason):
     with pytest.raises(Refused, match=reason):
         record_of_0_11(design_of_0_11(subject), without=edited)
+
+
+def test_a_supercluster_of_0_11_keeps_its_system_account():
+    text = design({"a": stored("eu", "eu")}, [GATEWAY], cluster("eu", 1) | cluster("us", 1))
+    definition = {"name": "A_eu", "subjects": ["a"], "num_replicas": 1}
+    files = {
+        "compose.yaml": "      - eu-1-data:/data\n      - us-1-data:/data\n",
+        "create-streams.sh": "nats --server nats://eu-1:4222 stream add --config streams/A_eu.json\n",
+        "streams/A_eu.json": json.dumps(definition),
+    }
+    for own, other in (("eu", "us"), ("us", "eu")):
+        files[f"servers/{own}-1.conf"] = (
+            f'server_name: "{own}-1"\nsystem_account: SYS\ncluster {{\n  name: "{own}"\n}}\n'
+            f'gateway {{\n  name: "{own}"\n  gateways: [\n    {{name: "{other}", urls: []}}\n  ]\n}}\n'
+        )
+    run = last_run(text, record=plan_of_files(design_from(text), files, Numbers()))
+    assert run.changes == []
+    assert '\nsystem_account: "SYS"\n' in run.project.files["servers/us-1.conf"]

@@ -50,8 +50,10 @@ def _relays(
 
     unseen, required = set(suspects), context.outcomes.listed.required
     for working, requirement, followed in classes_on_all_paths(net, required, is_wanted, lambda: not unseen):
+        homes = {processes[publisher] for publisher in requirement.publishers}
         for arc in filter(is_link, arcs_before(working, followed, is_link)):
-            if processes[arc.head] in suspects:
+            # A copy may return to its publisher over another address of one link, and leave it again.
+            if processes[arc.head] in suspects and homes != {processes[arc.head]}:
                 unseen.discard(processes[arc.head])
                 yield processes[arc.head], requirement.label
 

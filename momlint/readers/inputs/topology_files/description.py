@@ -271,7 +271,11 @@ class Description:
         }
         settings = settings_of(documents, others, prefixes, part.joined.client_hops)
         if self._is_design and any(store.stream for cluster in part.joined.clusters for store in cluster.stores):
-            from momlint.readers.inputs.topology_files.stream_subscribers import assumed_pairs, stream_subscribers
+            from momlint.readers.inputs.topology_files.stream_subscribers import (
+                assumed_pairs,
+                external_domains,
+                stream_subscribers,
+            )
 
             models = [checked.model for checked in documents if checked.model is not None]
             names = sorted(part.configured.keys() - part.joined.parts.keys())
@@ -279,6 +283,7 @@ class Description:
             settings = settings._replace(
                 stream_subscribers=stream_subscribers(models, names, clusters),
                 assumed_pairs=assumed_pairs(models, names, clusters),
+                external_domains=external_domains(models),
             )
         joined = part.joined_with(settings._replace(external=frozenset(others)))
         keys = {key for checked in documents if checked.model for key in checked.model.model_fields_set}

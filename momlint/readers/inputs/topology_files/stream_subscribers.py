@@ -14,6 +14,7 @@ from itertools import permutations, product
 from typing import TYPE_CHECKING
 
 from momlint.base.globs import matching_names
+from momlint.model.facts.nats_names import token_of
 from momlint.model.facts.streams import StreamSubscriber
 from momlint.model.topology.covering import TopicIndex, common_filters, covers
 from momlint.model.topology.takeover import Role, target_names
@@ -75,6 +76,12 @@ def assumed_pairs(
             for pair in product(ends.servers([own]), ends.servers([other])):
                 pairs[frozenset(pair)] = False
     return pairs
+
+
+def external_domains(models: Sequence[TopologyFile]) -> frozenset[str]:
+    """Return the JetStream domain that the plan gives to each ``external`` broker."""
+    entries = (item for model in models for item in (model.brokers or {}).items())
+    return frozenset(token_of(entry.cluster or name) for name, entry in entries if entry and entry.external)
 
 
 class _Ends:

@@ -327,7 +327,7 @@ class _Reader:
                 "MOM813",
                 gateway,
                 phrase("no-system-account"),
-                "declare an account and select it with `system_account: SYS`",
+                'declare the account `"$SYS"`, and select it with `system_account: "$SYS"`',
                 label="no `system_account`",
                 related=(self.broker.related(leaves.key_at, "the leaf node listener"),),
             )

@@ -13,6 +13,7 @@ from momlint.analysers.bridged.plan.nats.limits import Limits, stream_limits
 from momlint.analysers.bridged.plan.nats.permissions import Permissions
 from momlint.analysers.bridged.plan.servers import Server, servers_of
 from momlint.analysers.bridged.storage.stream_layout import Stream, StreamLayout
+from momlint.model.facts.nats_settings import SYSTEM_ACCOUNT_NAME
 
 
 class Cluster(NamedTuple):
@@ -90,6 +91,10 @@ class NatsPlan:
     def limits(self) -> dict[Stream, Limits]:
         """Return the limits of the streams that have or need any."""
         return stream_limits(self.layout, self.design.finder)
+
+    def system_account_of(self, supercluster: Supercluster) -> str:
+        """Return the name of a system account. With another, a cluster forgets its streams, and then deletes them."""
+        return self.earlier.domains.get(supercluster.domain, {}).get("system_account", SYSTEM_ACCOUNT_NAME)
 
     def is_remote(self, stream: Stream, reader: int) -> bool:
         """Return whether a broker reaches a stream only across a leaf connection."""

@@ -41,8 +41,8 @@ def _of_servers(plan: NatsPlan) -> Iterator[Setting]:
         names = tuple(plan.names[broker] for cluster in supercluster.clusters for broker in cluster.brokers)
         everywhere = SettingScope("broker", names)
         if supercluster.needs_system_account:
-            yield from facts.ACCOUNTS.needed(everywhere, f"{{{facts.SYSTEM_ACCOUNT_NAME}: {{}}}}")
-            yield from facts.SYSTEM_ACCOUNT.needed(everywhere, facts.SYSTEM_ACCOUNT_NAME)
+            yield from facts.ACCOUNTS.needed(everywhere, f'{{"{facts.SYSTEM_ACCOUNT_NAME}": {{}}}}')
+            yield from facts.SYSTEM_ACCOUNT.needed(everywhere, f'"{facts.SYSTEM_ACCOUNT_NAME}"')
         if supercluster.has_jetstream:
             yield from facts.JETSTREAM.needed(everywhere, "enabled")
         if supercluster.domain in read_remotely:

@@ -97,6 +97,7 @@ class Homes:
         self._assumes_links = meshes.linker.manifest.assumes_links
         self._has_written_links = meshes.linker.manifest.declares_links
         self._assumed_pairs = meshes.linker.manifest.assumed_pairs
+        self._external_apis = {f"$JS.{domain}.API" for domain in meshes.linker.manifest.external_domains}
         self._peers = meshes.linker.peers
         self._systems = _systems(meshes)
         self.passages = Passages(meshes, gates)
@@ -119,6 +120,10 @@ class Homes:
     def home(self, account: NodeId) -> tuple[str, ...]:
         """Return the home of the streams of an account."""
         return self._systems[account.broker], account.key
+
+    def is_external(self, source: StreamSource) -> bool:
+        """Return whether a source copies, without renaming, from the domain of a design's ``external`` broker."""
+        return source.api is not None and source.api.value in self._external_apis and not source.transforms
 
     def server(self, account: NodeId) -> BrokerBuilder:
         """Return the server of an account."""

@@ -23,7 +23,7 @@ from momlint.readers.products.nats.jetstream.passages import Obstacle
 from momlint.readers.products.nats.jetstream.placement import Homes, PlacedStream, delivery_of
 from momlint.readers.products.nats.permissions import reachable
 from momlint.readers.products.nats.server import server_of
-from momlint.readers.products.nats.streams import Stream
+from momlint.readers.products.nats.streams import Stream, StreamSource
 
 NOT_EDITED: Final = "is part of a JetStream stream, which momlint does not edit"
 
@@ -33,6 +33,11 @@ def stopped(route: Route, reason: str, obstacle: Obstacle | None) -> Route:
     if obstacle is None:
         return route._replace(filters=(), selector=LinkSelector(reason, "correct the source", None))
     return route._replace(filters=(), selector=LinkSelector(reason, obstacle.advice, obstacle.location))
+
+
+def _as_written(source: StreamSource) -> CopiedStream:
+    subject = source.filter.value if source.filter else ">"
+    return CopiedStream(source.name.value, (subject,), (source.filter or source.name).location, delivery_of(source))
 
 
 class StreamReaders:
@@ -147,6 +152,7 @@ class StreamReaders:
                 unreached=tuple(source.name.value for source in unreached),
                 unreached_subjects=tuple(source.filter.value if source.filter else ">" for source in unreached),
                 is_certain=not stream.doubts,
+                external_sources=tuple(map(_as_written, filter(self._homes.is_external, unreached))),
             )
         return facts
 
