@@ -40,7 +40,7 @@ RULES_WITH_KINDS = ("MOM803", "MOM805", "MOM808", "MOM816")
 #: The prefix of a rule's `mend` text if ``momlint fix`` has no automatic fix for it.
 NO_FIX_PREFIX = "No automatic fix: "
 
-#: A check takes its analyser's context and yields draft findings. A bridged one may yield other conclusions too.
+#: A check takes its analyser's context and yields draft findings. Some yield other `conclusions` too.
 Check = Callable[[Any], "Iterator[Draft]"]
 
 

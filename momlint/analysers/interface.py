@@ -118,13 +118,10 @@ class Outcome:
     is_stopped: bool = False
 
 
-def is_new(what: str, place: Place, first: Place | None, drafts: list[Draft]) -> bool:
-    """Return whether an analyser's section declares a name for the `first` time. If not, add MOM103 to `drafts`."""
-    if first is not None:
-        related = (RelatedDraft(first.key, "declared here first"),)
-        message = phrase("declared-twice", what=what)
-        drafts.append(Draft("MOM103", place.key, message, "remove one of the two", related=related))
-    return first is None
+def declared_twice(what: str, place: Place, first: Place) -> Draft:
+    """Return MOM103 for a name that an analyser's section has declared at `first` already."""
+    related = (RelatedDraft(first.key, "declared here first"),)
+    return Draft("MOM103", place.key, phrase("declared-twice", what=what), "remove one of the two", related=related)
 
 
 def verdicts(

@@ -9,7 +9,7 @@ lowest layer up:
 - `solver` cross-checks the search, and `propagation` runs it for a whole topology.
 - `loops`, `deliveries`, `fault_tolerance`, `storage` and `specifications` produce the findings. `failure_search`
 selects the failures to check.
-- `stages`, `checks` and `policies` run those searches, and return `conclusions`. `proof` adds them up.
+- `stages`, `checks` and `policies` run those searches, and return their conclusions. `proof` adds them up.
 - `answers` tells the commands what happens to a route or a message.
 - `suggestions` proposes requirements, and `certificate` proves results.
 

@@ -44,7 +44,8 @@ def affected_part(before: Topology, after: Topology, further_keys: Collection[st
     try:
         prefixes = [_filter_prefix(language, entry) for entry in _edited_filters(before.links, after.links)]
         prefixes += (_topic_prefix(language, topic) for topic in topics if topic.name in keys)
-        keys |= _overlapping(language, topics, prefixes)
+        overlapping, prefixes = _overlapping(language, topics, prefixes)
+        keys |= overlapping
         index = PrefixIndex(prefixes)
         parts = [_restricted(topology, language, keys, index) for topology in (before, after)]
     except TooLarge:
@@ -95,11 +96,12 @@ def _edited_filters(before: Sequence[Link], after: Sequence[Link]) -> Iterator[L
         yield from (*old[start:], *new[start:])
 
 
-def _overlapping(language: Language, topics: Iterable[Topic], prefixes: list[Tokens]) -> set[str]:
-    """Return the keys of the topics that overlap some `prefixes`, or one another. Add their prefixes to the list."""
+def _overlapping(language: Language, topics: Iterable[Topic], given: Iterable[Tokens]) -> tuple[set[str], list[Tokens]]:
+    """Return the keys of the topics that overlap the `given` prefixes or one another, and all those prefixes."""
     own_prefixes = [(topic.name, _topic_prefix(language, topic)) for topic in topics]
     index = PrefixIndex(prefix for _, prefix in own_prefixes)
     keys = set()
+    prefixes = [*given]
     seen = set(prefixes)
     for prefix in prefixes:
         for number in index.along(prefix):
@@ -108,7 +110,7 @@ def _overlapping(language: Language, topics: Iterable[Topic], prefixes: list[Tok
             if own not in seen:
                 seen.add(own)
                 prefixes.append(own)
-    return keys
+    return keys, prefixes
 
 
 def _restricted(topology: Topology, language: Language, keys: Collection[str], prefixes: PrefixIndex) -> Topology:

@@ -11,11 +11,11 @@ from dataclasses import replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
-from momlint.analysers.bridged.conclusions import Conclusion, Conclusions, Disagreement
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.proof import Results, outcome_of
 from momlint.analysers.catalogue import Check
 from momlint.analysers.checks import checks_of
+from momlint.analysers.conclusions import Conclusion, Conclusions, Disagreement
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
 from momlint.analysers.stopping import stopped_analysis
 from momlint.base.errors import ReplayError

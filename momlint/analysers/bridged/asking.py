@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from typing import Final, TypeAlias, TypeVar
 
-from momlint.analysers.bridged.conclusions import Conclusion, Conclusions, Disagreement, Unanswered
+from momlint.analysers.conclusions import Conclusion, Conclusions, Disagreement, Unanswered
 from momlint.analysers.ledger import Keys, Undecided
 from momlint.base.clock import limited
 from momlint.base.errors import ReplayError, TooLarge
@@ -51,7 +51,7 @@ def collect(subject: str, search: Iterator[Conclusion], seconds: float, needed_b
     if isinstance(answer, NoAnswer):
         found += answer, undecided_by(answer, needed_by)
     if any(isinstance(conclusion, Disagreement) for conclusion in found):
-        return Conclusions(conclusion for conclusion in found if not isinstance(conclusion, Draft))
+        return Conclusions(found).without_drafts()
     return Conclusions(found)
 
 

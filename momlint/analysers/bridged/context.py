@@ -12,8 +12,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from momlint.analysers.bridged import asking
-from momlint.analysers.bridged.conclusions import Conclusion, Conclusions, CutShort, gaps_among, set_aside
 from momlint.analysers.bridged.model.finding_limits import MOST
+from momlint.analysers.conclusions import Conclusion, Conclusions, CutShort, gaps_among, set_aside
 from momlint.analysers.interface import Request
 from momlint.analysers.ledger import Keys
 from momlint.analysers.service_levels import merged_findings

@@ -22,7 +22,9 @@ from momlint.analysers.bridged.claims import (
     needs_first_connection,
     survival_claims,
 )
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.limits import declared_limits
+from momlint.analysers.conclusions import (
     Checked,
     Conclusion,
     Conclusions,
@@ -32,8 +34,6 @@ from momlint.analysers.bridged.conclusions import (
     Repeated,
     Unanswered,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.limits import declared_limits
 from momlint.analysers.interface import Outcome
 from momlint.analysers.ledger import Ledger, Undecided
 from momlint.analysers.scopes import tolerated_loss

@@ -191,7 +191,9 @@ class RouteResults(StalledRouteSearch):
             results.verdict = replace(results.verdict, leaked=repaired.leaked, forbidden=leaks)
         may_cut_off = self._net.topology.unprotected and scenario.failed and is_tolerated(scenario)
         exemptions = ScenarioExemptions(scenario) if scenario.colour is not None or may_cut_off else None
-        stalled = self._stalled_on_the_way(scenario, results)
+        stalled, stopped_stores = self._stalled_on_the_way(scenario)
+        results.on_the_way.update(stopped_stores)
+        results.stores.update((key, stores[0].store) for key, stores in stopped_stores.items())
         if self._net.topology.clusters:
             for requirement in self.requirements:
                 if (store := self.stopped_store(requirement, scenario)) is not None:
@@ -367,19 +369,19 @@ class RouteResults(StalledRouteSearch):
         stoppers.collect(self.requirements, self._required)
         return stoppers
 
-    def _stalled_on_the_way(self, scenario: Scenario, results: ScenarioResults) -> dict[tuple[str, Subscriber], int]:
-        """Return the routes that fail without the links of the stopped stores, and add those stores to `results`."""
+    def _stalled_on_the_way(
+        self, scenario: Scenario
+    ) -> tuple[dict[tuple[str, Subscriber], int], dict[str, list[ClusterStore]]]:
+        """Return the routes that fail without the links of the stopped stores, and those stores for each entry."""
         if not self._net.topology.clusters or self._required.are_streams or not self._stoppers.may_stop:
-            return {}
+            return {}, {}
         kinds = self._stoppers.stopped(scenario.members, scenario.members)
         stopped: list[Stopper] = [stopper for stopper in self._stoppers.of_kinds(kinds) if not stopper.unknown]
         undelivered: dict[tuple[str, Subscriber], int] = {}
         for stalled, requirements in self.stalled_batches(scenario, stopped):
             undelivered |= self._violations(stalled, requirements, self.connected_in(scenario)).undelivered
-        for key in {key for key, _ in undelivered}:
-            results.on_the_way[key] = [stopper.held for stopper in stopped if stopper.key in (None, key)]
-            results.stores[key] = results.on_the_way[key][0].store
-        return undelivered
+        keys = {key for key, _ in undelivered}
+        return undelivered, {key: [stopper.held for stopper in stopped if stopper.key in (None, key)] for key in keys}
 
 
 def _with_refusals(verdict: DeliveryVerdict) -> DeliveryVerdict:

@@ -17,7 +17,7 @@ from momlint.analysers.clients.form import (
     Verb,
 )
 from momlint.analysers.clients.formulas import ClientVocabulary, parse
-from momlint.analysers.interface import is_new
+from momlint.analysers.interface import declared_twice
 from momlint.analysers.temporal.syntax import FormulaError
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Place
@@ -92,15 +92,21 @@ class _Read:
             for name, entry in (model.messages or {}).items():
                 topic, retained = (entry.topic, entry.retained) if entry is not None else (DEFAULT_TOPIC, False)
                 value = (topic, retained, places.message(number, name))
-                if is_new(f"message `{name}`", value[2], messages[name][2] if name in messages else None, self.drafts):
+                if name in messages:
+                    self.drafts.append(declared_twice(f"message `{name}`", value[2], messages[name][2]))
+                else:
                     messages[name] = value
             for name, role in (model.clients or {}).items():
                 place = places.role(number, name)
-                if is_new(f"role `{name}`", place, roles[name][1] if name in roles else None, self.drafts):
+                if name in roles:
+                    self.drafts.append(declared_twice(f"role `{name}`", place, roles[name][1]))
+                else:
                     roles[name] = role, place
             if model.broker is not None:
                 place = places.broker(number)
-                if is_new(phrase("clients-broker"), place, broker[1] if broker else None, self.drafts):
+                if broker is not None:
+                    self.drafts.append(declared_twice(phrase("clients-broker"), place, broker[1]))
+                else:
                     broker = model.broker, place
         topics = tuple(dict.fromkeys(topic for topic, _, _ in messages.values()))
         self.topics = topics

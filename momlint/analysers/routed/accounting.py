@@ -1,26 +1,34 @@
-"""Record whether each entry of ``topics`` is violated, unchecked or exempt in a routed topology.
+"""Decides whether each entry of ``topics`` is violated, unchecked or exempt in a routed topology.
 
-The `Ledger` holds one result for each declared requirement, and the report lists them. `analyser` calls these functions
-while it runs the rules.
+The findings do not show that, because they give only examples. One wrong route may break ten topics, and its finding
+names one. These functions yield the states of all ten. `momlint.analysers.ledger` adds them up for the report.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from momlint.analysers.conclusions import Assumed, Checked, Conclusion
+from momlint.analysers.ledger import (
+    ALL_ENTRIES,
+    EntryState,
+    Exempted,
+    Unchecked,
+    Violated,
+)
 from momlint.analysers.routed.diagnosis import subjects
 from momlint.analysers.routed.overlay.ragged import without
-from momlint.analysers.routed.query_runner import UndecidedScope
 from momlint.base.phrasing import phrase
 from momlint.base.rule_files import traits_of
+from momlint.findings.verdict import MAX_EXEMPTIONS
 from momlint.model.facts.syntaxes import has_wildcards
 from momlint.model.topology.uplinks import topics_with_several_uplinks
 
 if TYPE_CHECKING:
-    from momlint.analysers.ledger import Ledger
     from momlint.analysers.routed.diagnosis.context import CheckContext
     from momlint.findings import Draft
     from momlint.model.topology.resolved import Topology
@@ -30,20 +38,20 @@ _RULE_OF_CAUSE: Final = {"loop": "MOM302", "not-neighbour": "MOM304"}
 _RULE_IN_RECOVERY: Final = {**_RULE_OF_CAUSE, "failed-hop": "MOM403", "missing": "MOM405"}
 
 
-def record_findings(ledger: Ledger, drafts: Iterable[Draft]) -> None:
-    """Record the topics that the findings of one rule affect. Call this before any finding is suppressed."""
+def states_of_findings(drafts: Iterable[Draft]) -> Iterator[EntryState]:
+    """Yield the topics that the findings of one rule affect. Call this before any finding is suppressed."""
     for draft in drafts:
         if draft.code == "MOM402":
-            ledger.leave_unchecked("a failure that must be checked has no scenario")
+            yield Unchecked("a failure that must be checked has no scenario", ALL_ENTRIES)
         elif draft.code == "MOM307" and draft.affected is not None:
             # A finding about other topics may supersede this one.
-            ledger.leave_unchecked("its delivery depends on a tie", draft.affected.topics)
+            yield Unchecked("its delivery depends on a tie", draft.affected.topics)
         elif draft.code == "MOM308" and draft.warned and draft.affected is not None:
-            ledger.leave_unchecked("it depends on a tie between hubs", draft.affected.topics)
+            yield Unchecked("it depends on a tie between hubs", draft.affected.topics)
         elif draft.code == "MOM309" and draft.warned and draft.affected is not None:
-            ledger.leave_unchecked("its subscribers may compete for each message", draft.affected.topics)
+            yield Unchecked("its subscribers may compete for each message", draft.affected.topics)
         elif traits_of(draft.code).names_all_violating_topics and draft.affected is not None:
-            ledger.violate(draft.code, draft.affected.topics)
+            yield Violated(draft.code, draft.affected.topics)
 
 
 def needed_rules(context: CheckContext) -> list[str]:
@@ -64,14 +72,24 @@ def needed_rules(context: CheckContext) -> list[str]:
     return [code for code, is_needed in needed.items() if is_needed]
 
 
-def record_skipped(ledger: Ledger, context: CheckContext, selects: Callable[[str], bool]) -> None:
-    """Record the topics that need a rule which did not run."""
+def states_of_routes(context: CheckContext) -> Iterator[Conclusion]:
+    """Yield the skipped, lost and exempt routes of a service level, and what its proof assumes about routing."""
+    yield from _skipped(context, context.selects)
+    if context.asked_arrival:
+        if len(context.overlay.pair_source) > 0:
+            yield Assumed(assumed_routing(context))
+        yield from _lost_messages(context)
+        yield from _exemptions(context)
+
+
+def _skipped(context: CheckContext, selects: Callable[[str], bool]) -> Iterator[Unchecked]:
+    """Yield the topics that need a rule which did not run."""
     topology = context.topology
     if not context.asked_arrival:
-        ledger.leave_unchecked("no selected rule checks delivery")
+        yield Unchecked("no selected rule checks delivery", ALL_ENTRIES)
     for code in needed_rules(context):
         if not selects(code):
-            ledger.leave_unchecked(f"{code} is not selected")
+            yield Unchecked(f"{code} is not selected", ALL_ENTRIES)
     budgeted = {
         "MOM601": [topic.name for topic in topology.topics if topic.has_latency_budget],
         "MOM602": [topic.name for topic in topology.topics if topic.max_hops is not None],
@@ -79,10 +97,10 @@ def record_skipped(ledger: Ledger, context: CheckContext, selects: Callable[[str
     budgeted["MOM604"] = [*budgeted["MOM601"], *budgeted["MOM602"]]
     for code, keys in budgeted.items():
         if not selects(code):
-            ledger.leave_unchecked(f"{code} is not selected", keys)
+            yield Unchecked(f"{code} is not selected", keys)
     if not context.without_failure.any():
         keys = [topic.name for topic in topology.topics if topic.normal_latency_ms is not None]
-        ledger.leave_unchecked("no scenario describes normal operation", keys)
+        yield Unchecked("no scenario describes normal operation", keys)
 
 
 def assumed_routing(context: CheckContext) -> list[str]:
@@ -115,8 +133,8 @@ def _assumed_of_product(topology: Topology) -> list[str]:
     return conditions
 
 
-def record_lost_messages(ledger: Ledger, context: CheckContext) -> None:
-    """Record the topics that lose messages because of a faulty route or ``takeover``.
+def _lost_messages(context: CheckContext) -> Iterator[Violated]:
+    """Yield the topics that lose messages because of a faulty route or ``takeover``.
 
     This reads the root causes and not the findings, because one finding can cover several causes.
     """
@@ -131,28 +149,28 @@ def record_lost_messages(ledger: Ledger, context: CheckContext) -> None:
         explained = np.array([key for keys in lost.values() for key in keys], np.int64)
         lost["MOM303"] += without(without(context.broken, context.cut), explained).tolist()
         for code, keys in lost.items():
-            ledger.violate(code, context.topics_of(context.causes.required_pairs(np.array(keys, np.int64))))
+            yield Violated(code, context.topics_of(context.causes.required_pairs(np.array(keys, np.int64))))
     if context.topology.takeover:
         from momlint.analysers.routed.checks.find_bad_takeover import lost_pairs
 
-        ledger.violate("MOM409", context.topics_of(lost_pairs(context)))
+        yield Violated("MOM409", context.topics_of(lost_pairs(context)))
 
 
-def record_exemptions(ledger: Ledger, context: CheckContext) -> int:
-    """Record the exempt routes of each topic, and return their total.
+def _exemptions(context: CheckContext) -> Iterator[Conclusion]:
+    """Yield the exempt routes of each topic, and their total.
 
     The total counts a broker pair once per scenario, even if several topics need that pair.
     """
     topology = context.topology
     if not topology.colours_declared and topology.tolerate is None:
-        return 0
+        return
     exemptions = context.exemptions
     if not len(exemptions.colours) and not exemptions.tolerance.stops_brokers:
-        return 0
-    ledger.name_exempt(exemptions.named())
-    if topology.topics:
-        ledger.exempt.update(dict(zip((topic.name for topic in topology.topics), exemptions.by_topic(), strict=True)))
-    return int(exemptions.by_route.sum())
+        return
+    examples = [*islice(exemptions.named(), MAX_EXEMPTIONS)]
+    counts = exemptions.by_topic() if topology.topics else []
+    yield Exempted(dict(zip((topic.name for topic in topology.topics), counts, strict=True)), examples)
+    yield Checked(exempt_pairs=int(exemptions.by_route.sum()))
 
 
 def confirm_budgets(context: CheckContext, drafts: Iterable[Draft]) -> None:
@@ -170,5 +188,5 @@ def confirm_budgets(context: CheckContext, drafts: Iterable[Draft]) -> None:
     named = {subject for draft in drafts for names in draft.about for subject in names}
     exceeded = (budget for budget in paths.model.budgets if subjects.budget(budget.topic, budget.measure) in named)
     subject = phrase("whether-budgets-hold")
-    context.ask.scopes[subject] = UndecidedScope(context.budget_topics("latency", "hops"))
+    context.ask.record_scope(subject, context.budget_topics("latency", "hops"))
     context.ask.confirm(BudgetsRequest(paths, subject), frozenset(exceeded))

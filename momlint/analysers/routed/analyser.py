@@ -1,12 +1,24 @@
-"""Check a routed topology, in stages.
+"""Checks a routed topology, in stages.
 
-The linter calls `analyse`, then `RoutedAnalysis.drafts`, and finally `RoutedAnalysis.outcome`. Take a triangle of
-``a``, ``b`` and ``c``. A topic must get from ``a`` to ``b`` in one hop, and the link between them fails in one colour.
+    brokers: [a, b, c]
+    links: [{between: [a, b]}, {between: [b, c]}, {between: [c, a]}]
+    topics:
+      orders: {publishers: [a], subscribers: [b], max_hops: 1}
+    failures:
+      colours: {red: [a--b]}
+
+    >>> analysis = analyse(loaded, request)
+    >>> [draft.code for draft in analysis.drafts()]  # In `red`, the message needs two hops.
+    ['MOM602']
+    >>> analysis.outcome({"MOM602"}).proof.requirements[0].violated
+    frozenset({'MOM602'})
+
+The linter makes those three calls. `run_stages` lists the stages:
 
     call      stage                   in the example
     analyse   build the next hops     a sends to b, and in the colour to c
     drafts    `_check_structure`      no broker is isolated
-              `_check_routing`        the message always arrives, but needs two hops in the colour: one finding
+              `_check_routing`        the message always arrives, but exceeds its budget in the colour
               `_account_for_routes`   no route is lost or exempt
               `_check_unprotected`    nothing to do
               `_queue_budgets`        the exceeded budget joins the answers that wait for z3
@@ -14,28 +26,32 @@ The linter calls `analyse`, then `RoutedAnalysis.drafts`, and finally `RoutedAna
               `_check_spec_syntax`    nothing to do
     outcome   `_confirm`              z3 repeats the queries, and agrees
 
-A rule is a function from a `CheckContext` to *drafts*: findings that the linter may still move, merge or suppress. The
-context holds the topology and its next hops. It runs each query when a rule first needs the answer, through the
-`QueryRunner` in ``context.ask``. All contexts share that runner.
+A rule is a function from a `CheckContext` to its conclusions. Most are *drafts*: findings that the linter may still
+move, merge or suppress. The context holds the topology and its next hops. It runs each query when a rule first needs
+the answer, through the `QueryRunner` in ``context.ask``. All contexts share that runner, which counts the queries.
 
 A rule that reaches a limit is undecided (MOM901), and the later ones still run. If building the next hops reaches one,
-no rule runs. `limited` sets the time limit, and returns None if it expires. Many imports are inside functions, so that
-a check loads only the code that it needs.
+no rule runs. Many imports are inside functions, so that a check loads only the code that it needs.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import replace
-from functools import partial
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.catalogue import SECTIONS_OF_FAMILY, Check, RuleName, rule_names
 from momlint.analysers.checks import checks_of
+from momlint.analysers.conclusions import Checked, Conclusion, Conclusions
 from momlint.analysers.interface import Analysis, FleetServices, Outcome, Request
-from momlint.analysers.ledger import Ledger
+from momlint.analysers.ledger import (
+    ALL_ENTRIES,
+    Ledger,
+    Undecided,
+)
 from momlint.analysers.routed.attachments import add_certificate, report_sections
-from momlint.analysers.routed.proof_records import Tally, is_tolerance_met, proof_of, summary_of
+from momlint.analysers.routed.proof_records import UnrelatedQueries, is_tolerance_met, proof_of, summary_of
 from momlint.analysers.routed.query_runner import QUESTION_SECONDS, QueryRunner
 from momlint.analysers.routed.rule_limits import (
     RoutingCheck,
@@ -56,10 +72,10 @@ from momlint.base.rule_files import traits_of
 from momlint.findings import Draft, Proof, Summary
 from momlint.model.topology.files import is_address
 from momlint.model.topology.load import LoadedTopology
-from momlint.model.topology.service_levels import has_service_levels
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.diagnosis.context import CheckContext
+    from momlint.model.topology.service_levels import ServiceLevel
 
 #: The rule categories that `momlint.analysers.routed.checks` implements.
 FAMILIES: Final = frozenset({"budget", "forwarding", "recovery", "resilience", "spec"})
@@ -98,255 +114,310 @@ def analyse(loaded: LoadedTopology, request: Request) -> Analysis:
         return stopped
     announce_step("building the routing tables")
     try:
-        analysis = limited(request.timeout or QUESTION_SECONDS, lambda: RoutedAnalysis(loaded, request))
+        analysis = limited(request.timeout or QUESTION_SECONDS, lambda: RoutedAnalysis(_build(loaded, request)))
     except InputTooLarge as refusal:
         return _UndecidedAnalysis(loaded, request, refusal.reason, refusal.advice)
     return analysis or _UndecidedAnalysis(loaded, request, time_limit_reason(request))
 
 
+@dataclass(frozen=True)
+class Routing:
+    """What every stage reads: the topology with its next hops, and the options."""
+
+    loaded: LoadedTopology
+    request: Request
+    #: The context of the whole topology.
+    whole: CheckContext
+    #: Each service level, with a context that has only its own topics and failures. If no topic has its own
+    #: ``tolerate``, there is one level, and its context is `whole`.
+    levels: Sequence[tuple[ServiceLevel, CheckContext]]
+
+    @property
+    def level_contexts(self) -> list[CheckContext]:
+        """Return the context of each level."""
+        return [context for _, context in self.levels]
+
+
+@dataclass(frozen=True)
+class RuleResults:
+    """What the rules about routing have found."""
+
+    conclusions: Conclusions
+    #: The rules that ran and found nothing, not even a finding that the linter hides behind its cause.
+    silent: frozenset[str]
+    #: Whether one of their findings fails the run. z3 then confirms only what is quick.
+    fails_run: bool
+    #: For each level, its own findings about budgets, and the highest latency over any of its uplinks.
+    budget_drafts: Sequence[Sequence[Draft]]
+    slowest_uplink_ms: Sequence[float]
+
+
+@dataclass(frozen=True)
+class Results:
+    """What the stages of one analysis have returned."""
+
+    conclusions: Conclusions
+    #: These two are as in `RuleResults`, but `fails_run` also covers the input and the structure.
+    silent: frozenset[str]
+    fails_run: bool
+
+
+def _build(loaded: LoadedTopology, request: Request) -> Routing:
+    """Compute the next hops. Raises `InputTooLarge`."""
+    from momlint.analysers.routed.levels import contexts_of
+
+    topology = loaded.topology
+    assert topology is not None
+    if request.spread is not None and topology.recovery_file is not None:
+        from momlint.analysers.routed.stages import with_checked_blocks
+
+        # Workers check large recovery tables beforehand, in blocks of destinations.
+        topology = with_checked_blocks(topology, request)
+    settling = None
+    if request.protocol and request.selects(SETTLES):
+        from momlint.analysers.routed.flooding.queries import ConvergenceCheck, setting_of
+
+        settling = ConvergenceCheck(topology, setting_of(loaded), request)
+    ask = QueryRunner(request.engine, request.timeout, request.nusmv, request.solver, spread=request.spread)
+    is_large = len(topology.brokers) >= MANY_BROKERS and request.engine in ("auto", "graph")
+    whole, levels = contexts_of(topology, ask, request, is_large=is_large, settling=settling)
+    if whole.block_report is not None:
+        # A block whose worker did not finish is undecided.
+        ask.record_unanswered(phrase("whether-routes-deliver"), whole.block_report.lost)
+    return Routing(loaded, request, whole, levels)
+
+
+def run_stages(routing: Routing) -> Results:
+    """Run the rules that the user has selected."""
+    request = routing.request
+    structure = _check_structure(routing)
+    rules = _check_routing(routing)
+    routes = _account_for_routes(routing, rules)
+    unprotected = _check_unprotected(routing)
+    _queue_budgets(routing, rules)
+    custom = _check_custom_rules(routing)
+    syntax = _check_spec_syntax(routing)
+    conclusions = Conclusions(structure, rules.conclusions, routes, unprotected, custom, syntax)
+    fails_run = request.has_input_error or rules.fails_run or any(map(request.fails_run, structure.drafts))
+    return Results(conclusions, rules.silent, fails_run)
+
+
 class RoutedAnalysis:
-    """The analysis of one routed topology.
+    """One run of the stages. Implements `momlint.analysers.interface.Analysis`."""
 
-    `context` covers the whole topology. Each service level also has a context, with only its own topics and failures.
-    If no topic has its own ``tolerate``, there is one level, and its context is `context`.
-    """
+    def __init__(self, routing: Routing) -> None:
+        self._routing = routing
 
-    def __init__(self, loaded: LoadedTopology, request: Request) -> None:
-        from momlint.analysers.routed.levels import contexts_of
-
-        topology = loaded.topology
-        assert topology is not None
-        if request.spread is not None and topology.recovery_file is not None:
-            from momlint.analysers.routed.stages import with_checked_blocks
-
-            # Workers check large recovery tables beforehand, in blocks of destinations.
-            topology = with_checked_blocks(topology, request)
-        self.loaded = loaded
-        self.request = request
-        #: The totals and assumptions. Its ledger holds the state of each requirement.
-        self._tally = Tally()
-        #: Whether a finding about input, structure or routing fails the run. z3 then confirms only what is quick.
-        self._has_failed = request.has_input_error
-        #: The rules that ran and found nothing, not even a finding that the linter hides behind its cause.
-        self._silent: set[str] = set()
-        ask = QueryRunner(request.engine, request.timeout, request.nusmv, request.solver, spread=request.spread)
-        is_large = len(topology.brokers) >= MANY_BROKERS and request.engine in ("auto", "graph")
-        self.context, self._levels = contexts_of(topology, ask, request, is_large=is_large)
-        self._level_contexts = [context for _, context in self._levels]
-        #: The findings about budgets, for each level.
-        self._budget_drafts: list[list[Draft]] = [[] for _ in self._levels]
-        if self.context.block_report is not None:
-            # A block whose worker did not finish is undecided.
-            for reason in self.context.block_report.lost:
-                ask.undecided.append((phrase("whether-routes-deliver"), reason))
-        if request.protocol and request.selects(SETTLES):
-            from momlint.analysers.routed.flooding.queries import ConvergenceCheck, setting_of
-
-            self.context.settling = ConvergenceCheck(topology, setting_of(loaded), request)
+    @cached_property
+    def _results(self) -> Results:
+        return run_stages(self._routing)
 
     def drafts(self) -> Iterator[Draft]:
-        """Run the rules that the user has selected, and yield their findings."""
-        yield from self._check_structure()
-        yield from self._check_routing()
-        self._account_for_routes()
-        yield from self._check_unprotected()
-        self._queue_budgets()
-        yield from self._check_custom_rules()
-        yield from self._check_spec_syntax()
+        """Run the stages, and yield their findings."""
+        yield from self._results.conclusions.drafts
 
     def outcome(self, found: Collection[str]) -> Outcome:
         """Confirm the answers, and return what they prove. `found` has the codes of the rules with a finding."""
-        context = self.context
-        request = self.request
+        routing, results = self._routing, self._results
+        loaded, request, context = routing.loaded, routing.request, routing.whole
         # These two steps may run more queries, so they precede the confirmation.
-        sections = report_sections(self.loaded, context, request)
+        sections = report_sections(loaded, context, request)
         selected = {rule.code for rule in rule_names() if request.selects(rule.code)}
-        meets_tolerance = is_tolerance_met(self._level_contexts, context.ask, selected.difference(found))
+        meets_tolerance = is_tolerance_met(routing.level_contexts, context.ask, selected.difference(found))
         if any(group.noun in ("zone", "site") for group in context.topology.groups):
             meets_tolerance &= _UNLOCATED_RELAY in selected
 
-        self._confirm()
+        _confirm(routing, results)
         proof = proof_of(
-            self.loaded,
+            loaded,
             context,
-            self._level_contexts,
-            self._tally,
+            routing.level_contexts,
+            results.conclusions,
             meets_tolerance=meets_tolerance,
-            checks_budgets=self._checks_budgets(),
+            checks_budgets=_checks_budgets(routing),
         )
         outcome = Outcome(summary_of(context), proof, list(engine_findings(context, request)), sections)
         if request.certificate_folder is not None:
-            add_certificate(outcome, self.loaded, context, request, request.certificate_folder)
+            add_certificate(outcome, loaded, context, request, request.certificate_folder)
         return outcome
 
     def disagreed(self, code: str, error: ReplayError) -> None:
         """Record a counterexample that failed when it was replayed hop by hop. `outcome` reports that bug (MOM902)."""
-        record_disagreement(self.context.ask, code, error)
+        record_disagreement(self._routing.whole.ask, code, error)
 
-    def _check_structure(self) -> Iterator[Draft]:
-        """Run the rules that read only the topology, and need no next hops."""
-        for code, check in checks_of(self.context.topology):
-            if self.request.selects(code):
-                drafts = run_rule(code, partial(_of_topology, check), self.context, self.request)
-                self._note_failure(drafts)
-                yield from drafts
 
-    def _check_routing(self) -> Iterator[Draft]:
-        """Run the rules about delivery, loops, failures, budgets and specifications."""
-        from momlint.analysers.routed.accounting import record_findings
-        from momlint.analysers.routed.diagnosis.default_routes import merge_by_route
+def _check_structure(routing: Routing) -> Conclusions:
+    """Run the rules that read only the topology, and need no next hops."""
+    conclusions = Conclusions()
+    for code, check in checks_of(routing.whole.topology):
+        if routing.request.selects(code):
+            conclusions += run_rule(code, partial(_of_topology, check), routing.whole, routing.request)
+    return conclusions
 
+
+def _check_routing(routing: Routing) -> RuleResults:
+    """Run the rules about delivery, loops, failures, budgets and specifications."""
+    from momlint.analysers.routed.accounting import states_of_findings
+    from momlint.analysers.routed.checks.find_unsafe_uplink import SlowestUplink
+    from momlint.analysers.routed.diagnosis.default_routes import merge_by_route
+
+    whole, request = routing.whole, routing.request
+    conclusions: list[Conclusion] = []
+    silent, fails_run = set(), False
+    budget_drafts: list[list[Draft]] = [[] for _ in routing.levels]
+    slowest_uplink_ms = [0.0 for _ in routing.levels]
+    for rule in filter(partial(_applies, routing), rule_names()):
+        check = rule.check("momlint.analysers.routed.checks")
+        if rule.family == "spec":
+            found = _run_unrelated(routing, rule.code, check)
         # Without service levels, the whole topology is the only level, and no rule file needs to be read.
-        has_levels = has_service_levels(self.context.topology)
-        for rule in rule_names():
-            if not self._applies(rule):
-                continue
-            check = rule.check("momlint.analysers.routed.checks")
-            if rule.family == "spec":
-                drafts = self._run_unrelated(rule.code, check)
-            elif not has_levels or traits_of(rule.code).runs_per_service_level:
-                drafts = self._run_for_each_level(rule, check)
-            else:
-                drafts = run_rule(rule.code, check, self.context, self.request)
-            record_findings(self._tally.ledger, drafts)
-            drafts += self._loops_in_other_levels(rule, check, drafts)
-            self._note_failure(drafts)
-            if not drafts:
-                self._silent.add(rule.code)
-            # One wrong default route affects many destinations, and gets one finding.
-            yield from merge_by_route(self.context, drafts)
+        elif not whole.checks_only_loops or traits_of(rule.code).runs_per_service_level:
+            by_level = [run_rule(rule.code, check, context, request) for context in routing.level_contexts]
+            found = _merged(routing, by_level)
+            for number, of_level in enumerate(by_level):
+                if rule.family == "budget":
+                    budget_drafts[number] += of_level.drafts
+                for uplink in of_level.of(SlowestUplink):
+                    slowest_uplink_ms[number] = uplink.milliseconds
+        else:
+            found = run_rule(rule.code, check, whole, request)
 
-    def _applies(self, rule: RuleName) -> bool:
-        """Return whether a rule is selected and concerns routing, and the file has a section that it reads."""
-        if rule.family not in FAMILIES or not self.request.selects(rule.code):
-            return False
-        sections = SECTIONS_OF_FAMILY.get(rule.family)
-        return sections is None or any(section in self.context.topology.section_places for section in sections)
+        drafts = [*found.drafts, *_loops_in_other_levels(routing, rule, check, found.drafts)]
+        fails_run = fails_run or any(map(request.fails_run, drafts))
+        if not drafts:
+            silent.add(rule.code)
+        conclusions += (*found.without_drafts(), *states_of_findings(found.drafts))
+        # One wrong default route affects many destinations, and gets one finding.
+        conclusions += merge_by_route(whole, drafts)
+    return RuleResults(Conclusions(conclusions), frozenset(silent), fails_run, budget_drafts, slowest_uplink_ms)
 
-    def _run_for_each_level(self, rule: RuleName, check: RoutingCheck) -> list[Draft]:
-        """Run a rule in each service level, and merge the findings that levels share."""
-        drafts_by_level = []
-        for number, (level, context) in enumerate(self._levels):
-            drafts = run_rule(rule.code, check, context, self.request)
-            drafts_by_level.append((level, drafts))
-            if rule.family == "budget":
-                self._budget_drafts[number] += drafts
-        return merged_findings(self.context.topology, drafts_by_level)
 
-    def _loops_in_other_levels(self, rule: RuleName, check: RoutingCheck, known: Sequence[Draft]) -> list[Draft]:
-        """Return the loops that no level has found by itself.
+def _applies(routing: Routing, rule: RuleName) -> bool:
+    """Return whether a rule is selected and concerns routing, and the file has a section that it reads."""
+    if rule.family not in FAMILIES or not routing.request.selects(rule.code):
+        return False
+    sections = SECTIONS_OF_FAMILY.get(rule.family)
+    return sections is None or any(section in routing.whole.topology.section_places for section in sections)
 
-        A message need not arrive in a failure that only another level tolerates, but it must not loop there. If there
-        are several levels, these rules report only such loops for the whole context. They need a row that the user
-        wrote, and violate no requirement.
-        """
-        from momlint.analysers.routed.levels import further_loops
 
-        if self.context.checks_only_loops and traits_of(rule.code).finds_loops_across_levels and self.context.has_rows:
-            return further_loops(run_rule(rule.code, check, self.context, self.request), known)
-        return []
+def _merged(routing: Routing, by_level: Sequence[Conclusions]) -> Conclusions:
+    """Return the conclusions of one rule in all levels. A finding that levels share appears once."""
+    drafts_by_level = [(level, found.drafts) for (level, _), found in zip(routing.levels, by_level, strict=True)]
+    return Conclusions(*by_level).without_drafts() + merged_findings(routing.whole.topology, drafts_by_level)
 
-    def _account_for_routes(self) -> None:
-        """Record the state of every route. The findings do not show that, because they give only examples.
 
-        These steps yield no findings. They run like rules, to get the same limits.
-        """
-        for context in self._level_contexts:
-            if self.context.asked_arrival:
-                # Some rule has needed the delivery query, so each level must answer it too.
-                run_rule(_UNDELIVERED, _decide_delivery, context, self.request)
-            run_rule(_UNDELIVERED, self._record_deliveries, context, self.request)
-            if self.request.selects(_LATENCY_EXCEEDED) and not is_undecided(context.ask, _LATENCY_EXCEEDED):
-                run_rule(_LATENCY_EXCEEDED, self._record_worst_latency, context, self.request)
+def _loops_in_other_levels(
+    routing: Routing, rule: RuleName, check: RoutingCheck, known: Sequence[Draft]
+) -> list[Draft]:
+    """Run a rule on the whole topology, and return the loops that no level has found by itself.
 
-    def _record_deliveries(self, context: CheckContext) -> Iterable[Draft]:
-        """Record the skipped, lost and exempt routes of a level, and what its proof assumes about routing."""
-        from momlint.analysers.routed import accounting
+    A message need not arrive in a failure that only another level tolerates, but it must not loop there. If there
+    are several levels, these rules report only such loops for the whole context. They need a row that the user
+    wrote, and violate no requirement.
+    """
+    from momlint.analysers.routed.levels import further_loops
 
-        tally = self._tally
-        accounting.record_skipped(tally.ledger, context, self.request.selects)
-        if context.asked_arrival:
-            has_routes = len(context.overlay.pair_source) > 0
-            if has_routes:
-                tally.assumed.extend(accounting.assumed_routing(context))
-            accounting.record_lost_messages(tally.ledger, context)
-            tally.exempt_routes += accounting.record_exemptions(tally.ledger, context)
-        return ()
+    whole = routing.whole
+    if whole.checks_only_loops and traits_of(rule.code).finds_loops_across_levels and whole.has_rows:
+        return further_loops(run_rule(rule.code, check, whole, routing.request).drafts, known)
+    return []
 
-    def _record_worst_latency(self, context: CheckContext) -> Iterable[Draft]:
-        """Record the worst latency of a level's budgeted routes, over every uplink and equally short path."""
-        if context.latencies is None:
-            return ()
-        tally = self._tally
-        tally.slowest_ms = max(tally.slowest_ms, context.latencies.slowest_ms(), context.slowest_uplink_ms)
-        tied_paths = context.longest_paths if self.request.selects(_BUDGET_NEEDS_TIE) else None
-        if tied_paths is not None:
-            tally.slowest_ms = max(tally.slowest_ms, float(tied_paths.found.slowest * tied_paths.model.unit))
-        return ()
 
-    def _check_unprotected(self) -> Iterator[Draft]:
-        """Report the entries of ``unprotected`` that excuse nothing."""
-        if self.context.topology.unprotected and self.request.selects("MOM205"):
-            from momlint.analysers.routed.diagnosis.idle_unprotected import idle_entries
+def _account_for_routes(routing: Routing, rules: RuleResults) -> Conclusions:
+    """Decide the state of every route. These steps have no findings, but run like rules, to get the same limits."""
+    from momlint.analysers.routed.accounting import states_of_routes
 
-            yield from self._run_unrelated("MOM205", partial(idle_entries, self._level_contexts))
+    request = routing.request
+    conclusions: list[Conclusion] = []
+    for context, slowest_uplink_ms in zip(routing.level_contexts, rules.slowest_uplink_ms, strict=True):
+        if routing.whole.asked_arrival:
+            # Some rule has needed the delivery query, so each level must answer it too.
+            run_rule(_UNDELIVERED, _decide_delivery, context, request)
+        conclusions += run_rule(_UNDELIVERED, states_of_routes, context, request)
+        if request.selects(_LATENCY_EXCEEDED) and not is_undecided(context.ask, _LATENCY_EXCEEDED):
+            conclusions += run_rule(_LATENCY_EXCEEDED, partial(_worst_latency, slowest_uplink_ms), context, request)
+    return Conclusions(conclusions)
 
-    def _queue_budgets(self) -> None:
-        """Queue the results about budgets for z3. Their rules measure the paths themselves, without a query."""
-        from momlint.analysers.routed.accounting import confirm_budgets
 
-        if self._checks_budgets():
-            for context, drafts in zip(self._level_contexts, self._budget_drafts, strict=True):
-                confirm_budgets(context, drafts)
+def _worst_latency(slowest_uplink_ms: float, context: CheckContext) -> Iterator[Checked]:
+    """Yield the worst latency of a level's budgeted routes, over every uplink and equally short path."""
+    if context.latencies is None:
+        return
+    yield Checked(slowest_ms=max(context.latencies.slowest_ms(), slowest_uplink_ms))
+    tied_paths = context.longest_paths if context.selects(_BUDGET_NEEDS_TIE) else None
+    if tied_paths is not None:
+        yield Checked(slowest_ms=float(tied_paths.found.slowest * tied_paths.model.unit))
 
-    def _checks_budgets(self) -> bool:
-        """Return whether the topology has budgets, and all the rules that they need are selected."""
-        needed: set[str] = set()
-        for topic in self.context.topology.topics:
-            if topic.has_latency_budget:
-                needed.update((_LATENCY_EXCEEDED, _LATENCY_MISSING, _BUDGET_NEEDS_TIE))
-            if topic.max_hops is not None:
-                needed.update((_HOPS_EXCEEDED, _BUDGET_NEEDS_TIE))
-        return bool(needed) and all(self.request.selects(code) for code in needed)
 
-    def _check_custom_rules(self) -> Iterator[Draft]:
-        """Run the rules that the user has defined."""
-        for custom_rule in self.request.policies:
-            if self.request.selects(custom_rule.code):
-                from momlint.analysers.routed import policies
+def _check_unprotected(routing: Routing) -> Conclusions:
+    """Report the entries of ``unprotected`` that excuse nothing."""
+    if not (routing.whole.topology.unprotected and routing.request.selects("MOM205")):
+        return Conclusions()
+    from momlint.analysers.routed.diagnosis.idle_unprotected import idle_entries
 
-                yield from self._run_unrelated(custom_rule.code, partial(policies.find, custom_rule))
+    return _run_unrelated(routing, "MOM205", partial(idle_entries, routing.level_contexts))
 
-    def _check_spec_syntax(self) -> Iterator[Draft]:
-        """Report the specifications that cannot be parsed."""
-        if self.context.topology.specs and self.request.selects("MOM102"):
-            from momlint.analysers.temporal.reading import unreadable
 
-            yield from unreadable(self.context.topology)
+def _queue_budgets(routing: Routing, rules: RuleResults) -> None:
+    """Queue the results about budgets for z3. Their rules measure the paths themselves, without a query."""
+    from momlint.analysers.routed.accounting import confirm_budgets
 
-    def _confirm(self) -> None:
-        """Let z3 repeat the queued queries.
+    if _checks_budgets(routing):
+        for context, drafts in zip(routing.level_contexts, rules.budget_drafts, strict=True):
+            confirm_budgets(context, drafts)
 
-        Those take the next hops as given, and would miss a bug in computing them. If momlint has computed some, and the
-        rules found no lost message, z3 therefore also proves delivery from the topology itself. If that is too costly,
-        the verdict says that z3 confirmed the result "for precomputed paths".
-        """
-        from momlint.analysers.routed.second_opinion import confirm_delivery
 
-        announce_step("confirming the results")
-        self.context.ask.settle(has_failed=self._has_failed)
-        confirm_delivery(self._level_contexts, self._silent)
+def _checks_budgets(routing: Routing) -> bool:
+    """Return whether the topology has budgets, and all the rules that they need are selected."""
+    needed: set[str] = set()
+    for topic in routing.whole.topology.topics:
+        if topic.has_latency_budget:
+            needed.update((_LATENCY_EXCEEDED, _LATENCY_MISSING, _BUDGET_NEEDS_TIE))
+        if topic.max_hops is not None:
+            needed.update((_HOPS_EXCEEDED, _BUDGET_NEEDS_TIE))
+    return bool(needed) and all(routing.request.selects(code) for code in needed)
 
-    def _run_unrelated(self, code: str, check: RoutingCheck) -> list[Draft]:
-        """Run a rule on which no requirement depends. If it is undecided, the requirements stay decided."""
-        before = len(self.context.ask.undecided)
-        drafts = run_rule(code, check, self.context, self.request)
-        self._tally.unrelated += self.context.ask.undecided[before:]
-        return drafts
 
-    def _note_failure(self, drafts: Sequence[Draft]) -> None:
-        if not self._has_failed:
-            self._has_failed = any(self.request.fails_run(draft) for draft in drafts)
+def _check_custom_rules(routing: Routing) -> Conclusions:
+    """Run the rules that the user has defined."""
+    conclusions = Conclusions()
+    for custom_rule in routing.request.policies:
+        if routing.request.selects(custom_rule.code):
+            from momlint.analysers.routed import policies
+
+            conclusions += _run_unrelated(routing, custom_rule.code, partial(policies.find, custom_rule))
+    return conclusions
+
+
+def _check_spec_syntax(routing: Routing) -> Conclusions:
+    """Report the specifications that cannot be parsed."""
+    if not (routing.whole.topology.specs and routing.request.selects("MOM102")):
+        return Conclusions()
+    from momlint.analysers.temporal.reading import unreadable
+
+    return Conclusions(unreadable(routing.whole.topology))
+
+
+def _confirm(routing: Routing, results: Results) -> None:
+    """Let z3 repeat the queued queries.
+
+    Those take the next hops as given, and would miss a bug in computing them. If momlint has computed some, and the
+    rules found no lost message, z3 therefore also proves delivery from the topology itself. If that is too costly,
+    the verdict says that z3 confirmed the result "for precomputed paths".
+    """
+    from momlint.analysers.routed.second_opinion import confirm_delivery
+
+    announce_step("confirming the results")
+    routing.whole.ask.settle(has_failed=results.fails_run)
+    confirm_delivery(routing.level_contexts, results.silent)
+
+
+def _run_unrelated(routing: Routing, code: str, check: RoutingCheck) -> Conclusions:
+    """Run a rule on which no requirement depends. If it is undecided, the requirements stay decided."""
+    ask = routing.whole.ask
+    before = len(ask.undecided)
+    conclusions = run_rule(code, check, routing.whole, routing.request)
+    return Conclusions(conclusions, [UnrelatedQueries(ask.undecided[before:])])
 
 
 def _decide_delivery(context: CheckContext) -> Iterable[Draft]:
@@ -378,8 +449,7 @@ class _UndecidedAnalysis:
         """Return an undecided outcome with one MOM901 finding."""
         topology = self._loaded.topology
         assert topology is not None
-        ledger = Ledger()
-        ledger.leave_undecided(self._reason)
+        ledger = Ledger([Undecided(self._reason, ALL_ENTRIES)])
         draft = undecided_finding(topology.place, phrase("whether-topology-correct"), self._reason, self._request)
         outcome = Outcome(
             Summary(brokers=len(topology.brokers), links=len(topology.links), topics=len(topology.topics), undecided=1),

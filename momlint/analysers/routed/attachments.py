@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import importlib
+from collections.abc import Callable, Iterator
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.interface import Outcome, Request
 from momlint.analysers.routed.query_runner import QUESTION_SECONDS
@@ -11,28 +13,30 @@ from momlint.analysers.routed.rule_limits import (
     time_limit_reason,
 )
 from momlint.base.clock import limited
+from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
 from momlint.base.progress import announce_step
+from momlint.findings import ReportSection
 from momlint.model.topology.load import LoadedTopology
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.diagnosis.context import CheckContext
-    from momlint.findings import ReportSection
+
+#: Maps each report section to its module in `checks`, which provides ``TITLE`` and ``explain(context)``.
+_MODULES: Final = {"transients": "explain_transients", "availability": "report_availability"}
 
 
 def report_sections(loaded: LoadedTopology, context: CheckContext, request: Request) -> list[ReportSection]:
     """Build the requested report sections. A section that runs out of time is recorded as undecided."""
-    from momlint.analysers.routed.checks.sections import MODULES, section
-
     ask = context.ask
     seconds = request.timeout or QUESTION_SECONDS
     sections = []
     for name in request.sections:
-        if name not in MODULES:
+        if name not in _MODULES:
             continue
-        built_section = limited(seconds, partial(section, name, context, loaded.source.file))
+        built_section = limited(seconds, partial(_section, name, context, loaded.source.file))
         if built_section is None:
-            ask.undecided.append((phrase("section", name=name), time_limit_reason(request)))
+            ask.record_unanswered(phrase("section", name=name), [time_limit_reason(request)])
         else:
             sections.append(built_section)
     if "coverage" in request.sections:
@@ -40,10 +44,22 @@ def report_sections(loaded: LoadedTopology, context: CheckContext, request: Requ
 
         coverage_section = limited(seconds, lambda: coverage(loaded))
         if coverage_section is None:
-            ask.undecided.append((phrase("proof-lines"), time_limit_reason(request)))
+            ask.record_unanswered(phrase("proof-lines"), [time_limit_reason(request)])
         else:
             sections.append(coverage_section)
     return sections
+
+
+def _section(name: str, context: CheckContext, file: str) -> ReportSection:
+    """Build the report section `name` for the topology in `file`."""
+    module = importlib.import_module(f"momlint.analysers.routed.checks.{_MODULES[name]}")
+    explain: Callable[[CheckContext], Iterator[str]] = module.explain
+    try:
+        lines = tuple(explain(context))
+    except ReplayError as error:
+        context.ask.record_disagreement(phrase("section", name=name), str(error))
+        lines = ("omitted: see MOM902",)
+    return ReportSection(f"{module.TITLE} of {context.topology.name} ({file})", lines)
 
 
 def add_certificate(

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from momlint.analysers.routed.diagnosis.context import CheckContext
+from momlint.analysers.routed.diagnosis.context import CheckContext, ContextRole
 from momlint.analysers.routed.overlay.build import build
 from momlint.analysers.routed.overlay.elements import Elements
 from momlint.analysers.routed.overlay.needs import Needs
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.interface import Request
+    from momlint.analysers.routed.flooding.queries import ConvergenceCheck
     from momlint.analysers.routed.query_runner import QueryRunner
     from momlint.analysers.routed.recovery.colours import FailedElements
     from momlint.findings import Draft
@@ -32,29 +33,33 @@ MANY_LEVELS = 4
 
 
 def contexts_of(
-    topology: Topology, ask: QueryRunner, request: Request, *, is_large: bool
+    topology: Topology, ask: QueryRunner, request: Request, *, is_large: bool, settling: ConvergenceCheck | None = None
 ) -> tuple[CheckContext, list[tuple[ServiceLevel, CheckContext]]]:
     """Return the context of the whole topology, and that of each level with topics. Raises `InputTooLarge`.
 
-    If the topology `is_large`, its overlays have only the next hops that something needs.
+    If the topology `is_large`, its overlays have only the next hops that something needs. Only the whole topology
+    gets `settling`, the search of its recovery protocol.
     """
-    if not has_service_levels(topology):
-        whole = _context(topology, ask, request, is_large=is_large)
+    # If there are service levels, the whole context only looks for loops in the failures of all of them.
+    has_levels = has_service_levels(topology)
+    role = ContextRole(request.selects, checks_only_loops=has_levels, settling=settling)
+    whole = _context(topology, ask, role, is_large=is_large)
+    if not has_levels:
         return whole, [(ServiceLevel(topology.tolerate, topology.topics, is_default=True), whole)]
-    # The whole context looks for loops in the failures of all levels.
-    whole = _context(topology, ask, request, is_large=is_large, only_loops=True)
+
+    with_topics = [level for level in service_levels(topology) if level.topics]
+    topologies = [level_topology(topology, level.topics, level.tolerate) for level in with_topics]
+    are_alike = [alone.unprotected == topology.unprotected for alone in topologies]
+    shared = whole if sum(are_alike) >= MANY_LEVELS else None
     clients, levels = _clients_of(topology.topics), []
-    for level in service_levels(topology):
-        if level.topics:
-            alone = level_topology(topology, level.topics, level.tolerate)
-            has_tables = whole.rows_are_recovery
-            context = _TableContext(alone, whole) if has_tables else _context(alone, ask, request, is_large=is_large)
-            context.other_clients = clients - _clients_of(level.topics)
-            levels.append((level, context))
-    alike = [context for _, context in levels if context.topology.unprotected == topology.unprotected]
-    if len(alike) >= MANY_LEVELS:
-        for context in alike:
-            context.of_all_levels = whole
+    for level, alone, is_alike in zip(with_topics, topologies, are_alike, strict=True):
+        others = clients - _clients_of(level.topics)
+        role = ContextRole(request.selects, other_clients=others, of_all_levels=shared if is_alike else None)
+        if whole.rows_are_recovery:
+            context: CheckContext = _TableContext(alone, whole, role)
+        else:
+            context = _context(alone, ask, role, is_large=is_large)
+        levels.append((level, context))
     return whole, levels
 
 
@@ -96,11 +101,10 @@ def level_topology(topology: Topology, topics: Sequence[Topic], tolerate: Tolera
     return replace(topology, topics=topics, tolerate=tolerate, colours=colours)
 
 
-def _context(
-    topology: Topology, ask: QueryRunner, request: Request, *, is_large: bool, only_loops: bool = False
-) -> CheckContext:
+def _context(topology: Topology, ask: QueryRunner, role: ContextRole, *, is_large: bool) -> CheckContext:
     """Build an overlay that has the declared colours, and the tolerated failures that must be checked one by one."""
     needs = Needs.of(len(topology.brokers), topology.topics)
+    only_loops = role.checks_only_loops
     implied: Sequence[FailedElements] = ()
     if topology.colours_declared or topology.tolerate is not None:
         from momlint.analysers.routed.listed_failures import listed_failures
@@ -116,21 +120,17 @@ def _context(
 
         routed = budget_destinations(topology)
     overlay, entries = build(topology, needs, implied, routed=routed)
-    context = CheckContext(topology, overlay, ask, entries, needs)
-    context.checks_only_loops = only_loops
-    context.selects = request.selects
-    return context
+    return CheckContext(topology, overlay, ask, entries, needs, role)
 
 
 class _TableContext(CheckContext):
     """A level of a topology with recovery tables. It selects its deliveries from those of the whole topology."""
 
-    def __init__(self, topology: Topology, whole: CheckContext) -> None:
+    def __init__(self, topology: Topology, whole: CheckContext, role: ContextRole) -> None:
         needs = Needs.of(len(topology.brokers), topology.topics)
         source, dest = whole.overlay.keys.split_pair(needs.pairs)
         overlay = replace(whole.overlay, pair_source=source.astype(np.int32), pair_dest=dest.astype(np.int32))
-        super().__init__(topology, overlay, whole.ask, whole.entries, needs)
-        self.selects = whole.selects
+        super().__init__(topology, overlay, whole.ask, whole.entries, needs, role)
         self._whole = whole
 
     @cached_property

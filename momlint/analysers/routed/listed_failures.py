@@ -27,7 +27,7 @@ from momlint.base.phrasing import listed, phrase
 from momlint.model.topology.uplinks import hub_routed
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from momlint.analysers.routed.query_runner import QueryRunner
     from momlint.model.topology.resolved import Topic, Topology
@@ -37,7 +37,7 @@ SOLVE_FROM = MAX_IMPLIED
 
 
 def listed_failures(topology: Topology, ask: QueryRunner, *, only_loops: bool) -> list[FailedElements]:
-    """Return the failures to check besides the declared colours, and record the topics that stay undecided.
+    """Select the failures to check besides the declared colours, and record the topics that stay undecided.
 
     With `only_loops`, the caller looks only for messages that circle.
     """
@@ -56,7 +56,9 @@ def listed_failures(topology: Topology, ask: QueryRunner, *, only_loops: bool) -
     failures = list(implied.failures) if only_loops else _for_failover(topology, ask)
     if unsolved:
         ask.leave_too_many(subject, [topic.name for topic in unsolved])
-    selected = _selected_by_solver(topology, ask, unsolved, subject, only_loops=only_loops)
+    selected, reasons = _selected_by_solver(topology, ask, unsolved, subject, only_loops=only_loops)
+    if reasons:
+        _leave_destinations_undecided(topology, ask, unsolved, reasons)
     ordered = sorted(selected, key=lambda failure: (sum(map(len, failure)), len(failure.brokers), failure))
     return _with_new(topology, failures, ordered)
 
@@ -104,26 +106,37 @@ def _unsolved_topics(topology: Topology, *, only_loops: bool) -> list[Topic]:
 
 def _selected_by_solver(
     topology: Topology, ask: QueryRunner, unsolved: Sequence[Topic], subject: str, *, only_loops: bool
-) -> set[FailedElements]:
-    """Return failures that show each lost route. Record the topics of the destinations at which the solver gives up."""
+) -> tuple[set[FailedElements], Mapping[int, str]]:
+    """Return failures that show each lost route, and the reason for each destination at which the solver gives up."""
     from momlint.analysers.routed.budgets.model import BudgetModel
     from momlint.analysers.routed.overlay.build import build_overlay
     from momlint.analysers.routed.smt.delivery import demands_of, senders_by_destination
 
-    names = {topic.name for topic in unsolved}
-    topics = [topic for topic in topology.topics if topic.name not in names]
+    topics = _other_topics(topology, unsolved)
     if unsolved and not topics:
-        return set()
+        return set(), {}
     # The rules check the declared colours anyway.
     asked = replace(topology, topics=topics, colours=(), colours_declared=False)
     model = BudgetModel(asked, build_overlay(asked, routed=()), skips_dead_ends=not only_loops)
     senders = senders_by_destination(model, demands_of(asked))
     failures, reasons = ask.losing_failures(model, senders, subject, only_loops=only_loops)
-    if reasons:
-        open_topics = [topic.name for topic in topics if not reasons.keys().isdisjoint(_destinations(topology, topic))]
-        about = phrase("whether-routes-survive", names=listed([topology.brokers[dest].id for dest in reasons]))
-        ask.leave_undecided(about, reasons[min(reasons)], UndecidedScope(open_topics, MORE_TIME))
-    return {FailedElements(tuple(sorted(failure.links)), tuple(sorted(failure.brokers))) for failure in failures}
+    selected = {FailedElements(tuple(sorted(failure.links)), tuple(sorted(failure.brokers))) for failure in failures}
+    return selected, reasons
+
+
+def _leave_destinations_undecided(
+    topology: Topology, ask: QueryRunner, unsolved: Sequence[Topic], reasons: Mapping[int, str]
+) -> None:
+    """Record the topics of the destinations at which the solver has given up."""
+    asked = _other_topics(topology, unsolved)
+    open_topics = [topic.name for topic in asked if not reasons.keys().isdisjoint(_destinations(topology, topic))]
+    about = phrase("whether-routes-survive", names=listed([topology.brokers[dest].id for dest in reasons]))
+    ask.leave_undecided(about, reasons[min(reasons)], UndecidedScope(open_topics, MORE_TIME))
+
+
+def _other_topics(topology: Topology, excluded: Sequence[Topic]) -> list[Topic]:
+    names = {topic.name for topic in excluded}
+    return [topic for topic in topology.topics if topic.name not in names]
 
 
 def _needing_each_failure(topology: Topology) -> list[Topic]:

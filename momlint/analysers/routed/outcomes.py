@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Container, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
@@ -28,6 +28,9 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.uplinks.faults import UplinkFaults
     from momlint.analysers.routed.uplinks.routes import UplinkRoute
     from momlint.model.topology.resolved import Topic, Topology
+
+#: Stands for a topic without a budget in an array of budgets.
+_NO_BUDGET: Final = -1
 
 
 class Measurements(NamedTuple):
@@ -170,7 +173,7 @@ class TopicNeeds:
             self._most_latency[has_failure] = self._by_need(delays)
 
     def _by_need(self, limits: Sequence[int | None]) -> NDArray[Any]:
-        known = [-1 if limit is None else limit for limit in limits]
+        known = [_NO_BUDGET if limit is None else limit for limit in limits]
         # Python integers keep the comparison with a huge limit exact.
         by_topic: NDArray[Any] = np.array(known, np.int64 if max(known, default=0) < 1 << 62 else np.object_)
         by_need: NDArray[Any] = by_topic[self.topic]
@@ -181,6 +184,6 @@ class TopicNeeds:
         measured = self._outcomes.measure(colour)
         most_latency = self._most_latency[self._outcomes.has_failure(colour)]
         arrives = measured.arrives[self.position]
-        hops = np.where(arrives & (self._most_hops >= 0), measured.hops[self.position], -1)
-        latency = np.where(arrives & (most_latency >= 0), measured.latency[self.position], -1)
+        hops = np.where(arrives & (self._most_hops != _NO_BUDGET), measured.hops[self.position], -1)
+        latency = np.where(arrives & (most_latency != _NO_BUDGET), measured.latency[self.position], -1)
         return NeedLengths(hops, latency, most_latency, (hops > self._most_hops) | (latency > most_latency))

@@ -1,37 +1,35 @@
-"""Collect what the rules and queries of a routed check have established, for the verdict."""
+"""Adds up the conclusions and the queries of a routed analysis into its proof, for the verdict."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from momlint.analysers.ledger import Ledger
-from momlint.analysers.routed.query_runner import Disagreement, QueryRunner, UndecidedScope
-from momlint.analysers.routed.settings import router_settings
+from momlint.analysers.conclusions import Assumed, Checked, Conclusions, StageValue
+from momlint.analysers.ledger import (
+    ALL_ENTRIES,
+    Undecided,
+)
+from momlint.analysers.routed.query_runner import QueryRunner, UndecidedScope
 from momlint.analysers.scopes import tolerated_loss
 from momlint.analysers.service_levels import level_scopes
-from momlint.findings import CheckedRequirement, Proof, Summary
-from momlint.findings.verdict import EngineUse, Property
+from momlint.findings import Proof, Summary
+from momlint.findings.settings import Setting, SettingScope
+from momlint.findings.verdict import EngineUse, Limit, Property
+from momlint.model.facts.product_settings import QPID_DISTRIBUTION, ZENOH_MODE
 from momlint.model.topology.load import LoadedTopology
+from momlint.model.topology.resolved import Topology
 
 if TYPE_CHECKING:
     from momlint.analysers.routed.diagnosis.context import CheckContext
 
 
-@dataclass
-class Tally:
-    """The results of a check besides its findings."""
+@dataclass(frozen=True)
+class UnrelatedQueries(StageValue):
+    """The undecided queries of specifications and custom rules, which no requirement needs, as (subject, reason)."""
 
-    #: The violated, exempt and undecided routes of each requirement.
-    ledger: Ledger = field(default_factory=Ledger)
-    exempt_routes: int = 0
-    #: The worst latency of any route with a budget.
-    slowest_ms: float = 0.0
-    #: The names of the assumptions.
-    assumed: list[str] = field(default_factory=list)
-    #: The undecided queries of specifications and custom rules, which no requirement needs.
-    unrelated: list[tuple[str, str]] = field(default_factory=list)
+    queries: Sequence[tuple[str, str]]
 
 
 def is_tolerance_met(levels: Sequence[CheckContext], ask: QueryRunner, silent_rules: set[str]) -> bool:
@@ -68,20 +66,24 @@ def proof_of(
     loaded: LoadedTopology,
     context: CheckContext,
     levels: Sequence[CheckContext],
-    tally: Tally,
+    conclusions: Conclusions,
     *,
     meets_tolerance: bool,
     checks_budgets: bool,
 ) -> Proof:
-    """Return the results, after all queries have run. Most fields are counts, because a run adds up its topologies."""
+    """Build the proof, after all queries have run. Most fields are counts, because a run adds up its topologies."""
     topology = context.topology
     ask = context.ask
     is_checked = _is_delivery_checked(levels)
     scopes = level_scopes(topology)
     has_tolerance = bool(_tolerant(levels)) if scopes else topology.tolerate is not None
     # The requirements come first, because an undecided recovery protocol leaves them decided.
-    requirements = _checked_requirements(loaded, ask, tally)
-    bounds = _record_protocol_check(context)
+    ledger = (conclusions + _undecided_entries(ask, conclusions)).ledger()
+    bounds = _protocol_bounds(context)
+    if context.settling is not None and context.settling.skip_reason() is None:
+        ask.adopt_convergence(context.settling)
+    checked = conclusions.of(Checked)
+    assumed = [condition for part in conclusions.of(Assumed) for condition in part.conditions]
     proof = Proof(
         estates=int(is_checked),
         with_colours=int(is_checked and topology.colours_declared),
@@ -97,28 +99,29 @@ def proof_of(
         refuted=sum(level.refuted_pairs for level in levels) if context.is_whole("links") else 0,
         specifications=ask.specifications,
         false_specifications=ask.false_specifications,
-        limits=frozenset(context.not_covered),
+        limits=frozenset(conclusions.of(Limit)),
         healing=int(is_checked and context.assumed == "heal"),
         keeping=int(is_checked and context.assumed == "keep"),
         bounds=bounds,
-        exempt_routes=tally.exempt_routes,
-        exemptions=tuple(tally.ledger.exemptions),
-        requirements=requirements,
-        slowest_ms=tally.slowest_ms,
-        assumed=dict.fromkeys(tally.assumed, 0),
-        settings=frozenset(router_settings(topology, tally.assumed)),
+        exempt_routes=sum(part.exempt_pairs for part in checked),
+        exemptions=tuple(ledger.exemptions),
+        requirements=ledger.records(loaded),
+        slowest_ms=max([0.0, *(part.slowest_ms for part in checked)]),
+        assumed=dict.fromkeys(assumed, 0),
+        settings=frozenset(_router_settings(topology, assumed)),
     )
     _add_properties(proof, context, checks_budgets=checks_budgets)
     return proof
 
 
-def _checked_requirements(loaded: LoadedTopology, ask: QueryRunner, tally: Tally) -> tuple[CheckedRequirement, ...]:
+def _undecided_entries(ask: QueryRunner, conclusions: Conclusions) -> Iterator[Undecided]:
+    """Yield the entries that need a query without an answer."""
     if ask.disagreements:
-        tally.ledger.leave_undecided("the engines disagree")
+        yield Undecided("the engines disagree", ALL_ENTRIES)
+    unrelated = {query for part in conclusions.of(UnrelatedQueries) for query in part.queries}
     for subject, reason in ask.undecided:
-        if (subject, reason) not in tally.unrelated:
-            tally.ledger.leave_undecided(reason, ask.scopes.get(subject, UndecidedScope()).topics)
-    return tally.ledger.records(loaded)
+        if (subject, reason) not in unrelated:
+            yield Undecided(reason, ask.scopes.get(subject, UndecidedScope()).topics)
 
 
 def _add_properties(proof: Proof, context: CheckContext, *, checks_budgets: bool) -> None:
@@ -140,22 +143,27 @@ def _add_properties(proof: Proof, context: CheckContext, *, checks_budgets: bool
         proof.skipped = frozenset([Property.DELIVERY])
 
 
-def _record_protocol_check(context: CheckContext) -> tuple[str, ...]:
-    """Record the query statistics of the recovery protocol check and return its summary lines."""
+def _protocol_bounds(context: CheckContext) -> tuple[str, ...]:
+    """Return the lines that say how far the recovery protocol was checked."""
     convergence = context.settling
-    ask = context.ask
     if convergence is None:
         return ()
     skip_reason = convergence.skip_reason()
     if skip_reason is not None:
         return (f"Not checked: whether the recovery protocol converges (MOM410): {skip_reason}.",)
-    ask.undecided += convergence.undecided
-    ask.disagreements += [Disagreement(*disagreement) for disagreement in convergence.disagreements]
-    ask.questions += convergence.questions
-    ask.decided_twice += convergence.decided_twice
-    if ask.engine == "auto" and convergence.decided_twice < convergence.questions:
-        ask.unconfirmed.append(convergence.subject())
-    ask.engines_used |= convergence.engines
     if convergence.violations() or convergence.undecided or convergence.disagreements:
         return ()
     return (f"The recovery protocol converges {convergence.within()}; nothing is proved beyond that.",)
+
+
+def _router_settings(topology: Topology, assumed: Collection[str]) -> Iterator[Setting]:
+    """Yield the settings by which some `assumed` conditions hold."""
+    if ZENOH_MODE.condition in assumed:
+        for mode, has_transit in (("router", True), ("client", False)):
+            names = tuple(broker.id for broker in topology.brokers if broker.transit == has_transit)
+            if names:
+                yield from ZENOH_MODE.needed(SettingScope("broker", names), mode)
+    if QPID_DISTRIBUTION.condition in assumed:
+        from momlint.analysers.routed.competition import assumed_multicast
+
+        yield from QPID_DISTRIBUTION.needed(SettingScope("topic", tuple(assumed_multicast(topology))), "multicast")

@@ -40,6 +40,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from momlint.analysers.interface import EngineChoice
+from momlint.analysers.ledger import (
+    ALL_ENTRIES,
+    Keys,
+)
 from momlint.analysers.routed.query_limits import in_time
 from momlint.analysers.routed.questions.failures import Survey
 from momlint.analysers.routed.questions.question import QueryProved, QueryUndecided, RoutingQuery, Verdict
@@ -65,6 +69,7 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
     from momlint.analysers.answers import Failure
+    from momlint.analysers.bounded import BoundedCheck
     from momlint.analysers.routed.budgets.model import BudgetModel
     from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
     from momlint.analysers.routed.cases.proofs import CutClaim, FailedIndices
@@ -112,9 +117,9 @@ class Ctl:
 
 
 class UndecidedScope(NamedTuple):
-    """The `topics` that an undecided query concerns, or None for all. `advice` replaces the usual help."""
+    """The `topics` that an undecided query concerns. `advice` replaces the usual help."""
 
-    topics: Sequence[str] | None = None
+    topics: Keys = ALL_ENTRIES
     advice: str | None = None
 
 
@@ -193,9 +198,28 @@ class QueryRunner:
         """Record a query that is undecided for some topics. Service levels may ask it again, for other topics."""
         self.undecided.append((subject, reason))
         earlier = self.scopes.get(subject, UndecidedScope()).topics
-        if earlier is not None and scope.topics is not None:
+        if earlier is not ALL_ENTRIES and scope.topics is not ALL_ENTRIES:
             scope = scope._replace(topics=[*earlier, *scope.topics])
         self.scopes[subject] = scope
+
+    def record_unanswered(self, subject: str, reasons: Iterable[str]) -> None:
+        """Record why some work outside this runner has no answer. The scope of its `subject` stays as it is."""
+        self.undecided += [(subject, reason) for reason in reasons]
+
+    def record_disagreement(self, subject: str, details: str) -> None:
+        """Record that two engines, or an engine and a replay, differ."""
+        self.disagreements.append(Disagreement(subject, details))
+
+    def record_unconfirmed_specification(self, subject: str) -> None:
+        """Count a search about a specification that no solver repeats."""
+        self.questions += 1
+        add_engine_use(self.engine_uses, [Property.SPECIFICATIONS], EngineUse(("ctl",)))
+        if self.engine == "auto":
+            self.unconfirmed.append(subject)
+
+    def record_scope(self, subject: str, topics: Sequence[str]) -> None:
+        """Record that only some `topics` need the coming query about `subject`."""
+        self.scopes[subject] = UndecidedScope(topics)
 
     def adopt(self, request: Decide, answer: Deliveries) -> None:
         """Record a delivery query that workers have decided and cross-checked."""
@@ -210,6 +234,16 @@ class QueryRunner:
         add_engine_use(self.engine_uses, request.properties, answer.engine_use or EngineUse())
         if not answer.undecided and not answer.failing.size:
             self._proved.append(request)
+
+    def adopt_convergence(self, convergence: BoundedCheck) -> None:
+        """Record the queries of the search of the recovery protocol."""
+        self.undecided += convergence.undecided
+        self.disagreements += [Disagreement(*disagreement) for disagreement in convergence.disagreements]
+        self.questions += convergence.questions
+        self.decided_twice += convergence.decided_twice
+        if self.engine == "auto" and convergence.decided_twice < convergence.questions:
+            self.unconfirmed.append(convergence.subject())
+        self.engines_used |= convergence.engines
 
     def confirm(self, request: EngineRequest[Answer], answer: Answer) -> None:
         """Record an answer that the rules found by graph search, and queue it for `settle`."""

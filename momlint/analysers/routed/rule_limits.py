@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from momlint.analysers.conclusions import Conclusion, Conclusions
 from momlint.analysers.interface import Request
-from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, Disagreement, QueryRunner, UndecidedScope
+from momlint.analysers.routed.query_runner import MORE_TIME, QUESTION_SECONDS, QueryRunner, UndecidedScope
 from momlint.base.clock import limited
 from momlint.base.errors import InputTooLarge, ReplayError
 from momlint.base.phrasing import phrase
@@ -18,19 +19,19 @@ from momlint.findings import Draft, Place
 if TYPE_CHECKING:
     from momlint.analysers.routed.diagnosis.context import CheckContext
 
-RoutingCheck = Callable[["CheckContext"], Iterable[Draft]]
+RoutingCheck = Callable[["CheckContext"], Iterable[Conclusion]]
 
 
-def run_rule(code: str, check: RoutingCheck, context: CheckContext, request: Request) -> list[Draft]:
-    """Return the findings of one rule, or those that it had found when it reached a limit.
+def run_rule(code: str, check: RoutingCheck, context: CheckContext, request: Request) -> Conclusions:
+    """Run one rule, and return what it yields. If it reaches a limit, the runner records it as an undecided query.
 
     Its time limit excludes the queries of the engines, which have their own.
     """
     announce_step(f"checking {code}")
-    drafts: list[Draft] = []
+    conclusions: list[Conclusion] = []
 
     def collect() -> bool:
-        drafts.extend(check(context))
+        conclusions.extend(check(context))
         return True
 
     try:
@@ -44,7 +45,7 @@ def run_rule(code: str, check: RoutingCheck, context: CheckContext, request: Req
         context.ask.leave_undecided(_subject(code), refusal.reason, UndecidedScope(advice=refusal.advice))
     except ReplayError as error:
         record_disagreement(context.ask, code, error)
-    return drafts
+    return Conclusions(conclusions)
 
 
 def is_undecided(ask: QueryRunner, code: str) -> bool:
@@ -58,7 +59,7 @@ def _subject(code: str) -> str:
 
 def record_disagreement(ask: QueryRunner, code: str, error: ReplayError) -> None:
     """Record that a rule could not replay the counterexample of an engine."""
-    ask.disagreements.append(Disagreement(phrase("rule-result", code=code), str(error)))
+    ask.record_disagreement(phrase("rule-result", code=code), str(error))
 
 
 def engine_findings(context: CheckContext, request: Request) -> Iterator[Draft]:

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final
 
 from momlint.analysers.routed.accounting import needed_rules
 from momlint.analysers.routed.overlay.entries_used import may_omit_entries
-from momlint.analysers.routed.query_runner import Disagreement
 from momlint.analysers.routed.questions.question import QueryUndecided
 from momlint.analysers.routed.recovery.implied import always_takes_shortest_paths, selects_failures
 from momlint.base.phrasing import phrase
@@ -36,7 +35,7 @@ def confirm_delivery(levels: Sequence[CheckContext], silent: Set[str]) -> None:
     if not trusted or all(engine_use.solver is SolverCheck.NONE for engine_use in ask.engine_uses.values()):
         return
     is_proved = all(_is_proved(context, silent) for context in levels)
-    is_derived = is_proved and _derives_all(levels)
+    is_derived = is_proved and _confirm_levels(levels)
     for name, engine_use in ask.engine_uses.items():
         if name in _DELIVERY and not is_derived and is_proved and all(map(_has_checked_cases, levels)):
             ask.engine_uses[name] = engine_use._replace(solver=SolverCheck.WITNESS, trusted=())
@@ -102,15 +101,24 @@ def _is_proved(context: CheckContext, silent: Set[str]) -> bool:
     return context.causes.asked_failover and not context.causes.after_failover.lost.size
 
 
-def _derives_all(levels: Sequence[CheckContext]) -> bool:
-    """Return whether the solver finishes its own search of each level. One search may settle many levels."""
+def _confirm_levels(levels: Sequence[CheckContext]) -> bool:
+    """Let the solver search each level by itself, and return whether it finishes. A fault is a disagreement.
+
+    One search may settle many levels.
+    """
     tolerant = []
     for level in levels:
         tolerate = level.topology.tolerate
         if level.of_all_levels is not None and tolerate is not None and tolerate.has_failures:
             tolerant.append(level)
     settled = set(map(id, tolerant)) if tolerant and _derives_together(tolerant) else set()
-    return all(id(level) in settled or _derives_delivery(level) for level in levels)
+    for level in levels:
+        fault = None if id(level) in settled else _delivery_fault(level)
+        if isinstance(fault, QueryUndecided):
+            return False
+        if fault is not None:
+            level.ask.record_disagreement(phrase("whether-routes-deliver"), fault)
+    return True
 
 
 def _derives_together(levels: Sequence[CheckContext]) -> bool:
@@ -129,15 +137,12 @@ def _derives_together(levels: Sequence[CheckContext]) -> bool:
     return whole.ask.delivery_fault(together, whole.overlay, standbys=()) is None
 
 
-def _derives_delivery(context: CheckContext) -> bool:
-    """Return whether the solver finishes its own search. Record a disagreement if it finds a fault."""
+def _delivery_fault(context: CheckContext) -> str | QueryUndecided | None:
+    """Return the fault that the solver finds in its own search of a level, or None if it finds none."""
     standbys = []
     for broker, entry in context.topology.takeover.items():
         for _, targets in entry.by_noun():
             # MOM409 reports the brokers that do fail with all their targets.
             if not context.overlay.failed_broker[context.all_colours][:, [broker, *targets]].all(axis=1).any():
                 standbys.append((broker, *targets))
-    fault = context.ask.delivery_fault(context.topology, context.overlay, standbys)
-    if isinstance(fault, str):
-        context.ask.disagreements.append(Disagreement(phrase("whether-routes-deliver"), fault))
-    return not isinstance(fault, QueryUndecided)
+    return context.ask.delivery_fault(context.topology, context.overlay, standbys)

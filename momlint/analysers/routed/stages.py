@@ -62,13 +62,30 @@ def check_block(
     return check_routes(topology, read.table, dests, colours, request)
 
 
+class _BlockContext(CheckContext):
+    """A context in which only the pairs to `dests` are required, and only `colours` differ from the base."""
+
+    def __init__(self, topology: Topology, dests: range, colours: range) -> None:
+        overlay, entries = build(topology, dests=dests)
+        for failed in (overlay.failed_link, overlay.failed_broker):
+            failed[: colours.start] = failed[colours.stop :] = False
+        bounds = np.searchsorted(overlay.delta_key, overlay.keys.in_colour(np.array((colours.start, colours.stop)), 0))
+        super().__init__(topology, overlay.with_deltas(slice(*bounds)), QueryRunner("graph"), entries)
+        self.dests = dests
+        self.all_colours = np.intersect1d(self.all_colours, colours).astype(np.int32)
+
+    def use_runner(self, ask: QueryRunner) -> None:
+        """Send the next queries to another runner, so that the report can count them apart."""
+        self.ask = ask
+
+
 def check_routes(
     topology: Topology, table: RecoveryTable, dests: range, colours: range, request: Request
 ) -> BlockReport:
     """Run every query and scan of the rules on the routes to `dests`, in `colours`."""
     held = _marked(topology, dests)
     table = table.towards(held)
-    context = _context(replace(topology, recovery_rows=FileRows(table, 0, held)), dests, colours)
+    context = _BlockContext(replace(topology, recovery_rows=FileRows(table, 0, held)), dests, colours)
     try:
         return _report(context, table, request)
     finally:
@@ -80,13 +97,13 @@ def _marked(topology: Topology, dests: range) -> NDArray[np.bool_]:
     return np.isin(np.arange(len(topology.brokers)), dests)
 
 
-def _report(context: CheckContext, table: RecoveryTable, request: Request) -> BlockReport:
+def _report(context: _BlockContext, table: RecoveryTable, request: Request) -> BlockReport:
     topology = context.topology
     required = _deliveries(context, request, required=True)
     asks_unused = bool(topology.topics) and request.selects("MOM306")
     unused = _deliveries(context, request, required=False) if asks_unused else Deliveries(required.failing[:0])
     # The process that writes the findings repeats and counts all later queries.
-    context.ask = QueryRunner("graph", request.timeout)
+    context.use_runner(QueryRunner("graph", request.timeout))
     try:
         loops = transient_loops(context) if request.selects("MOM407") else LoopSummary.joined([])
     except ReplayError:
@@ -104,21 +121,10 @@ def _report(context: CheckContext, table: RecoveryTable, request: Request) -> Bl
     )
 
 
-def _context(topology: Topology, dests: range, colours: range) -> CheckContext:
-    """Return a context in which only the pairs to `dests` are required, and only `colours` differ from the base."""
-    overlay, entries = build(topology, dests=dests)
-    for failed in (overlay.failed_link, overlay.failed_broker):
-        failed[: colours.start] = failed[colours.stop :] = False
-    bounds = np.searchsorted(overlay.delta_key, overlay.keys.in_colour(np.array((colours.start, colours.stop)), 0))
-    context = CheckContext(topology, overlay.with_deltas(slice(*bounds)), QueryRunner("graph"), entries)
-    context.dests = dests
-    context.all_colours = np.intersect1d(context.all_colours, colours).astype(np.int32)
-    return context
-
-
-def _deliveries(context: CheckContext, request: Request, *, required: bool) -> Deliveries:
+def _deliveries(context: _BlockContext, request: Request, *, required: bool) -> Deliveries:
     """Decide one delivery query, and let the second engine confirm it."""
-    ask = context.ask = QueryRunner(request.engine, request.timeout, solver=request.solver)
+    ask = QueryRunner(request.engine, request.timeout, solver=request.solver)
+    context.use_runner(ask)
     failing = context.not_arriving if required else context.unused_not_arriving
     ask.settle()
     undecided = tuple(reason for _, reason in ask.undecided)

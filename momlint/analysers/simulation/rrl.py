@@ -92,7 +92,7 @@ class RrlRouter(SimulatedRouter):
         return frozenset(link for link, port in self.ports.items() if not port.up)
 
     def next_hop(self, packet: Packet) -> int:
-        """Return the next hop in the packet's layer. If that hop is dead, switch layer, at most once per packet."""
+        """Choose the next hop in the packet's layer. If that hop is dead, switch its layer, at most once per packet."""
         hop = self.layers.hops[packet.layer][packet.dest][self.me]
         if hop == NO_HOP or self._up(hop):
             return hop

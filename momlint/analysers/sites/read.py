@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.interface import is_new
+from momlint.analysers.interface import declared_twice
 from momlint.analysers.sites.form import (
     DeliverySettings,
     Design,
@@ -74,7 +74,9 @@ class _Read:
         for number, model in self.documents:
             for name, entry in (model.sites or {}).items():
                 place = delivery_places.site(number, name)
-                if is_new(f"site `{name}`", place, entries[name][1] if name in entries else None, self.drafts):
+                if name in entries:
+                    self.drafts.append(declared_twice(f"site `{name}`", place, entries[name][1]))
+                else:
                     entries[name] = entry, place
         if not entries and "sites" not in self.lost:
             places = self.topology.section_places
@@ -90,11 +92,10 @@ class _Read:
             brokers = []
             for position, broker in enumerate(entry.brokers):
                 broker_place = delivery_places.item(place, "brokers", position)
-                # Count a broker even if another site also lists it. The duplicate is already reported.
-                if (
-                    is_new(f"broker `{broker}`", broker_place, broker_places.get(broker), self.drafts)
-                    or broker not in brokers
-                ):
+                if broker in broker_places:
+                    self.drafts.append(declared_twice(f"broker `{broker}`", broker_place, broker_places[broker]))
+                # Count a broker even if another site also lists it.
+                if broker not in brokers:
                     broker_places.setdefault(broker, broker_place)
                     brokers.append(broker)
             parent = self.index.get(entry.parent)
@@ -118,7 +119,9 @@ class _Read:
         first: tuple[DeliveryEntry, Place] | None = None
         for number, model in self.documents:
             place = delivery_places.delivery(number)
-            if model.delivery is not None and is_new("`delivery`", place, first[1] if first else None, self.drafts):
+            if model.delivery is not None and first is not None:
+                self.drafts.append(declared_twice("`delivery`", place, first[1]))
+            elif model.delivery is not None:
                 first = model.delivery, place
         if first is None or "delivery" in self.lost:
             return None
@@ -167,7 +170,9 @@ class _Read:
         for number, model in self.documents:
             for name, entry in (model.clients or {}).items():
                 place = delivery_places.client(number, name)
-                if is_new(f"client `{name}`", place, entries[name][1] if name in entries else None, self.drafts):
+                if name in entries:
+                    self.drafts.append(declared_twice(f"client `{name}`", place, entries[name][1]))
+                else:
                     entries[name] = entry, place
         clients = []
         for name, (entry, place) in entries.items():

@@ -44,12 +44,10 @@ class _Symbols:
         return pointers
 
 
-def _symbols(context: SolverContext) -> _Symbols:
-    """Return the symbol cache of a context. Reset it if it is too large."""
+def _refresh_symbols(context: SolverContext) -> None:
+    """Give a context an empty symbol cache, if it has none or its own is too large."""
     if context.symbols is None or len(context.symbols.known) > MAX_SYMBOLS:
         context.symbols = _Symbols(context.z3)
-    symbols: _Symbols = context.symbols
-    return symbols
 
 
 class Z3Session:
@@ -68,7 +66,8 @@ class Z3Session:
         self._limits = limits
         context = context_for("sessions")
         self._ctx = context.z3
-        self._symbols = _symbols(context)
+        _refresh_symbols(context)
+        self._symbols: _Symbols = context.symbols
         self._true = z3.BoolVal(True, self._ctx)
         self._truth = self._true.ast.value
         settings: dict[str, int | str] = {"random_seed": SEED, "rlimit": limits.rlimit}

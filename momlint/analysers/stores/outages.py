@@ -1,6 +1,6 @@
 """Finds a failure after which a replicated store no longer accepts writes.
 
-The copies are dealt to the zones of the holders in turn (see `dealing`). A failure of every member does not count,
+The copies are dealt to the zones of the holders in turn (see `rounds_of`). A failure of every member does not count,
 because the cluster is then a failed broker.
 """
 
@@ -10,7 +10,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, combinations
 from typing import NamedTuple
 
-from momlint.analysers.stores.dealing import most_lost, rounds_of
 from momlint.model.facts.stores import Cluster, Store
 
 
@@ -197,3 +196,25 @@ def _starts(placement: CopyPlacement, outage: Outage) -> Iterator[tuple[tuple[Ri
             failed = (in_groups | outage.given) & members
             if budget >= 0 and all(map(outage.may_fail_alone, alone)) and not failed.issuperset(placement.members):
                 yield chosen, failed, budget if may_lose_more else 0
+
+
+# Copies that are dealt to racks in turn
+#
+# Each round gives one copy to every rack that still has a member without one. The last round may reach any of those
+# racks, and a rack's copies may lie on any of its members.
+
+
+def rounds_of(copies: int, sizes: Sequence[int]) -> tuple[int, int]:
+    """Return the number of complete rounds for racks of some sizes, and the copies that are left for the last."""
+    rounds = 0
+    while 0 < (open_racks := sum(size > rounds for size in sizes)) <= copies:
+        copies -= open_racks
+        rounds += 1
+    return rounds, copies
+
+
+def most_lost(copies: int, racks: Sequence[tuple[int, int]]) -> int:
+    """Return the most copies on failed members. `racks` has each rack's number of holders, and of failed holders."""
+    rounds, left = rounds_of(copies, [size for size, _ in racks])
+    in_rounds = sum(min(failed, rounds) for _, failed in racks)
+    return in_rounds + min(left, sum(failed > rounds for _, failed in racks))

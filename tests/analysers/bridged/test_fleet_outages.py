@@ -25,7 +25,7 @@ DOWNWARDS = 'publishers: [hq], subscribers: ["shop-*"]'
 
 @pytest.mark.parametrize(
     ("ends", "owner", "visit"),
-    [(UPWARDS, StateGraph, "new_moves"), (DOWNWARDS, durability, "sends")],
+    [(UPWARDS, StateGraph, "take_moves"), (DOWNWARDS, durability, "sends")],
     ids=["upwards", "downwards"],
 )
 def test_twice_the_shops_take_twice_the_visits(ends, owner, visit, tmp_path, monkeypatch):

@@ -14,9 +14,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from momlint.analysers.bridged.conclusions import Conclusions
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.catalogue import rule_name, rule_names
+from momlint.analysers.conclusions import Conclusions
 
 FAMILY: Final = "relayed"
 #: These rules run first. The other rules of the category follow by code.

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from momlint.analysers.bridged import filters
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.conclusions import (
     Conclusion,
 )
-from momlint.analysers.bridged.context import BridgedContext
 from momlint.base.phrasing import phrase
 from momlint.base.spelling import WORD
 from momlint.findings import Draft, Place

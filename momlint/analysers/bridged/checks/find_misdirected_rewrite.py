@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from momlint.analysers.bridged.conclusions import (
-    Conclusion,
-)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.filters import misdirected
+from momlint.analysers.conclusions import (
+    Conclusion,
+)
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft
 

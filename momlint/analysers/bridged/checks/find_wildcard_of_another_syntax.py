@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.filters import other_syntax
+from momlint.analysers.conclusions import (
     Conclusion,
     Gap,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.filters import other_syntax
 from momlint.analysers.ledger import (
     ALL_ENTRIES,
     Unchecked,

@@ -31,7 +31,7 @@ class _HoldingRun:
 
 
 def check_in_batches(judge: Judge, spread: BlockSpread | None, into: DeliveryVerdict | None = None) -> DeliveryVerdict:
-    """Return the verdict of all requirements of a judge. Raises `TooLarge` or `ReplayError`.
+    """Check all requirements of a judge, and return their verdict. Raises `TooLarge` or `ReplayError`.
 
     `into` is an empty verdict to fill, so that the caller keeps the violations that were found before a time limit.
     """
@@ -81,7 +81,7 @@ def _holding_runs(
 
 
 def _verdict_if_holding(judge: Judge, requirement: Requirement) -> DeliveryVerdict | None:
-    """Return the verdict of a requirement that holds, or None if the caller must check it."""
+    """Check a requirement on a worker. Return its verdict if it holds, or None if the caller must check it."""
     if judge.query.with_filters and requirement.forbids:
         # The solver reads a limited number of filters for ``never``, so its share depends on the earlier blocks.
         return None

@@ -48,7 +48,7 @@ from momlint.analysers.bridged.model.end_nodes import EndNodes, EndToEnd
 from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.model.moves import NO_MOVES, Moves
 from momlint.analysers.bridged.model.requirements import Requirement, requirements_of
-from momlint.analysers.bridged.model.time_limits import RequirementLimits
+from momlint.analysers.bridged.model.time_limits import TIMED_OUT, RequirementLimits
 from momlint.analysers.bridged.search.following import Follower, with_demand
 from momlint.analysers.bridged.solver.cross_check import CrossCheck
 from momlint.base.errors import ReplayError
@@ -157,24 +157,22 @@ class Judge:
         if key in self.limits.overdue:
             return
         try:
-            has_finished = self.limits.attempt(partial(self._run, requirement, verdict), key)
+            result = self.limits.attempt(partial(self._run, requirement, verdict), key)
         except TooLarge:
             if self._undecided is None:
                 raise
             self._undecided.append(key)
             return
-        if not has_finished:
+        if result is TIMED_OUT:
             # The timeout may have left the caches of the searches half filled.
             self._searches = self._searches_with(Follower(self.query.demanded, self.query.requirements))
 
-    def _run(self, requirement: Requirement, verdict: DeliveryVerdict) -> bool:
-        """Return True, because `RequirementLimits.attempt` returns None for a timeout."""
+    def _run(self, requirement: Requirement, verdict: DeliveryVerdict) -> None:
         check = _Check(requirement, verdict, self.cross_check, self._share, self.query.connected)
         if requirement.has_clients:
             check.run_with_clients(self._searches)
         else:
             check.run(self._searches.follower, self._searches.never_follower)
-        return True
 
     def _searches_with(self, follower: Follower) -> _Searches:
         query = self.query

@@ -19,9 +19,8 @@ from dataclasses import dataclass, field
 from functools import lru_cache, partial
 from typing import NamedTuple
 
-from momlint.analysers.bridged.choices.certainty import Diversion
+from momlint.analysers.bridged.choices.certainty import Diversion, located
 from momlint.analysers.bridged.choices.guarantees import Guarantees, may_divert
-from momlint.analysers.bridged.choices.inlet_choices import inlet_diversion
 from momlint.analysers.bridged.deliveries.confirming import MAX_CONFIRMED, SolverShare
 from momlint.analysers.bridged.deliveries.kept_copies import long_copies, may_keep_long_copy
 from momlint.analysers.bridged.deliveries.stopped_clients import (
@@ -30,10 +29,10 @@ from momlint.analysers.bridged.deliveries.stopped_clients import (
     refused_reader,
 )
 from momlint.analysers.bridged.deliveries.violations import MAX_EXAMPLES, DeliveryVerdict, Lost, Trip
-from momlint.analysers.bridged.matching.patterns import Tokens, TooLarge
+from momlint.analysers.bridged.matching.patterns import Tokens, TooLarge, TopicSets, whole
 from momlint.analysers.bridged.model.delays import Time, time_limit
 from momlint.analysers.bridged.model.form import BridgedNetwork
-from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.model.requirements import Requirement, Subscriber
 from momlint.analysers.bridged.search.arrivals import bit_set, members_of, origins_at
 from momlint.analysers.bridged.search.following import Followed
 from momlint.analysers.bridged.search.states import Path
@@ -330,7 +329,7 @@ class RequiredRoutes:
                 self._record_loss(number, refused, topic_class.example, refusal=refusal)
                 publishers ^= refused
         for spot in nearby:
-            diversion = inlet_diversion(self._verdict.net, self._requirement, subscriber, topic_class.called(spot[1]))
+            diversion = _inlet_diversion(self._verdict.net, self._requirement, subscriber, topic_class.called(spot[1]))
             diverted = publishers & spots[spot]
             if diversion is not None and diverted:
                 self._record_loss(number, diverted, topic_class.example, diversion=diversion)
@@ -365,3 +364,26 @@ class RequiredRoutes:
         is_first = not self._has_late_example
         self._has_late_example = True
         return is_first
+
+
+def _inlet_diversion(
+    net: BridgedNetwork, requirement: Requirement, subscriber: Subscriber, name: Tokens
+) -> Diversion | None:
+    """Return the choice that may bring a message with this name from the subscriber's broker to its queue, or None.
+
+    A queue's *inlet* lists the filters that select its messages. The ``conditional`` ones apply only if the broker
+    chooses this queue.
+    """
+    queue = subscriber.queue
+    if queue is None or not queue.inlet.conditional:
+        return None
+    sets, arriving = TopicSets(net.language), requirement.arriving(net, subscriber.broker)
+    if arriving is not None and not sets.matches(whole(arriving), name):
+        return None
+    for filters in queue.inlet.conditional:
+        for text, denies, cause in filters:
+            if sets.matches(whole(net.language.filter(text, queue.inlet.syntax)), name):
+                if not denies:
+                    return located(cause, queue.place)
+                break
+    return None

@@ -12,6 +12,7 @@ from momlint.analysers.bridged.failure_search.queries import SuspectCriteria
 from momlint.analysers.bridged.failure_search.screening import Risks, Screening, ScreeningSpread
 from momlint.analysers.bridged.failure_search.smt_failures import FailureModel
 from momlint.analysers.bridged.failure_search.suspects import are_few
+from momlint.analysers.bridged.model.time_limits import TIMED_OUT
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 
 
@@ -20,18 +21,17 @@ def screen_ahead(
 ) -> Risks | None:
     """Return the subjects at risk, or None if the solver does not suit the topology or exceeds the time limit.
 
-    `outcomes` must be a copy that no check uses, because it gets time limits of its own.
+    `outcomes` must be a copy with time limits of its own, so that a timeout here makes no requirement overdue.
     """
     net = outcomes.net
     if outcomes.engine != "auto" or not FailureModel.covers(net):
         return None
     if are_few(outcomes) or is_hard_for_solver(outcomes) or outcomes.fails_with_loop or outcomes.limits.overdue:
         return None
-    outcomes.limits = outcomes.limits.copy()
 
     def screen() -> Risks:
         model = FailureModel(net, partial(criteria.is_spared, outcomes))
         return Screening(outcomes, criteria, model, by_group=by_group).risks(spread)
 
     risks = outcomes.limits.attempt(screen)
-    return None if outcomes.limits.overdue else risks
+    return None if risks is TIMED_OUT or outcomes.limits.overdue else risks

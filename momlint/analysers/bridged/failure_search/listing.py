@@ -51,5 +51,4 @@ def listed_failures(outcomes: Outcomes, criteria: SuspectCriteria) -> Iterator[S
 
     if next(islice(tolerated(net, is_quick), MAX_FAILURES, None), None) is not None:
         return None
-    outcomes.applied["listed failures"] += 1
     return tolerated(net, is_harmless)

@@ -32,7 +32,7 @@ from momlint.analysers.bridged.failure_search.smt_unprotected import Surrounding
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.scenarios import FailureUnit, movable_brokers
-from momlint.analysers.bridged.model.time_limits import RequirementLimits
+from momlint.analysers.bridged.model.time_limits import TIMED_OUT, RequirementLimits
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.solving.session import Every, No, SolverSession, Some
@@ -160,9 +160,9 @@ class Screening:
         except (TooLarge, GaveUp):
             if len(task.subjects) == 1:
                 return replace(self._unanswered(task), requirements={*positions}, has_given_up=True)
-            risks = None
-        if risks is not None:
-            return risks
+        else:
+            if risks is not TIMED_OUT:
+                return risks
         if key is not None:
             return Risks(overdue={positions[0]: limits.overdue[key]})
         if not positions:

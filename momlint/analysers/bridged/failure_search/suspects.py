@@ -30,6 +30,7 @@ from momlint.analysers.bridged.failure_search.smt_tolerance import FailureSearch
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.scenarios import FailureUnit, Scenario, changing_network, tolerance_of
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
+from momlint.analysers.ledger import ALL_ENTRIES, AllEntries
 from momlint.analysers.solving.limits import GaveUp
 from momlint.analysers.solving.session import Every, Formula, No, Some
 from momlint.analysers.stopping import size_of
@@ -63,12 +64,12 @@ def are_few(outcomes: Outcomes) -> bool:
 class Suspects:
     """The failures that may answer a question, in the order of `tolerated`.
 
-    `open_keys` holds the keys of the requirements that stay undecided if the search ends early. It is None if that is
-    true of all, because there is no screening or because a failure may add a loop or duplicate.
+    `open_keys` holds the keys of the requirements that stay undecided if the search ends early. It is
+    `ALL_ENTRIES` if there is no screening, or if a failure may add a loop or duplicate.
     """
 
     def __init__(self, outcomes: Outcomes, question: SuspectCriteria, spread: ScreeningSpread | None = None) -> None:
-        self.open_keys: set[str] | None = None
+        self.open_keys: set[str] | AllEntries = ALL_ENTRIES
         #: Whether the solver has ruled out all the failures that were not suspects.
         self.is_complete = False
         #: Whether the latest suspect may have a new loop or duplicate.
@@ -100,6 +101,7 @@ class Suspects:
     def __iter__(self) -> Iterator[Scenario]:
         """Yield the suspects. If the solver gives up, all the remaining failures follow."""
         if (listed := listed_failures(self._outcomes, self._question)) is not None:
+            self._outcomes.applied["listed failures"] += 1
             yield from listed
             return
         try:

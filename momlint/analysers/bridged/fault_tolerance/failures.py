@@ -42,9 +42,10 @@ from momlint.analysers.bridged.model.scenarios import (
     movable_brokers,
     tolerance_of,
 )
+from momlint.analysers.bridged.model.time_limits import TIMED_OUT
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.propagation.pruning import Pruner
-from momlint.analysers.ledger import Ledger
+from momlint.analysers.ledger import ALL_ENTRIES, AllEntries, Ledger
 from momlint.base.clock import limited, with_timer_paused
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import phrase
@@ -91,8 +92,8 @@ class Failures:
         self.drafts: list[Draft] = []
         #: The colours in which something fails.
         self.colours = [scenario for scenario in colours_of(outcomes.net) if scenario.failed]
-        #: The keys of the requirements that the latest check has not finished with. None stands for all.
-        self.open_keys: Set[str] | None = None
+        #: The keys of the requirements that the latest check has not finished with.
+        self.open_keys: Set[str] | AllEntries = ALL_ENTRIES
         self._pending: Sequence[Scenario] | Callable[[], Sequence[Scenario]] = ()
         self.timeout = outcomes.timeout
         self._outcomes = outcomes
@@ -397,7 +398,8 @@ class Failures:
         def upcoming() -> list[Scenario]:
             nonlocal spent
             spent, scenarios = 0.0, islice(filter(is_needed, suspects.upcoming()), _MAX_PREVIEWS)
-            return self._outcomes.limits.copy().attempt(lambda: [*map(replace, scenarios)]) or []
+            listed = self._outcomes.limits.copy().attempt(lambda: [*map(replace, scenarios)])
+            return [] if listed is TIMED_OUT else listed
 
         while suspects.is_deciding:
             if not ahead:
@@ -547,7 +549,7 @@ def record_tolerated(
     for number, scenario in enumerate(unknown):
         if number >= (MAX_FAILURES if suspects.is_deciding else limit):
             keys = {requirement.topic.name for requirement in surviving()}
-            if suspects.open_keys is not None:
+            if suspects.open_keys is not ALL_ENTRIES:
                 keys &= suspects.open_keys
             ledger.leave_undecided("the search ended before it had tried every tolerated failure", keys)
             break

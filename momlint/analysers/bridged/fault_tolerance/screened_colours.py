@@ -75,6 +75,7 @@ def screen_colours(
     as_groups = under_failures(outcomes, replace(outcomes.net.topology, groups=groups, tolerate=Tolerate(groups=1)))
     refines = not are_cheaper_to_replay(as_groups)
     criteria = SuspectCriteria(requirements, survival.normal, known=known, refines_faults=refines)
+    as_groups.limits = outcomes.limits.copy()
     risks = screen_ahead(as_groups, criteria, spread, by_group=True)
     if risks is None:
         return {}

@@ -55,6 +55,7 @@ class ScreenedLevels:
             if requirement.entry in keys and requirement.entry not in outcomes.skipped_keys:
                 requirements.append(only_delivering(requirement) if requirement.forbids else requirement)
         together = under_failures(outcomes, replace(topology, tolerate=pooled(topology.tolerate)))
+        together.limits = outcomes.limits.copy()
         risks = screen_ahead(together, SuspectCriteria(requirements, self._normal, by_level=True), self._spread)
         if risks is None:
             return set()

@@ -41,6 +41,8 @@ _NO_GUARD: Final = Guard()
 NO_LINK = -1
 #: The incoming link of a message that split horizon does not restrict.
 UNTRACKED_LINK = -2
+#: The number of a hop counter that has no limit. No message needs to carry its value.
+UNLIMITED_COUNTER: Final = -1
 
 
 class Arc(NamedTuple):
@@ -55,7 +57,7 @@ class Arc(NamedTuple):
     - `forgets`: like `unguarded`, and it also resets the hop counts and the visited set.
     - `demand_hops`: forward only for subscriptions within this many links, including this one; None means always.
     - `per_subscription`: send one copy per subscription.
-    - `counter`: the hop counter that the arc increments and tests; -1 if that counter has no limit.
+    - `counter`: the hop counter that the arc increments and tests; `UNLIMITED_COUNTER` if it has no limit.
     - `choice`: the run-time choice that decides whether the arc gets a copy, if any.
     - `is_client`: it joins an end node to its broker. It is no hop, and the broker treats its messages as local.
     - `deduplicated`: the receiver drops a message that it has seen. An arc that forgets carries no such message.
@@ -192,14 +194,14 @@ class BridgedNetwork:
         """Return the hop count that a link compares with its hop limit, capped at one above the highest limit."""
         if self.counters == 1:
             return hops if arc.counter == 0 else 0
-        return 0 if arc.counter < 0 else hops // self._base**arc.counter % self._base
+        return 0 if arc.counter == UNLIMITED_COUNTER else hops // self._base**arc.counter % self._base
 
     def raised(self, arc: Arc, hops: int) -> int:
         """Return a message's hop counters after it crosses a link.
 
         The counters are packed into one integer. Each stops once it exceeds the highest limit.
         """
-        if arc.counter < 0 or self.counted(arc, hops) > self.most_hops:
+        if arc.counter == UNLIMITED_COUNTER or self.counted(arc, hops) > self.most_hops:
             return hops
         return hops + (1 if self.counters == 1 else self._base**arc.counter)
 
@@ -478,7 +480,9 @@ def _varying(
     topology: Topology, language: Language, link: Link, counters: Mapping[str | None, int], numbers: Mapping[str, int]
 ) -> dict[int | None, _Varying]:
     """Return the fields of a link at the broker of each variant, and its own under None."""
-    own = _Varying(entries_of(topology, language, link, None), link.latency_ms, counters.get(link.counter, -1))
+    own = _Varying(
+        entries_of(topology, language, link, None), link.latency_ms, counters.get(link.counter, UNLIMITED_COUNTER)
+    )
     varying: dict[int | None, _Varying] = {None: own}
     for variant in link.wiring.variants:
         if variant.broker in numbers:

@@ -4,13 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
-from typing import TypeVar
+from enum import Enum
+from typing import Final, TypeVar
 
 from momlint.base.clock import limited
 
 T = TypeVar("T")
 #: After this many timeouts, each check gets only this share of the limit. Thousands of requirements may be expensive.
 MANY_TIMEOUTS, REDUCED_SHARE = 5, 0.1
+
+
+class TimedOut(Enum):
+    """The type of `TIMED_OUT`."""
+
+    TIMED_OUT = "timed out"
+
+
+#: The result of a check that has exceeded its limit.
+TIMED_OUT: Final = TimedOut.TIMED_OUT
 
 
 @dataclass
@@ -33,17 +44,17 @@ class RequirementLimits:
         assert self.seconds is not None
         return self.seconds if self.timeouts < MANY_TIMEOUTS else self.seconds * REDUCED_SHARE
 
-    def attempt(self, check: Callable[[], T], key: str | None = None) -> T | None:
-        """Return the result of a check, or None after a timeout. That makes the requirement with `key` overdue."""
+    def attempt(self, check: Callable[[], T], key: str | None = None) -> T | TimedOut:
+        """Run a check, and return its result or `TIMED_OUT`. A timeout makes the requirement with `key` overdue."""
         if self.seconds is None:
             return check()
         seconds = self.current
-        result = limited(seconds, check)
-        if result is None:
-            self.timeouts += 1
-            if key is not None:
-                self.overdue[key] = seconds
-        return result
+        if results := limited(seconds, lambda: [check()]):
+            return results[0]
+        self.timeouts += 1
+        if key is not None:
+            self.overdue[key] = seconds
+        return TIMED_OUT
 
     def extend(self, first: str, others: Iterable[str]) -> None:
         """If the requirement `first` is overdue, mark the `others` that it represents as overdue too."""

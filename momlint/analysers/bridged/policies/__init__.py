@@ -9,11 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from momlint.analysers.bridged.conclusions import Assumed, Conclusion, Conclusions
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.policies.hops_within import hops_within
 from momlint.analysers.bridged.policies.stays_within import stays_within
 from momlint.analysers.bridged.policies.survives import survives
+from momlint.analysers.conclusions import Assumed, Conclusion, Conclusions
 from momlint.analysers.custom_rules.form import CustomRule
 from momlint.base.phrasing import phrase
 

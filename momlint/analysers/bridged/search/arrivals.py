@@ -181,7 +181,7 @@ class FewestLinkPaths:
                 continue
             self._came[state] = predecessor
             self._nearest.setdefault(search.copies[state].spot, (len(self._came), state))
-            for move in search.graph.new_moves(state, untaken):
+            for move in search.graph.take_moves(state, untaken):
                 add = waiting.append if net.is_hop(net.arcs[move.passed.arc]) else waiting.appendleft
                 add((move.target, (state, move.passed)))
 

@@ -475,7 +475,7 @@ class Classes:
         return Constraint(pattern, topic_class.example[: topic.cut], places)
 
     def _match_or_split(self, topic_class: TopicClass, constraint: Constraint) -> bool:
-        """Return whether a whole class matches. If only a part does, queue that part as a class and return False."""
+        """If only a part of a class matches, split it off and queue it. Return whether the remaining class matches."""
         decided = self._decided(topic_class, constraint)
         if decided is None:
             known = {**topic_class.known, constraint: True} if len(topic_class.known) < _MAX_INHERITED else {}

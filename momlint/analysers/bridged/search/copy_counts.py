@@ -151,8 +151,8 @@ class WorstOrders:
         for node in waiting:
             copies[self._orders.spots[node]] += 1
             junction = self._plain.junctions[node]
-            repeated = self._plain.new_moves(node, used_once) if used_once[junction] else []
-            new = self._plain.new_moves(node, unused)
+            repeated = self._plain.take_moves(node, used_once) if used_once[junction] else []
+            new = self._plain.take_moves(node, unused)
             used_once[junction] += new
             waiting += (move.target for move in (*repeated, *new))
         return copies
@@ -176,9 +176,9 @@ class WorstOrders:
         untaken: dict[Junction, list[Move]] = {}
         for node in members:
             if node in roots:
-                junction, moves = Junction(), [*self._plain.new_moves(node, {}), *roots[node]]
+                junction, moves = Junction(), [*self._plain.take_moves(node, {}), *roots[node]]
             else:
-                junction, moves = junctions[self._plain.junctions[node]], self._plain.new_moves(node, untaken)
+                junction, moves = junctions[self._plain.junctions[node]], self._plain.take_moves(node, untaken)
             graph.add_state(junction, self._plain.barred[node])
             for move in moves:
                 if move.target not in numbers:

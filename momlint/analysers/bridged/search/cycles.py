@@ -31,7 +31,7 @@ def find_cycles(graph: StateGraph, states: Sequence[int]) -> tuple[list[Path], s
         current = component[state]
         if sizes[current] <= 1:
             continue
-        for move in graph.new_moves(state, untaken[current]):
+        for move in graph.take_moves(state, untaken[current]):
             if component[move.target] != current or move.passed.arc in looping:
                 continue
             looping.add(move.passed.arc)
@@ -52,7 +52,7 @@ def _shortest_path(graph: StateGraph, start: int, goal: int, component: dict[int
     for state in waiting:
         if goal in predecessors:
             break
-        for _, passed, target, _ in graph.new_moves(state, untaken):
+        for _, passed, target, _ in graph.take_moves(state, untaken):
             if target not in predecessors and component[target] == component[goal]:
                 predecessors[target] = passed, state
                 waiting.append(target)

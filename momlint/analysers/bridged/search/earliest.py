@@ -162,7 +162,7 @@ class _Run:
             self.forwarded[broker] += may_send
             self._senders[node] = sender
             self.earliest.setdefault(orders.spots[node], TimedCopy(time, path))
-            for move in orders.graph.new_moves(node, untaken):
+            for move in orders.graph.take_moves(node, untaken):
                 if move.passed.arc not in self._unpicked:
                     arc = net.arcs[move.passed.arc]
                     order = time + arc_time(net, arc), next(ranks)

@@ -51,7 +51,7 @@ def nodes_from(net: BridgedNetwork, states: StateGraph, start: int) -> tuple[lis
     for state, message, *_ in nodes:
         junction = junctions[states.junctions[state], message]
         graph.add_state(junction, states.barred[state])
-        for rank, step, target, group in states.new_moves(state, untaken[message]):
+        for rank, step, target, group in states.take_moves(state, untaken[message]):
             arc = net.arcs[step.arc]
             is_new = arc.forgets and not arc.is_client
             node = Node(target, target if is_new else message, arc.deduplicated, is_new)
@@ -136,10 +136,10 @@ class _PickGraph:
             if number in self._picked:
                 junction.moves += (self._redirected(move, number) for move in self._picked[number])
             elif self._given.junctions[given := self._copied[number]] in self._private:
-                junction.moves += self._own_moves(number, self._given.new_moves(given, {}))
+                junction.moves += self._own_moves(number, self._given.take_moves(given, {}))
             else:
                 junction, barred = shared[self._given.junctions[given]], self._given.barred[given]
-                junction.moves += (self._redirected(move, number) for move in self._given.new_moves(given, untaken))
+                junction.moves += (self._redirected(move, number) for move in self._given.take_moves(given, untaken))
             self.graph.add_state(junction, barred)
 
     def _own_moves(self, sender: int, moves: Sequence[Move]) -> Iterator[Move]:

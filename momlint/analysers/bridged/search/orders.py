@@ -186,7 +186,7 @@ class Orders:
                 return moves
             if self.stations[node] in recorded:
                 visited |= {self.stations[node]}
-            for move in self.graph.new_moves(node, untaken[visited]):
+            for move in self.graph.take_moves(node, untaken[visited]):
                 if not (self.nodes[move.target].is_droppable and self.stations[move.target] in visited):
                     add = waiting.append if net.is_hop(net.arcs[move.passed.arc]) else waiting.appendleft
                     add((move.target, visited, (*moves, move)))
@@ -263,7 +263,7 @@ class Orders:
         dropped: list[int] = []
         seen = {self.stations[0]}
         untaken: dict[Junction, list[Move]] = {}
-        arriving = deque((0, move) for move in self.graph.new_moves(0, untaken))
+        arriving = deque((0, move) for move in self.graph.take_moves(0, untaken))
         # A plain copy is `held` until the first copy that the case demands has arrived. Elsewhere it comes as `late` as
         # possible, because that gives the most duplicates.
         held: dict[int, list[tuple[int, Move]]] = defaultdict(list)
@@ -287,7 +287,7 @@ class Orders:
                 order[node] = sender, move.passed
                 seen.add(station)
                 arriving += held.pop(station, ())
-                arriving += ((node, onward) for onward in self.graph.new_moves(node, untaken))
+                arriving += ((node, onward) for onward in self.graph.take_moves(node, untaken))
         return order, dropped
 
     def _nodes_at(self, spots: Iterable[BrokerTopic]) -> list[int]:

@@ -75,7 +75,7 @@ class _Copies:
     def __init__(self, net: BridgedNetwork, graph: StateGraph, spots: Sequence[BrokerTopic]) -> None:
         self._net, self._spots = net, spots
         #: The moves of each state, with the states in topological order.
-        self._moves = {state: graph.new_moves(state, {}) for state, _, _ in graph.count_paths(1)}
+        self._moves = {state: graph.take_moves(state, {}) for state, _, _ in graph.count_paths(1)}
         #: The spots that have further states.
         self.after_cycles = {spot for state, spot in enumerate(spots) if state not in self._moves}
 

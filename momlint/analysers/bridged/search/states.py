@@ -48,8 +48,8 @@ class StateGraph:
         self.barred.append(barred)
         junction.sizes[barred] = junction.sizes.get(barred, 0) + 1
 
-    def new_moves(self, state: int, untaken: dict[Junction, list[Move]]) -> list[Move]:
-        """Return the moves of a state that a traversal has not yet taken. The traversal owns `untaken`."""
+    def take_moves(self, state: int, untaken: dict[Junction, list[Move]]) -> list[Move]:
+        """Remove the moves of a state from `untaken`, and return them. A traversal thus takes each move only once."""
         junction, barred = self.junctions[state], self.barred[state]
         moves = untaken.get(junction, junction.moves)
         if not moves:

@@ -14,7 +14,7 @@ from functools import cached_property
 from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.bridged.model.form import Arc, BridgedNetwork
+from momlint.analysers.bridged.model.form import UNLIMITED_COUNTER, Arc, BridgedNetwork
 from momlint.analysers.bridged.search.classes import Rewritten, Step, TopicClass
 from momlint.analysers.bridged.search.topic_class import BrokerTopic
 from momlint.analysers.solving.choose import open_session
@@ -160,7 +160,7 @@ class _Walks:
         """Return the hop counters of a message after it crosses a link."""
         if arc.forgets:
             return (0,) * self.net.counters
-        raised = -1 if arc.unguarded else arc.counter
+        raised = UNLIMITED_COUNTER if arc.unguarded else arc.counter
         cap = self.net.most_hops + 1
         return tuple(min(count + (number == raised), cap) for number, count in enumerate(before))
 

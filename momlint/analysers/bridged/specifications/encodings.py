@@ -13,6 +13,7 @@ from functools import partial
 from itertools import permutations
 from typing import Any, NamedTuple, TypeVar
 
+from momlint.analysers.bridged.model.form import UNLIMITED_COUNTER
 from momlint.analysers.bridged.specifications.export import (
     DEMANDS,
     SPECIFICATIONS,
@@ -203,7 +204,7 @@ def _rules(export: Export, identities: dict[str, int]) -> Iterator[_Rule]:
         if not arc.unguarded:
             marks = identities.get(net.identity[arc.tail] or "")
             avoids = identities.get(net.identity[arc.head] or "")
-        raises = None if arc.unguarded or arc.counter < 0 or not net.most_hops else arc.counter
+        raises = None if arc.unguarded or arc.counter == UNLIMITED_COUNTER or not net.most_hops else arc.counter
         text = _shown(f"{net.names[arc.tail]} to {net.names[arc.head]}")
         picks = [(*pick, export.table(("colour", "demand", "name"), rows)) for pick, rows in link.picked.items()]
         yield _Rule(

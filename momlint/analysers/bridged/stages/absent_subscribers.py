@@ -16,10 +16,6 @@ from collections import defaultdict
 from collections.abc import Generator, Hashable, Iterator, Sequence
 from typing import NamedTuple
 
-from momlint.analysers.bridged.conclusions import (
-    Assumed,
-    Conclusion,
-)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.model.finding_limits import most_findings
 from momlint.analysers.bridged.storage.durability import MAX_FINDINGS
@@ -27,6 +23,10 @@ from momlint.analysers.bridged.storage.queues import Queues
 from momlint.analysers.bridged.storage.route_ends import RouteEnds, RouteFinder
 from momlint.analysers.bridged.storage.subscriber_backlogs import SubscriberBacklog, is_covered, subscriber_backlogs
 from momlint.analysers.bridged.storage.subscriber_limits import SubscriberLimit, SubscriberLimits, subscriber_draft
+from momlint.analysers.conclusions import (
+    Assumed,
+    Conclusion,
+)
 from momlint.analysers.ledger import (
     EntryState,
     SizeLimit,

@@ -23,7 +23,12 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
+from momlint.analysers.bridged.deliveries.list_findings import list_findings
+from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
+from momlint.analysers.bridged.fault_tolerance.survival import Survival
+from momlint.analysers.conclusions import (
     Assumed,
     Checked,
     Conclusion,
@@ -33,11 +38,6 @@ from momlint.analysers.bridged.conclusions import (
     StageValue,
     Unanswered,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
-from momlint.analysers.bridged.deliveries.list_findings import list_findings
-from momlint.analysers.bridged.deliveries.requirement_findings import requirement_drafts
-from momlint.analysers.bridged.fault_tolerance.survival import Survival
 from momlint.analysers.ledger import (
     ALL_ENTRIES,
     EntryClients,

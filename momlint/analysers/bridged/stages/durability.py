@@ -25,7 +25,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
+from momlint.analysers.bridged.stages.deliveries import Deliveries
+from momlint.analysers.bridged.stages.loops import Loops
+from momlint.analysers.conclusions import (
     Assumed,
     Checked,
     Conclusion,
@@ -34,10 +38,6 @@ from momlint.analysers.bridged.conclusions import (
     gaps_among,
     set_aside,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
-from momlint.analysers.bridged.stages.deliveries import Deliveries
-from momlint.analysers.bridged.stages.loops import Loops
 from momlint.analysers.ledger import (
     Unchecked,
     Violated,

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator, Sequence, Set
 from typing import NamedTuple
 
-from momlint.analysers.bridged.conclusions import (
-    Conclusion,
-)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.storage.route_ends import RouteEnds, RouteFinder
+from momlint.analysers.conclusions import (
+    Conclusion,
+)
 from momlint.analysers.ledger import (
     Unchecked,
 )

@@ -25,7 +25,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.asking import NoAnswer, undecided_by
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
+from momlint.analysers.bridged.stages.deliveries import Deliveries
+from momlint.analysers.bridged.stages.loops import Loops
+from momlint.analysers.conclusions import (
     Assumed,
     Checked,
     Conclusion,
@@ -34,10 +38,6 @@ from momlint.analysers.bridged.conclusions import (
     Repeated,
     Unanswered,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
-from momlint.analysers.bridged.stages.deliveries import Deliveries
-from momlint.analysers.bridged.stages.loops import Loops
 from momlint.analysers.ledger import (
     ALL_ENTRIES,
     Keys,
@@ -145,7 +145,7 @@ def _run_checks(context: BridgedContext, level: LevelSearch, failures: Failures)
     for subject, check in failures.checks(request.spread, request.fails_run):
         answer = context.ask(subject, check)
         if isinstance(answer, Unanswered):
-            yield answer, own_keys if failures.open_keys is None else failures.open_keys
+            yield answer, own_keys if failures.open_keys is ALL_ENTRIES else failures.open_keys
         elif isinstance(answer, Disagreement):
             yield answer, ALL_ENTRIES
     if level.is_widest:

@@ -19,12 +19,12 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from momlint.analysers.bridged.asking import hints
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.stages.deliveries import Deliveries
+from momlint.analysers.conclusions import (
     Checked,
     Conclusions,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.stages.deliveries import Deliveries
 from momlint.base.phrasing import phrase
 from momlint.findings import Affected, Draft
 from momlint.findings.settings import Acknowledgement

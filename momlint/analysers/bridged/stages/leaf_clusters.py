@@ -11,14 +11,14 @@ from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterator
 from typing import Final, NamedTuple
 
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.model.requirements import Requirement
+from momlint.analysers.bridged.storage.relaying_clusters import possible_steps
+from momlint.analysers.conclusions import (
     Assumed,
     Conclusion,
     Gap,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.model.requirements import Requirement
-from momlint.analysers.bridged.storage.relaying_clusters import possible_steps
 from momlint.analysers.ledger import (
     Unchecked,
 )

@@ -21,14 +21,14 @@ from collections.abc import Iterator, Set
 from dataclasses import dataclass, replace
 
 from momlint.analysers.bridged.asking import hints
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.loops import diagnosis
+from momlint.analysers.bridged.loops.leaf_nodes import check_leaf_nodes
+from momlint.analysers.conclusions import (
     Assumed,
     Conclusion,
     Conclusions,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.loops import diagnosis
-from momlint.analysers.bridged.loops.leaf_nodes import check_leaf_nodes
 from momlint.base.phrasing import phrase
 from momlint.findings import Draft, Span
 from momlint.findings.verdict import Limit

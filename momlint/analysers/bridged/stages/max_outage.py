@@ -12,12 +12,6 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator, Sequence
 from functools import partial
 
-from momlint.analysers.bridged.conclusions import (
-    Assumed,
-    Checked,
-    Conclusion,
-    Unanswered,
-)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.stages.absent_subscribers import check_absent_subscribers
 from momlint.analysers.bridged.storage.backlog_settings import CONDITION, backlog_settings
@@ -27,6 +21,12 @@ from momlint.analysers.bridged.storage.overflow_findings import OverflowFindings
 from momlint.analysers.bridged.storage.overflows import Overflows
 from momlint.analysers.bridged.storage.queues import Queues, Room
 from momlint.analysers.bridged.storage.resumed_gateways import RequirementGroup
+from momlint.analysers.conclusions import (
+    Assumed,
+    Checked,
+    Conclusion,
+    Unanswered,
+)
 from momlint.analysers.ledger import (
     SizeLimit,
     Unchecked,

@@ -22,11 +22,6 @@ from functools import partial
 
 from momlint.analysers.bridged.asking import NoAnswer, undecided_by
 from momlint.analysers.bridged.checks.find_wildcard_of_another_syntax import foreign_wildcards
-from momlint.analysers.bridged.conclusions import (
-    Conclusion,
-    Conclusions,
-    set_aside,
-)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.deliveries.delivery import DeliveryVerdict
 from momlint.analysers.bridged.deliveries.list_findings import list_findings
@@ -47,6 +42,11 @@ from momlint.analysers.bridged.stages.deliveries import (
 from momlint.analysers.bridged.stages.durability import empty_standbys, losses_in_outages, losses_in_restarts
 from momlint.analysers.bridged.stages.failures import failed_failover_targets
 from momlint.analysers.bridged.stages.stores import search_stores
+from momlint.analysers.conclusions import (
+    Conclusion,
+    Conclusions,
+    set_aside,
+)
 from momlint.analysers.ledger import (
     ALL_ENTRIES,
     Unchecked,
@@ -124,7 +124,7 @@ def _undelivered(context: BridgedContext, normal: RequirementSearch, colours: Co
         drafts += yield from set_aside(Draft, list_findings(outcomes, normal.verdict, drafts))
         yield missed_messages(drafts)
     # The trial needs only the entries that such a filter leaves unchecked.
-    yield from (conclusion for conclusion in foreign_wildcards(context) if not isinstance(conclusion, Draft))
+    yield from Conclusions(foreign_wildcards(context)).without_drafts()
     if context.with_clients:
         drafts += yield from set_aside(Draft, required_clients_of(context))
 

@@ -15,10 +15,6 @@ from __future__ import annotations
 
 from momlint.analysers.bridged.asking import DISAGREEMENT, NoAnswer
 from momlint.analysers.bridged.checks import check_filters
-from momlint.analysers.bridged.conclusions import (
-    Conclusions,
-    Disagreement,
-)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.proof import Results
 from momlint.analysers.bridged.stages.deliveries import check_deliveries, skipped_requirements
@@ -31,6 +27,10 @@ from momlint.analysers.bridged.stages.premises import check_premises
 from momlint.analysers.bridged.stages.settings import list_settings
 from momlint.analysers.bridged.stages.stores import check_stores
 from momlint.analysers.bridged.stages.undeclared_loops import check_undeclared_loops
+from momlint.analysers.conclusions import (
+    Conclusions,
+    Disagreement,
+)
 from momlint.analysers.ledger import (
     ALL_ENTRIES,
     Undecided,

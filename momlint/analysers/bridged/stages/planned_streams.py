@@ -18,13 +18,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.stages.deliveries import Deliveries
+from momlint.analysers.conclusions import (
     Conclusion,
     Conclusions,
     Gap,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.stages.deliveries import Deliveries
 from momlint.analysers.ledger import (
     Unchecked,
 )

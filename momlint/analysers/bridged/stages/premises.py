@@ -19,13 +19,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.stages.deliveries import Deliveries
+from momlint.analysers.conclusions import (
     Conclusion,
     Conclusions,
     gaps_among,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.stages.deliveries import Deliveries
 from momlint.analysers.ledger import (
     ALL_ENTRIES,
     Unchecked,

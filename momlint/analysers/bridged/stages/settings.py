@@ -19,14 +19,14 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Set
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.stages.deliveries import Deliveries
+from momlint.analysers.conclusions import (
     Assumed,
     Conclusion,
     Conclusions,
     set_aside,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.stages.deliveries import Deliveries
 from momlint.base.phrasing import phrase
 from momlint.findings.settings import Setting, merged_settings
 from momlint.findings.verdict import AssumedDetail, Limit

@@ -22,13 +22,6 @@ from functools import partial
 from itertools import chain, islice
 
 from momlint.analysers.bridged.asking import NoAnswer
-from momlint.analysers.bridged.conclusions import (
-    Checked,
-    Conclusion,
-    Conclusions,
-    Unanswered,
-    set_aside,
-)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.analysers.bridged.model.leaves import Leaves
@@ -37,6 +30,13 @@ from momlint.analysers.bridged.solver.cross_check import CrossCheck, Engines, Qu
 from momlint.analysers.bridged.specifications import specs
 from momlint.analysers.bridged.specifications.paths import PathModel
 from momlint.analysers.bridged.specifications.tolerated import ToleratedSearch, ToleratedViolation
+from momlint.analysers.conclusions import (
+    Checked,
+    Conclusion,
+    Conclusions,
+    Unanswered,
+    set_aside,
+)
 from momlint.analysers.scopes import WIDER_SEARCH_SHARE
 from momlint.analysers.temporal.formula import TRUE
 from momlint.analysers.temporal.reading import can_check, read_spec, title, unreadable

@@ -23,7 +23,9 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from momlint.analysers.bridged.asking import NoAnswer, undecided_by
-from momlint.analysers.bridged.conclusions import (
+from momlint.analysers.bridged.context import BridgedContext
+from momlint.analysers.bridged.stages.deliveries import Deliveries
+from momlint.analysers.conclusions import (
     Assumed,
     Checked,
     Conclusion,
@@ -31,8 +33,6 @@ from momlint.analysers.bridged.conclusions import (
     StageValue,
     gaps_among,
 )
-from momlint.analysers.bridged.context import BridgedContext
-from momlint.analysers.bridged.stages.deliveries import Deliveries
 from momlint.analysers.ledger import (
     ALL_ENTRIES,
     Keys,

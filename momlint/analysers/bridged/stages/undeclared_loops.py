@@ -19,10 +19,6 @@ from contextlib import suppress
 from dataclasses import replace
 
 from momlint.analysers.bridged.asking import NoAnswer
-from momlint.analysers.bridged.conclusions import (
-    Conclusion,
-    Conclusions,
-)
 from momlint.analysers.bridged.context import BridgedContext
 from momlint.analysers.bridged.loops.undeclared import suspect_links, with_any_topic
 from momlint.analysers.bridged.matching.patterns import TooLarge
@@ -30,6 +26,10 @@ from momlint.analysers.bridged.model.form import BridgedNetwork
 from momlint.analysers.bridged.propagation.outcomes import Outcomes
 from momlint.analysers.bridged.solver.cross_check import CrossCheck, Queries
 from momlint.analysers.bridged.stages.failures import FailureResults
+from momlint.analysers.conclusions import (
+    Conclusion,
+    Conclusions,
+)
 from momlint.analysers.ledger import (
     Ledger,
 )

@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from graphlib import CycleError
 from itertools import accumulate
-from typing import Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from momlint.analysers.answers import NOTHING_FAILED, Failure
 from momlint.analysers.routed.budgets.length_cases import LengthSearch
@@ -39,6 +39,10 @@ def colour_rank(colour: int) -> Rank:
     return -1, colour, ()
 
 
+#: The length of a route on which no message arrives. It is less than every real length.
+NO_ARRIVAL: Final = -1
+
+
 @dataclass(slots=True)
 class RouteLengths:
     """The highest length of a route in each aspect, with its first scenario. A lost message has no length."""
@@ -50,8 +54,8 @@ class RouteLengths:
     proved: dict[Aspect, int] | None = None
 
     def highest(self, aspects: Sequence[Aspect]) -> int:
-        """Return the highest length in some aspects, or -1 if no message arrives."""
-        return max([self.peaks[aspect][0] for aspect in aspects if aspect in self.peaks], default=-1)
+        """Return the highest length in some aspects, or `NO_ARRIVAL`."""
+        return max([self.peaks[aspect][0] for aspect in aspects if aspect in self.peaks], default=NO_ARRIVAL)
 
     def keep(self, aspect: Aspect, length: int, scenario: Rank) -> None:
         """Keep a length if it exceeds those of the earlier scenarios."""
@@ -242,7 +246,7 @@ class RouteMeter:
         """Return the length of the longest path that arrives, or None if none does."""
         witness = self._witness or LengthWitness()
         try:
-            bound = choices.bound(measure, witness.rows)
+            bound = choices.add_bound(measure, witness.rows)
         except CycleError:
             witness.undecided = phrase("search-too-large")
             path = choices.longest_path(measure)

@@ -111,8 +111,8 @@ class Choices:
         links = self.links.union(arc.link for arc in (*first, *last))
         return Choices(source, dest, steps, links, {*self.brokers, self.source, dest}, dropping=self.dropping)
 
-    def bound(self, measure: Measure, rows: set[BoundRow]) -> int | None:
-        """Return the witness's bound on the paths, or None if none arrives, and add their steps to `rows`.
+    def add_bound(self, measure: Measure, rows: set[BoundRow]) -> int | None:
+        """Add the steps of the paths to the `rows` of a witness. Return their bound, or None if none arrives.
 
         Raises `CycleError` if a loop leaves a path without any bound.
         """
@@ -209,10 +209,10 @@ class Branches:
             self._longest[measure] = max(paths, key=lambda path: path[0], default=None)
         return self._longest[measure]
 
-    def bound(self, measure: Measure, rows: set[BoundRow]) -> int | None:
-        """Return the highest `Choices.bound` of the parts. Only the first call adds to `rows`."""
+    def add_bound(self, measure: Measure, rows: set[BoundRow]) -> int | None:
+        """Call `Choices.add_bound` for each part, and return the highest bound. Only the first call adds to `rows`."""
         if measure not in self._bounds:
-            bounds = [choices.bound(measure, rows) for _, choices in self.parts]
+            bounds = [choices.add_bound(measure, rows) for _, choices in self.parts]
             self._bounds[measure] = max((bound for bound in bounds if bound is not None), default=None)
         return self._bounds[measure]
 

@@ -149,7 +149,7 @@ def _add_longest(found: FoundPaths, budget: Budget, case: RouteCase, start: int)
 
 def _add_bound(witness: LengthWitness, budget: Budget, case: RouteCase, start: int) -> None:
     try:
-        bound = case.branches.bound(budget.measure, witness.rows)
+        bound = case.branches.add_bound(budget.measure, witness.rows)
     except CycleError:
         witness.undecided = phrase("search-too-large")
         return

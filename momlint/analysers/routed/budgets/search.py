@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from momlint.analysers.answers import Failure
 from momlint.analysers.routed.budgets.lengths import (
+    NO_ARRIVAL,
     Aspect,
     LengthQuery,
     MeasuredRoutes,
@@ -122,8 +123,8 @@ class RouteSearch:
                 yield group, self._lengths[group.measured]
 
     def highest(self, topic: int, *aspects: Aspect) -> int:
-        """Return the highest length of a topic in some aspects, or -1 if no message arrives."""
-        return max((lengths.highest(aspects) for _, lengths in self.lengths_of(topic)), default=-1)
+        """Return the highest length of a topic in some aspects, or `NO_ARRIVAL`."""
+        return max((lengths.highest(aspects) for _, lengths in self.lengths_of(topic)), default=NO_ARRIVAL)
 
     def count_over(self, limit: int, topic: int, *aspects: Aspect) -> int:
         """Return the number of routes of a topic that exceed a limit in one of some aspects."""

@@ -7,7 +7,7 @@ pair is packed as ``source * n + dest``.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -18,7 +18,6 @@ from momlint.analysers.routed.overlay.following import measure, walk
 from momlint.analysers.routed.overlay.latency import failed_ends, placed_ends
 from momlint.analysers.routed.overlay.ragged import distinct, without
 from momlint.analysers.routed.overlay.tables import NEVER
-from momlint.analysers.routed.query_runner import UndecidedScope
 from momlint.analysers.routed.questions.question import RoutingQuery
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, counted, phrase
@@ -26,6 +25,9 @@ from momlint.findings import Affected, Draft, Witness
 
 if TYPE_CHECKING:
     from numpy.typing import NDArray
+
+#: Stands for a topic without ``max_hops`` in an array of budgets.
+_NO_BUDGET: Final = -1
 
 
 def find(context: CheckContext) -> Iterator[Draft]:
@@ -44,7 +46,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
             path = _LongPath(route.length, scope.colour_of[route.scenario], route.ends, route.home)
             yield _draft(context.budgeted, index, path, affected)
         return
-    bounds = np.array([-1 if bound is None else bound for bound in allowed], dtype=np.int64)
+    bounds = np.array([_NO_BUDGET if bound is None else bound for bound in allowed], dtype=np.int64)
     if context.budgeted is not context:
         lost = lost[context.overlay.keys.colour_of(lost) < max(context.named_colours, 1)]
         context = context.budgeted
@@ -52,9 +54,11 @@ def find(context: CheckContext) -> Iterator[Draft]:
     bound_of = bounds[needs.topic]
     # For each topic index: its longest path, and its pairs over the limit.
     exceeded: dict[int, tuple[_LongPath, Affected]] = {}
-    for bound in distinct(bound_of[bound_of >= 0]).tolist():
+    for bound in distinct(bound_of[bound_of != _NO_BUDGET]).tolist():
         with_bound = np.flatnonzero(bound_of == bound)
         pairs = distinct(needs.pair[with_bound])
+        topics = [topic.name for topic in context.topology.topics if topic.max_hops == bound]
+        context.ask.record_scope(_subject(bound), topics)
         late = _LongPaths.joined(
             _without_failover(context, pairs, bound, lost), _after_failover(context, pairs, bound)
         ).worst_of_each_pair()
@@ -131,6 +135,10 @@ def _by_topic(
         )
 
 
+def _subject(bound: int) -> str:
+    return f"whether topics arrive within {counted(bound, 'hop')}"
+
+
 def _without_failover(
     context: CheckContext, pairs: NDArray[np.int64], bound: int, lost: NDArray[np.int64]
 ) -> _LongPaths:
@@ -140,10 +148,7 @@ def _without_failover(
         return _NONE  # a delivered message takes fewer than n hops
     source, dest = context.overlay.keys.split_pair(pairs)
     question = RoutingQuery("arrive-within", source.astype(np.int32), dest.astype(np.int32), context.all_colours, bound)
-    subject = f"whether topics arrive within {counted(bound, 'hop')}"
-    topics = [topic.name for topic in context.topology.topics if topic.max_hops == bound]
-    context.ask.scopes[subject] = UndecidedScope(topics)
-    failing = context.refuted(question, subject)
+    failing = context.refuted(question, _subject(bound))
     failing = without(failing, lost)
     colour, dest, source = context.overlay.keys.split(failing)
     return _longer(context, bound, colour, (source, dest), (source, dest))

@@ -7,6 +7,7 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from momlint.analysers.conclusions import Conclusion
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.overlay.entries_used import only_entries
 from momlint.analysers.routed.overlay.following import walk
@@ -25,7 +26,7 @@ from momlint.base.clock import limited
 from momlint.base.errors import ReplayError
 from momlint.base.phrasing import arrow, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
-from momlint.findings.verdict import EngineUse, Limit, Property, add_engine_use
+from momlint.findings.verdict import Limit
 from momlint.model.topology.uplinks import has_client_edges
 
 if TYPE_CHECKING:
@@ -40,7 +41,7 @@ if TYPE_CHECKING:
 _MAX_CONDITIONS = 4
 
 
-def find(context: CheckContext) -> Iterator[Draft]:
+def find(context: CheckContext) -> Iterator[Conclusion]:
     """Yield one finding per false specification, located at its formula and with a counterexample trace."""
     topology = context.topology
     if not topology.specs or not can_check(topology):
@@ -58,23 +59,21 @@ def find(context: CheckContext) -> Iterator[Draft]:
             trace = result.trace
             yield _message_finding(context, spec, trace) if trace.walk else _failover_finding(spec, trace)
         elif isinstance(result, SpecTrue):
-            yield from _in_tolerated_failures(context, walks, spec) or _unmet_premise(context, walks, spec)
+            yield from _warnings(context, walks, spec)
 
 
-def _in_tolerated_failures(context: CheckContext, walks: WalkSearch, spec: Spec) -> list[Draft]:
-    """Return a warning if a tolerated failure violates a specification. Beyond its limit, this narrows the claim."""
-    if formula_when_tolerated(context.topology, context.spec_names, spec) == TRUE:
-        return []
-    violations = _first_violation(context, walks, spec)
-    if violations is None:
-        context.not_covered.add(Limit("specifications-in-failures"))
-        return []
-    # No solver repeats this search.
-    context.ask.questions += 1
-    add_engine_use(context.ask.engine_uses, [Property.SPECIFICATIONS], EngineUse(("ctl",)))
-    if context.ask.engine == "auto":
-        context.ask.unconfirmed.append(phrase("whether-holds-when-tolerated", title=title(spec)))
-    return [_tolerated_finding(context, spec, violation) for violation in violations]
+def _warnings(context: CheckContext, walks: WalkSearch, spec: Spec) -> Iterator[Conclusion]:
+    """Check a specification that holds in each colour for a violation in a failure, or else for an unmet premise."""
+    if formula_when_tolerated(context.topology, context.spec_names, spec) != TRUE:
+        violations = _first_violation(context, walks, spec)
+        if violations is None:
+            yield Limit("specifications-in-failures")
+        else:
+            context.ask.record_unconfirmed_specification(phrase("whether-holds-when-tolerated", title=title(spec)))
+        if violations:
+            yield from (_tolerated_finding(context, spec, violation) for violation in violations)
+            return
+    yield from _unmet_premise(context, walks, spec)
 
 
 def _first_violation(context: CheckContext, walks: WalkSearch, spec: Spec) -> list[ToleratedViolation] | None:

@@ -12,7 +12,8 @@ import numpy as np
 
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.subjects import hop
-from momlint.analysers.routed.diagnosis.topology import strong_parts
+from momlint.analysers.routed.overlay import cuts
+from momlint.analysers.routed.overlay.form import Overlay
 from momlint.analysers.routed.overlay.ragged import without
 from momlint.base.phrasing import listed, phrase
 from momlint.findings import Draft, RelatedDraft, Witness
@@ -30,7 +31,7 @@ def find(context: CheckContext) -> Iterator[Draft]:
     if not len(context.cut_without_failure):
         return
     keys_of = context.overlay.keys
-    component_of = strong_parts(context.overlay)
+    component_of = _strong_parts(context.overlay)
     # Blame the smaller component (the later one in a tie), so that each component has at most one finding.
     size = Counter(component_of)
     groups: defaultdict[int, list[int]] = defaultdict(list)
@@ -124,3 +125,10 @@ def _transit_advice(context: CheckContext, blocking: tuple[int, ...]) -> str:
     if not topics or any(blocking[0] in (*topic.publishers, *topic.subscribers) for topic in topics):
         advice += f"; if `{context.name(blocking[0])}` is an edge, link its hubs to each other"
     return advice
+
+
+def _strong_parts(overlay: Overlay) -> list[int]:
+    """Label each broker with the lowest id in its strongly connected component."""
+    part, parts = cuts.strong_parts(cuts.AdjacencyLists(overlay))
+    names = [min(members) for members in parts]
+    return [names[index] for index in part]

@@ -3,9 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 
+from momlint.analysers.conclusions import Conclusion, StageValue
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.findings import Draft
+
+
+@dataclass(frozen=True)
+class SlowestUplink(StageValue):
+    """The highest latency of a route with a budget, over every uplink."""
+
+    milliseconds: float
 
 
 def applies(context: CheckContext) -> bool:
@@ -15,14 +24,19 @@ def applies(context: CheckContext) -> bool:
     return context.is_whole("routing.tables", "groups", "failures.takeover")
 
 
-def find(context: CheckContext) -> Iterator[Draft]:
+def find(context: CheckContext) -> Iterator[Conclusion]:
     """Yield one finding for each set of hubs that a failure separates, and one for each exceeded budget."""
     if applies(context):
         from momlint.analysers.routed.diagnosis.uplinks import UplinkFindings
 
         findings = UplinkFindings(context, context.model, only_loops=context.checks_only_loops)
         if not context.checks_only_loops:
-            context.slowest_uplink_ms = findings.slowest_ms()
+            yield SlowestUplink(findings.slowest_ms())
             findings.record_queries()
         yield from findings.losses()
         yield from findings.overruns()
+
+
+def only_findings(context: CheckContext) -> Iterator[Draft]:
+    """Like `find`, for a caller that proves nothing about latency."""
+    return (conclusion for conclusion in find(context) if isinstance(conclusion, Draft))

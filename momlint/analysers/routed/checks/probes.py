@@ -24,7 +24,7 @@ IsMarked: TypeAlias = Callable[[Link, int], bool]
 #: The limit of a topic whose routes must take no marked hop.
 NO_MARKS: Final = 0.5
 _ADVICE: Final = "give each link its `latency_ms`, and each relay its `zone` or `site`, so that no search is needed"
-_CHECKS: Final = find_latency_budget_exceeded.find, find_tie_exceeds_budget.find, find_unsafe_uplink.find
+_CHECKS: Final = find_latency_budget_exceeded.find, find_tie_exceeds_budget.find, find_unsafe_uplink.only_findings
 
 
 def marked_walks(

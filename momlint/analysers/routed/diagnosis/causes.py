@@ -172,7 +172,7 @@ class Causes:
         """Return the causes that break a required broker pair, plus all routes whose next hop is not a neighbour."""
         groups: dict[_Group, RoutingCause] = {}
         for blamed in self.blamed:
-            cause = _cause_of(groups, blamed.entry)
+            cause = _ensure_cause(groups, blamed.entry)
             cause.entries.append(blamed.entry)
             cause.keys.extend(blamed.keys)
         self._add_unused_non_neighbours(groups)
@@ -241,7 +241,7 @@ class Causes:
                 end="stop",
                 stop=location,
             )
-            _cause_of(groups, entry).rows.append(index)
+            _ensure_cause(groups, entry).rows.append(index)
 
     @cached_property
     def hops_without_link(self) -> list[tuple[int, int]]:
@@ -398,7 +398,7 @@ class Causes:
                     at = (faulty.entry.location,)
                     cause = groups.setdefault(("missing", at), RoutingCause("missing", "broker", at))
                 else:
-                    cause = _cause_of(groups, faulty.entry)
+                    cause = _ensure_cause(groups, faulty.entry)
                 cause.entries.append(faulty.entry)
                 cause.latent.extend(faulty.keys)
         causes = _merge_by_route(groups.values())
@@ -432,8 +432,8 @@ def _joined(kind: Kind, broker: int, parts: list[RoutingCause]) -> RoutingCause:
     )
 
 
-def _cause_of(groups: dict[_Group, RoutingCause], entry: TableEntry) -> RoutingCause:
-    """Return the root cause that a faulty routing entry belongs to, creating it if necessary."""
+def _ensure_cause(groups: dict[_Group, RoutingCause], entry: TableEntry) -> RoutingCause:
+    """Add the root cause of a faulty routing entry to `groups` unless it is there, and return it."""
     kind: Kind
     scope: Scope = "row"
     subject: tuple[int, ...] = (entry.row,)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence, Set
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.routed.diagnosis.evidence import EngineResults
 from momlint.analysers.routed.overlay.elements import first_colours
@@ -32,14 +32,28 @@ if TYPE_CHECKING:
     from momlint.analysers.routed.query_runner import QueryRunner
     from momlint.analysers.routed.questions.destinations import DestinationReport
     from momlint.analysers.temporal.vocabulary import SpecVocabulary
-    from momlint.findings.verdict import Limit
     from momlint.model.topology.resolved import Topology
 
 
-class CheckContext(EngineResults):
-    """A topology being checked. Each analysis runs when a check first needs it."""
+class ContextRole(NamedTuple):
+    """The part that a context plays in an analysis. The defaults suit a topology that is checked alone."""
 
+    #: Returns whether a rule is checked.
+    selects: Callable[[str], bool] = lambda _: True
+    #: Whether messages may be dropped or late here, because the contexts of the service levels check delivery.
+    checks_only_loops: bool = False
+    #: The brokers whose clients all belong to other service levels.
+    other_clients: Set[int] = frozenset()
+    #: For one of many service levels, the context that answers some queries for all of them at once.
     of_all_levels: CheckContext | None = None
+    #: The search of the recovery protocol, if it is requested.
+    settling: ConvergenceCheck | None = None
+
+
+class CheckContext(EngineResults):
+    """A topology being checked. It holds only inputs and caches: each analysis runs when a check first needs it."""
+
+    of_all_levels: CheckContext | None
 
     def __init__(
         self,
@@ -48,20 +62,17 @@ class CheckContext(EngineResults):
         ask: QueryRunner,
         entries: ExpandedTables | None = None,
         needs: Needs | None = None,
+        role: ContextRole | None = None,
     ) -> None:
         """Create the context. `entries` holds the expanded recovery tables, and `needs` any precomputed pairs."""
         super().__init__(topology, overlay, ask, needs)
         self.entries = entries
-        #: The recovery protocol check, if requested.
-        self.settling: ConvergenceCheck | None = None
-        #: The highest latency that MOM308 has found for a route with a budget.
-        self.slowest_uplink_ms = 0.0
-        #: The brokers whose clients all belong to other service levels.
-        self.other_clients: Set[int] = frozenset()
-        #: What the checks have left out of their claims.
-        self.not_covered: set[Limit] = set()
-        #: Returns whether a rule is checked.
-        self.selects: Callable[[str], bool] = lambda _: True
+        role = role or ContextRole()
+        self.selects = role.selects
+        self.checks_only_loops = role.checks_only_loops
+        self.other_clients = role.other_clients
+        self.of_all_levels = role.of_all_levels
+        self.settling = role.settling
 
     @property
     def has_normal_routes(self) -> bool:
@@ -225,7 +236,7 @@ class CheckContext(EngineResults):
             return self.budget_scope
         from momlint.analysers.routed.diagnosis.latencies import BudgetedLatencies
 
-        self.ask.scopes[phrase("how-long-messages-take")] = UndecidedScope(self.budget_topics("latency"))
+        self.ask.record_scope(phrase("how-long-messages-take"), self.budget_topics("latency"))
         latencies = BudgetedLatencies(self.budgeted)
         return latencies if latencies.pairs.size else None
 

@@ -180,7 +180,7 @@ class EngineResults(SourceMap):
         if self.ask.spread is not None:
             parts = self.ask.spread.sweep(kind, self.ask.timeout, overlay)
             if parts is not None:
-                self.ask.undecided += [(subject, part.undecided) for part in parts if part.undecided is not None]
+                self.ask.record_unanswered(subject, (part.undecided for part in parts if part.undecided is not None))
                 return parts
         results = []
         for block in blocks(overlay):

@@ -64,10 +64,11 @@ def timed(
     with_brokers: bool = True,
     slowest_only: bool = False,
 ) -> Timings:
-    """Return the hop counts and latencies of the distinct `pairs` (``source * n + dest``), allowing for failover.
+    """Measure the hop counts and latencies of the distinct `pairs` (``source * n + dest``), allowing for failover.
 
     Nothing is delivered in a colour whose failures are unknown. Pass `overlay` to use only the first colours of the
     context. Without `with_brokers`, only links take time. For `slowest_only`, see `Timings.slowest_only`.
+    The query stays undecided if a worker does not finish its part.
     """
     overlay_used = context.overlay if overlay is None else overlay
     unknown = without(np.arange(overlay_used.colours), context.all_colours.astype(np.int64))
@@ -79,7 +80,7 @@ def timed(
             overlay_used, processing, source, dest, takeover, unknown, slowest_only=slowest_only
         )
         if parts is not None:
-            context.ask.undecided += [(phrase("how-long-messages-take"), reason) for reason in parts.undecided]
+            context.ask.record_unanswered(phrase("how-long-messages-take"), parts.undecided)
             return parts.answer
     measured = timings(overlay_used, processing, source, dest, takeover, unknown)
     return measured.slowest_only(overlay_used) if slowest_only else measured

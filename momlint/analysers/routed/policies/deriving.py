@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Tolerate, Topic
 
 
-def derived(
+def derive_context(
     policy: CustomRule,
     context: CheckContext,
     topics: Sequence[Topic],
@@ -28,7 +28,9 @@ def derived(
     promise: Tolerate | None = None,
     walks: bool = False,
 ) -> CheckContext:
-    """Return a context restricted to `topics` that shares the original context's engines and statistics.
+    """Build a context for only some `topics`. The rule stays undecided if it has more failures than can be listed.
+
+    The new context shares the engines and the statistics of the original one.
 
     `promise` replaces the topology's ``tolerate``. `walks` requests the routed paths under every tolerated failure.
     """
@@ -47,7 +49,7 @@ def derived(
     overlay, entries = build(topology, needs, implied, routed=routed)
     if beyond:
         reason = phrase("too-many-rule-failures", count=beyond)
-        context.ask.undecided.append((subject(policy), reason))
+        context.ask.record_unanswered(subject(policy), [reason])
     return CheckContext(topology, overlay, context.ask, entries, needs)
 
 

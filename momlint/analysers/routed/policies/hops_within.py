@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from momlint.analysers.routed.checks import find_hop_budget_exceeded, find_tie_exceeds_budget, find_unsafe_uplink
 from momlint.analysers.routed.diagnosis.uplinks import UplinkFindings
 from momlint.analysers.routed.policies.alternatives import with_tie
-from momlint.analysers.routed.policies.deriving import derived, place_of, subject
+from momlint.analysers.routed.policies.deriving import derive_context, place_of, subject
 from momlint.analysers.routed.policies.selection import chosen, with_ends
 from momlint.base.phrasing import counted, fields_of, phrase
 from momlint.findings import Affected, Draft
@@ -38,14 +38,14 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
         return
     bounded = [replace(topic, max_hops=policy.at_most, max_latency_ms=None, normal_latency_ms=None) for topic in topics]
     drafts_of: dict[str, list[Draft]] = {}
-    for draft in _exceeded_budgets(policy, derived(policy, context, bounded)):
+    for draft in _exceeded_budgets(policy, derive_context(policy, context, bounded)):
         drafts_of.setdefault(str(draft.data["topic"]), []).append(draft)
     for name, drafts in drafts_of.items():
         yield _reworded(policy, context, name, drafts)
 
 
 def _exceeded_budgets(policy: CustomRule, restricted: CheckContext) -> list[Draft]:
-    """Return the findings of the built-in rules. What they leave undecided is recorded for the policy."""
+    """Run the built-in rules, and return their findings. What they leave undecided is recorded for the policy."""
     undecided = restricted.ask.undecided
     earlier = len(undecided)
     drafts = [*find_hop_budget_exceeded.find(restricted), *find_tie_exceeds_budget.find(restricted)]

@@ -21,7 +21,7 @@ from momlint.analysers.routed.overlay.ragged import distinct
 from momlint.analysers.routed.overlay.routing import with_routes
 from momlint.analysers.routed.overlay.tables import NEVER
 from momlint.analysers.routed.policies.alternatives import OtherPath, other_paths, with_tie
-from momlint.analysers.routed.policies.deriving import derived, place_of, subject
+from momlint.analysers.routed.policies.deriving import derive_context, place_of, subject
 from momlint.analysers.routed.policies.selection import chosen
 from momlint.analysers.routed.questions.question import Refuted, RoutingQuery
 from momlint.analysers.routed.uplinks.walks import brokers_of
@@ -53,7 +53,7 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
     outside = np.array([not policy.brokers.fits(broker.id, broker.tags, broker.site) for broker in brokers], np.bool_)
     if not outside.any():
         return
-    restricted = derived(policy, context, topics, walks=True)
+    restricted = derive_context(policy, context, topics, walks=True)
     clients_outside = _clients(restricted, outside)
     arrivals = _Arrivals.joined(_without_failover(policy, restricted, outside), _after_failover(restricted, outside))
     reported = {*clients_outside, *arrivals.broker.tolist()}

@@ -22,7 +22,7 @@ from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.uplinks import UplinkFindings
 from momlint.analysers.routed.overlay.ragged import among, distinct, without
 from momlint.analysers.routed.policies.alternatives import with_tie
-from momlint.analysers.routed.policies.deriving import derived, place_of
+from momlint.analysers.routed.policies.deriving import derive_context, place_of
 from momlint.analysers.routed.policies.selection import chosen
 from momlint.base.phrasing import counted, phrase
 from momlint.findings import Affected, Draft
@@ -47,7 +47,7 @@ def find(policy: CustomRule, context: CheckContext) -> Iterator[Draft]:
     if topics is None:
         return
     tolerate = counted_tolerate(context.topology, policy.links_fail, policy.brokers_fail, policy.groups_fail)
-    restricted = derived(policy, context, topics, promise=tolerate)
+    restricted = derive_context(policy, context, topics, promise=tolerate)
     if not restricted.cutting.input_complete:
         return
     requirement = find_failure_not_tolerated.describe_tolerance(tolerate)

@@ -1,4 +1,4 @@
-"""Defines what a rule of a bridged topology returns: its findings, and what it has proved, assumed or left out.
+"""Defines what a rule about messages returns: its findings, and what it has proved, assumed or left out.
 
 Each of these is a *conclusion*. A search yields them as it goes, so a time limit loses none that it has reached. The
 check of ``durable`` might yield:
@@ -9,7 +9,7 @@ check of ``durable`` might yield:
     Draft("MOM820", ...)                  the finding that says why
     Limit("outage-during-failure")        the verdict lists this as not covered
 
-`momlint.analysers.bridged.proof` adds up the conclusions of all stages.
+`bridged.proof` and `routed.proof_records` add up the conclusions of all stages.
 """
 
 from __future__ import annotations
@@ -34,6 +34,8 @@ class Checked:
     required_routes: int = 0
     durable_routes: int = 0
     writable_stores: int = 0
+    #: The pairs of brokers that a failure exempts in a routed topology, once for each scenario.
+    exempt_pairs: int = 0
     #: The number of failure scenarios.
     scenarios: int = 0
     specifications: int = 0
@@ -101,7 +103,7 @@ class Disagreement:
 
 
 class StageValue:
-    """The base of a value that a search passes to its own stage. The proof ignores it."""
+    """The base of a value that a search passes to its own stage. Other stages ignore it."""
 
 
 Conclusion: TypeAlias = (
@@ -146,6 +148,10 @@ class Conclusions:
     def drafts(self) -> list[Draft]:
         """Return the findings."""
         return self.of(Draft)
+
+    def without_drafts(self) -> Conclusions:
+        """Return everything but the findings."""
+        return Conclusions(conclusion for conclusion in self._all if not isinstance(conclusion, Draft))
 
     def has_error(self, *codes: str) -> bool:
         """Return whether one of some rules has a finding that its check did not lower to a warning."""
