@@ -6,7 +6,6 @@ admits another caller is not to blame. With only one caller, either end may be w
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
@@ -21,6 +20,7 @@ from momlint.lint.moving import at_cause
 from momlint.model.facts.clients import ClientCondition
 from momlint.model.network.addresses import Address
 from momlint.model.opened import real_location
+from momlint.readers.inputs.opened import OpenedDeployment
 
 if TYPE_CHECKING:
     from momlint.analysers.interface import FleetServices
@@ -71,6 +71,8 @@ def _refusals(network: Network, opened: Opened) -> dict[Location, list[Problem]]
             setting = answer.location
         elif node not in reached and "no-listener" in reasons:
             setting = listener_of(node)
+        elif node not in reached and "port-not-forwarded" in reasons:
+            setting = _only_port_list(network, opened, node)
         elif node not in reached and quoted and FaultTrait.CLOSED_AT_BROKER in traits_in(fault.message):
             setting = quoted[-1]
         if setting is not None:
@@ -102,6 +104,14 @@ def _answers(network: Network) -> Iterator[tuple[str, ClientCondition]]:
         yield from ((hop.node, answer) for answer in hop.conditions)
 
 
+def _only_port_list(network: Network, opened: Opened, name: str) -> Location | None:
+    """Return the ``ports`` of the Kubernetes Service in front of a broker, if there is exactly one."""
+    workloads = opened.workloads if isinstance(opened, OpenedDeployment) else {}
+    ids = (broker.id for broker in network.brokers.values() if network.peers.name_of(broker) == name)
+    lists = {location for id_ in ids if id_ in workloads for location in workloads[id_].port_lists}
+    return lists.pop() if len(lists) == 1 else None
+
+
 def _only_stated_listener(network: Network, name: str) -> Location | None:
     """Return the setting that states a port of a broker, if there is exactly one."""
     stated = set()
@@ -109,8 +119,6 @@ def _only_stated_listener(network: Network, name: str) -> Location | None:
         if network.peers.name_of(broker) != name:
             continue
         for listener in broker.listeners:
-            if (at := listener.at) is not None:
-                file, text = broker.texts[at.text]
-                if re.search(rf"\b{listener.port}\b", "".join(text.lines[at.line : at.line + 1])):
-                    stated.add((file, at.span))
+            if (at := broker.stated_port(listener)) is not None:
+                stated.add((broker.file_of(at), at.span))
     return stated.pop() if len(stated) == 1 else None

@@ -17,9 +17,9 @@ from momlint.deployments.designs.contradicted import judged
 from momlint.deployments.designs.links import LinkComparison
 from momlint.deployments.designs.listed import settings_of_design
 from momlint.deployments.designs.overrides import BrokerSettings, unconfirmed_links
-from momlint.deployments.designs.pinned_zones import misplaced_clusters
+from momlint.deployments.designs.pinned_zones import empty_zones, misplaced_clusters
 from momlint.deployments.designs.products import kafka, mosquitto, nats, rabbitmq
-from momlint.findings import Affected, Finding, Proof
+from momlint.findings import Affected, Finding, Proof, Related
 from momlint.findings.verdict import WRITTEN_ONLY, AssumedDetail, Limit, Property
 from momlint.lint.results import FileResult, TopologyFindings, add_problem, add_proof
 
@@ -52,7 +52,7 @@ def compare(result: FileResult, part: TopologyFindings, sides: Sides, options: O
         )
         differences += LinkComparison(sides, brokers.odd).differences()
         clusters = ClusterComparison(sides)
-        differences += clusters.differences()
+        differences += (*clusters.differences(), *empty_zones(sides))
         if (product := _PRODUCTS.get(sides.topology.product or "")) is not None:
             differences += product.differences(sides)
             if not any(difference.draft.code == DIFFERS for difference in differences):
@@ -81,6 +81,10 @@ def compare(result: FileResult, part: TopologyFindings, sides: Sides, options: O
         located = FileResult()
         for difference in group:
             problem = sides.loaded.problem(difference.draft)
+            if difference.blame is not None:
+                place = Related(problem.file or sides.loaded.source.file, problem.span, problem.label)
+                related = (place, *(other for other in problem.related if (other.file, other.span) != difference.blame))
+                problem = replace(problem, blame=difference.blame, related=related, label="differs from the design")
             add_problem(located, problem, sides.loaded.source.file, options)
         for rank, finding in enumerate(located.findings):
             part.findings.append(replace(finding, mistake=(name, rank), affected=affected))

@@ -5,7 +5,7 @@ A *voter* is a member of the quorum.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -15,6 +15,7 @@ from momlint.analysers.bridged.model.form import net_of
 from momlint.analysers.bridged.model.required_stores import published_name
 from momlint.analysers.bridged.model.requirements import requirements_of
 from momlint.analysers.bridged.storage.route_ends import RouteFinder
+from momlint.base.compound_names import misspells
 from momlint.base.errors import TooLarge
 from momlint.base.phrasing import counted, phrase, reworded
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides, store_difference
@@ -25,6 +26,7 @@ from momlint.model.facts.stores import StoreSetting, replica_count
 from momlint.model.topology.covering import TopicIndex, covers
 from momlint.model.topology.resolution.designed_members import namesakes_in
 from momlint.model.written_files import KAFKA_JOB
+from momlint.readers.products.kafka.clustering.mirror_stores import REMOTE_TOPIC
 
 if TYPE_CHECKING:
     from momlint.model.facts.stores import Cluster, Location, Store
@@ -80,7 +82,8 @@ class ClusterComparison:
         if holders != designed_holders:
             found = counted(holders, "member that holds messages", "members that hold messages")
             shown = reworded(counted(holders, cluster.server_noun), found)
-            yield self._other_size(name, members, cluster.location, found, designed_holders, shown=shown)
+            difference = self._other_size(name, members, cluster.location, found, designed_holders, shown=shown)
+            yield difference._replace(blame=self._size_setting(cluster))
         if vote is None or vote.copies is None:
             if self._topology.syntax_facts.has_topic_logs:
                 self.limits.add(Limit("unknown-cluster-size", (name,)))
@@ -91,6 +94,16 @@ class ClusterComparison:
     def _keeps_voters(self) -> bool:
         """Whether ``render`` wrote the files. It adds a Kafka server as a broker only, and the proof uses the rest."""
         return self._sides.runs_script(KAFKA_JOB)
+
+    def _size_setting(self, cluster: Cluster) -> Location | None:
+        """Return the value that decides a cluster's size. Of several releases, return the only one of another size."""
+        services = self._sides.services_of(member.runner for member in cluster.members)
+        sizes = Counter(service.size_setting for service in services)
+        if len(sizes) == 1:
+            return next(iter(sizes))
+        frequency = Counter(sizes.values())
+        odd = [setting for setting, size in sizes.items() if frequency[size] == 1]
+        return odd[0] if len(odd) == 1 else None
 
     def _other_size(
         self,
@@ -206,7 +219,19 @@ class ClusterComparison:
     ) -> Difference:
         location = store.location if setting is None else setting.location
         advice = "correct the configuration" if setting is None else setting.help(wanted)
-        return store_difference(cluster, store, stated, location, how=how, advice=advice)
+        misspelt = _misspelt_declaration(cluster, store)
+        if misspelt is not None:
+            advice = f"correct the name `{misspelt.name}` if it means this topic, or else {advice}"
+        difference = store_difference(cluster, store, stated, location, how=how, advice=advice)
+        return difference._replace(blame=misspelt and misspelt.location)
+
+
+def _misspelt_declaration(cluster: Cluster, store: Store) -> Store | None:
+    """Return a declared topic that no mirror uses, and whose name is a slip of one that a mirror must create."""
+    if store.noun != REMOTE_TOPIC:
+        return None
+    unused = (other for other in cluster.stores if other.is_topic and not other.links)
+    return next((other for other in unused if misspells(other.name, store.name)), None)
 
 
 def _may_get_other_numbers(cluster: Cluster, store: Store) -> bool:

@@ -54,6 +54,8 @@ class Difference(NamedTuple):
     fault_lines: Collection[tuple[str, int]] = ()
     #: The keys of the entries of ``topics`` that cannot hold while it remains.
     topics: Collection[str] = ()
+    #: The setting to edit, if that is not the place of `draft`. The draft still identifies the finding.
+    blame: Location | None = None
 
 
 def store_difference(
@@ -203,6 +205,11 @@ class Sides:
         bodies = (service.definition.body for service in self.services if service.definition is not None)
         return any(posixpath.basename(word.value) == name for body in bodies for word in body.scalars("command"))
 
+    def services_of(self, ids: Iterable[str]) -> list[Service]:
+        """Return the services that run the configured brokers with some ids."""
+        workloads = self._opened.workloads if isinstance(self._opened, OpenedDeployment) else {}
+        return [workloads[id_] for id_ in ids if id_ in workloads]
+
     @property
     def is_complete(self) -> bool:
         """Return whether all of the brokers' input was read."""
@@ -274,8 +281,8 @@ class Sides:
                     omitted.append(OmittedLink(place, pairs))
         return omitted
 
-    def refused_right(self, ends: Ends) -> tuple[Place, str] | None:
-        """Return a line of a link between two units whose topics the other end refuses, with advice."""
+    def refused_right(self, ends: Ends) -> tuple[Place, str, Location | None] | None:
+        """Return a line of a link between two units whose topics the other end refuses, advice and the permission."""
         name_of = self.joined.network.peers.name_of
         if not all(end in self.nodes for end in ends):
             return None
@@ -283,7 +290,8 @@ class Sides:
         for owner, peer, action in ((tail, head, "write"), (head, tail, "read")):
             for login in owner.logins:
                 if login.peer == name_of(peer) and (missing := login.missing) and missing[0].actions == (action,):
-                    return self.topology.place.at_setting((owner.file_of(login.at), login.at.span)), missing[0].advice
+                    place = self.topology.place.at_setting((owner.file_of(login.at), login.at.span))
+                    return place, missing[0].advice, login.restriction
         return None
 
     def lines_of(self, ends: Ends) -> set[tuple[str, int]]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from momlint.analysers.bridged.matching.patterns import TooLarge
 from momlint.base.phrasing import phrase, reason_of
@@ -17,6 +18,7 @@ from momlint.deployments.designs.filters import FilterComparison, Rule, Unmatche
 from momlint.deployments.designs.jetstream_subjects import JetStreamSubjects
 from momlint.deployments.designs.settings import Check, LinkSettings, Mismatch
 from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.facts.stores import Location
 from momlint.model.topology.design import Ends, filters_of
 from momlint.model.topology.resolved import Link, LinkFilter
 
@@ -148,9 +150,11 @@ class LinkComparison:
     def _missing(self, ends: Ends) -> Difference:
         sides, designed = self._sides, self._design.designed[ends]
         if (refused := sides.refused_right(ends)) is not None:
+            place, advice, permission = refused
             related = [RelatedDraft(designed[0].place, "designed here")]
-            draft = self._draft(ends, phrase("design-link-without-right"), *refused, related, "not permitted")
-            return self._difference(draft, [("missing", frozenset(ends)), ("missing", sides.source(refused[0]))], ends)
+            draft = self._draft(ends, phrase("design-link-without-right"), place, advice, related, "not permitted")
+            difference = self._difference(draft, [("missing", frozenset(ends)), ("missing", sides.source(place))], ends)
+            return difference._replace(blame=permission)
         places = {end: sides.config_place(end) for end in ends if end in sides.nodes}
         related = [RelatedDraft(place, f"`{sides.name(end)}` is configured here") for end, place in places.items()]
         help_ = "add the link to a broker's configuration; if it is made at run time, mark it `assumed: true`"
@@ -158,7 +162,23 @@ class LinkComparison:
         keys = [("missing", frozenset(ends)), ("missing", sides.source(designed[0].place))]
         if len(places) == len(ends):  # The brokers of a fleet share their template.
             keys.append(("missing", frozenset(sides.source(place) for place in places.values())))
-        return self._difference(draft, [*keys, *self._keys_of_links(ends, designed)], ends)
+        difference = self._difference(draft, [*keys, *self._keys_of_links(ends, designed)], ends)
+        if (switch := self._switch_of(ends)) is None:
+            return difference
+        advice = "this value switches the link off; change it, or remove the link from the design"
+        return difference._replace(draft=replace(draft, help=advice), blame=switch)
+
+    def _switch_of(self, ends: Ends) -> Location | None:
+        """Return the only value that switches off links of a mirror between two units, or of a broker at one."""
+        sides, peers = self._sides, self._sides.joined.network.peers
+        names = {sides.topology.brokers[end].id for end in ends}
+        owners = [
+            owner.id
+            for owner in peers.brokers.values()
+            if len(names & {peers.name(owner.id, node.key) for node in owner.nodes}) >= (2 if owner.shares_nodes else 1)
+        ]
+        switches = {service.link_switch for service in sides.services_of(owners)} - {None}
+        return switches.pop() if len(switches) == 1 else None
 
     def _extra(self, ends: Ends) -> Difference:
         deployed = self._design.deployed[ends]

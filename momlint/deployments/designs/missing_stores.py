@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from momlint.base.phrasing import phrase
 from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.findings import Draft, RelatedDraft
-from momlint.model.topology.covering import covers
+from momlint.model.topology.covering import covers, overlap
 
 if TYPE_CHECKING:
     from momlint.analysers.bridged.storage.route_ends import RouteEnds
@@ -32,14 +32,39 @@ class MissingStores:
         if self._topology.syntax_facts.has_topic_logs:
             yield from self.topics(route)
         elif self._topology.syntax_facts.has_exchanges:
-            with_queue = {cluster.name for cluster, _ in found}
             for cluster in self._clusters(route.subscribers):
                 # A subscriber may declare its own queue. Only a single node decides the replicas of that queue.
                 own = cluster.subscriber_store
-                if cluster.name in with_queue or (own and own.copies):
+                if (own and own.copies) or not (self._has_no_clients(cluster) and self._has_declarations(cluster)):
                     continue
-                if self._has_no_clients(cluster) and self._has_declarations(cluster):
+                queues = [store for holder, store in found if holder.name == cluster.name]
+                if not queues:
                     yield self._difference(topic, cluster, "queue", "declare a quorum queue and bind it")
+                elif len(queues) == 1:  # Several queues divide the topics that are in use among them.
+                    yield from self._narrow_binding(topic, cluster, queues[0])
+
+    def _narrow_binding(self, topic: Topic, cluster: Cluster, queue: Store) -> Iterator[Difference]:
+        """Yield a difference if the only queue of an entry is bound to just a part of its topics."""
+        inlet = self._sides.joined.inlets.get((queue.node, queue.name))
+        if inlet is None or inlet.broker != queue.node or inlet.conditional or not inlet.locations or topic.arrives_as:
+            return
+        example = ".".join("x" if word in ("*", "#") else word for word in topic.filter.split("."))
+        bindings = dict(zip((text for text, _ in inlet.filters), inlet.locations, strict=True))
+        narrow = [at for text, at in bindings.items() if overlap(text, topic.filter, "amqp")]
+        if not narrow or any(covers(text, example, "amqp") for text in bindings):
+            return
+        draft = Draft(
+            DIFFERS,
+            topic.place.at_setting(narrow[0]),
+            phrase(
+                "design-narrow-binding", queue=queue.name, cluster=cluster.name, topic=topic.filter, example=example
+            ),
+            "widen the binding, or narrow the entry in the design",
+            related=[RelatedDraft(topic.place.key, "designed here")],
+            label="differs from the design",
+            data={"broker": cluster.name, "store": queue.name, "topic": example},
+        )
+        yield Difference(draft, keys=(("binding", narrow[0]),), topics=(topic.name,))
 
     def topics(self, route: RouteEnds) -> Iterator[Difference]:
         """Yield the Kafka clusters that neither declare nor create the topic of their publishers."""

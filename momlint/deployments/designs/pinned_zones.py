@@ -1,4 +1,4 @@
-"""Compares the sites that a topology file gives its clusters with the zones to which Kubernetes pins their pods.
+"""Compares the sites and zones of a topology file's clusters with the zones to which Kubernetes pins their pods.
 
 A proof about ``sites`` takes each server's site from the file. If the manifests pin a standby cluster to a zone of the
 primary's site, the loss of that site takes both.
@@ -16,7 +16,7 @@ from momlint.deployments.designs.context import DIFFERS, Difference, Sides
 from momlint.findings import Draft, Place, RelatedDraft
 
 if TYPE_CHECKING:
-    from momlint.model.facts.stores import Cluster
+    from momlint.model.facts.stores import Cluster, Pin
 
 
 class _PinnedCluster(NamedTuple):
@@ -45,6 +45,44 @@ def misplaced_clusters(sides: Sides) -> Iterator[Difference]:
             # A zone that the file does not name lies at the site of the first cluster that uses it.
             for zone in zones:
                 sites_of.setdefault(zone, set(pinned.sites))
+
+
+def empty_zones(sides: Sides) -> Iterator[Difference]:
+    """Yield a difference for each cluster whose pods are pinned to only some of the zones that the design gives it."""
+    if (tolerate := sides.topology.tolerate) is None or "zones" not in tolerate.domain_counts:
+        return
+    cluster_at = {node: cluster for cluster in sides.topology.clusters for node in cluster.nodes}
+    clusters = {
+        written.name: cluster_at.get(sides.topology.brokers[broker].id)
+        for broker, written in sides.design.brokers.items()
+    }
+    for name, members in sides.loaded.origins.members.items():
+        cluster = clusters.get(name)
+        # A missing server is a difference of its own.
+        if cluster is None or len(pinned := pinned_domains(cluster, "zone")) != len(members):
+            continue
+        designed = {member.entry.zone for member in members if member.entry.zone}
+        used = frozenset().union(*pinned.values())
+        if len(pinned) == len(cluster.members) and used < designed:
+            zone = min(designed - used)
+            draft = Draft(
+                DIFFERS,
+                sides.topology.place.at_setting(_pin_meant_for(cluster, zone).location),
+                phrase("design-empty-zone", name=name, zone=zone),
+                f"pin servers to `{zone}`, and first move any data that is on a zonal volume; or change the design",
+                related=[RelatedDraft(members[0].place.below("zone"), "designed here")],
+                label="differs from the design",
+                data={"broker": name, "key": "zone"},
+            )
+            yield Difference(draft, keys=(("site", name),))
+
+
+def _pin_meant_for(cluster: Cluster, zone: str) -> Pin:
+    """Return the pin of the members that are named after a zone, or else the last pin that repeats another."""
+    assert cluster.placement is not None
+    pins = [pin for pin in cluster.placement.pins if pin.domain == "zone"]
+    uses = Counter(pin.values for pin in pins)
+    return max(reversed(pins), key=lambda pin: (any(f"-{zone}-" in name for name in pin.members), uses[pin.values]))
 
 
 def _pinned_clusters(sides: Sides) -> Iterator[_PinnedCluster]:

@@ -152,7 +152,20 @@ class StreamComparison:
             label="designed here",
             data={"broker": name, "store": stream.subject, "key": stated.path[-1]},
         )
-        return Difference(draft, (("missing stream", self._sides.source(stated)),), topics=self._needing(stream))
+        keys = (("missing stream", self._sides.source(stated)),)
+        stray = None if stream.sources else self._stray_subjects(name)
+        if stray is not None:
+            draft = replace(draft, help=f"correct these subjects, or {draft.help}")
+        return Difference(draft, keys, topics=self._needing(stream), blame=stray)
+
+    def _stray_subjects(self, name: str) -> Location | None:
+        """Return the subjects of the only stream at a broker that stands for no designed one."""
+        strays = [
+            found.facts.subjects_location
+            for node, found in self.deployed.all.items()
+            if name in found.brokers and found.facts.subjects and node not in self._designed_for
+        ]
+        return strays[0] if len(strays) == 1 else None
 
     def _is_needed(self, source: Stream) -> bool:
         """Return whether a missing source is a mistake of its own. One source may cross several links."""

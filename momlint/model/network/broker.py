@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
@@ -102,6 +103,13 @@ class BrokerView:
     def related(self, at: At, message: str) -> Related:
         """Create a related location for a problem."""
         return Related(self.file_of(at), at.span, message)
+
+    def stated_port(self, listener: Listener) -> At | None:
+        """Return the location of a listener if its line has its port, which a default listener's does not."""
+        if (at := listener.at) is None:
+            return None
+        line = "".join(self.texts[at.text][1].lines[at.line : at.line + 1])
+        return at if re.search(rf"\b{listener.port}\b", line) else None
 
     def settings_as(self, kind: type[S]) -> S:
         """Return the product's own settings."""

@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Final, Literal, NamedTuple, Protocol, TypeAlias
 
 from momlint.model.facts.clients import Direction
+from momlint.model.facts.stores import Location
 from momlint.model.network.addresses import Address
 from momlint.model.network.locations import At
 from momlint.source.origin import Sourced
@@ -79,6 +80,8 @@ class Login(NamedTuple):
     is_complete: bool = True
     #: Whether a missing right stops the link. Otherwise it loses only the messages of that need.
     is_fatal: bool = True
+    #: The only entry of the peer's configuration that limits the grants, if there is one.
+    restriction: Location | None = None
     #: The name of a user who is not a link's. Findings omit the user name of a link, because it may be a token.
     user: str = ""
     #: The line that names the topic of a missing right, if there is one.

@@ -25,6 +25,8 @@ class Credentials:
     is_malformed: bool = False
     #: Whether `user` is the name in a client certificate, which needs no password.
     is_certificate: bool = False
+    #: Whether `password` works as it is written, but asks to be replaced, as ``change-me`` does.
+    is_provisional: bool = False
 
 
 UNKNOWN_CREDENTIALS: Final = Credentials()
@@ -40,6 +42,8 @@ class User(NamedTuple):
     services: frozenset[str] | None = None
     #: Whether the user may log in only from the broker's own machine.
     is_local_only: bool = False
+    #: See `Credentials.is_provisional`.
+    is_provisional: bool = False
 
 
 class UserList(NamedTuple):

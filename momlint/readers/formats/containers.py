@@ -58,6 +58,8 @@ class ApiRequest(NamedTuple):
     client: ClientCall | None = None
     #: Set if the call also updates an existing object: the values that it then gives to keys which `body` lacks.
     resets: Mapping[str, str] | None = None
+    #: The values in `body` that a Secret of the repository holds. They are located at the reference to that Secret.
+    secrets: tuple[str, ...] = ()
 
 
 class WorkloadKind(enum.Enum):

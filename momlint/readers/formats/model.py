@@ -120,6 +120,12 @@ class Service(Placement):
     replica_of: str = ""
     #: The name of a release whose only server it is. Reports prefer it to the name of the pod.
     release_name: str = ""
+    #: The location of the value that gives an operator or a chart the number of its replicas.
+    size_setting: tuple[str, Span] | None = None
+    #: The location of a value with which an operator or a chart switches off links that are otherwise configured.
+    link_switch: tuple[str, Span] | None = None
+    #: The location of ``ports`` in each Kubernetes Service that selects it.
+    port_lists: tuple[tuple[str, Span], ...] = ()
     #: The kind and name of the Kubernetes object that starts it, also if that is a custom resource.
     started_by: tuple[str, str] | None = None
     #: The names of the Kubernetes Secrets that it or its init containers read, also if the repository lacks them.

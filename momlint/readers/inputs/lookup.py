@@ -204,7 +204,10 @@ def _described(
     selected = [deployment for deployment in selected if deployment not in leftovers]
     described = described_together(selected, documents, workspace)
     if not is_design(documents):
-        described = described or named_pieces(selected, documents, workspace)
+        # A cluster that has lost its link has also lost the prefix of its folder, so it seems to be unnamed.
+        pieces = named_pieces(selected, documents, workspace) if len(described) < len(selected) else []
+        if pieces and all(deployment in pieces for deployment in described):
+            described = pieces
         return described + named_leftovers(leftovers, described, documents, workspace)
     # A designed broker is missing if its service is removed, also if its file stays.
     others = [deployment for deployment in deployments if deployment not in leftovers]

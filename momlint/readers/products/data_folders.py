@@ -150,7 +150,9 @@ def _only_volume(
     if len(lasting) != 1 or _has_other_use(lasting[0], layout) or below(path, lasting[0].target) is not None:
         return None
     words = (*container.command, *container.environment.values())
-    texts = [*(text.text for _, text in broker.texts), *(word.value for word in words)]
+    # The flags of a broker make its Compose file or manifest one of its texts, and that has the mount itself.
+    packaging = (container.service.file, lasting[0].at.source.file)
+    texts = [*(text.text for file, text in broker.texts if file not in packaging), *(word.value for word in words)]
     mention = re.compile(rf"(?<![\w/.-]){re.escape(lasting[0].target)}(?![\w.-])")
     return None if any(map(mention.search, texts)) else lasting[0]
 

@@ -54,6 +54,20 @@ def test_parity_of_a_bridge_and_a_client(reason):
     assert outcomes(report) == ["checked"]
 
 
+def test_a_service_port_that_no_caller_uses_is_the_fault():
+    exposed = service("hub", ports=[{"port": 8883, "targetPort": 1883}])
+    callers = {f"{name}.yaml": dump(*broker(name, "hub:1883")) for name in ("north", "south")}
+    write({"hub.yaml": dump(config_map("hub"), workload("hub"), exposed), **callers})
+    assert [(finding.reason, finding.file) for finding in faults(check())] == [("port-not-forwarded", "hub.yaml")]
+
+
+@pytest.mark.parametrize(("host", "count"), [("dummy", 0), ("dumpy", 1)])
+def test_a_host_that_only_fills_a_value_is_no_fault(host, count):
+    in_kubernetes(service("hub"))
+    write({"edge.yaml": dump(pod(f"{host}:1883"))}, "client")
+    assert len(faults(check("client"))) == count
+
+
 def test_a_policy_that_allows_the_client_is_no_fault():
     in_kubernetes(service("hub"), policy(FROM_EDGE))
     assert not check("client").findings

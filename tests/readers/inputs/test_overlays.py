@@ -88,6 +88,14 @@ def test_live_reaches_the_standby(suffix, assumes):
     assert codes(check()) == ["MOM803 error"]
 
 
+@pytest.mark.parametrize("manifest", ["", mirror("kafka.example.com"), mirror(f"{SERVICE}.liv.svc")])
+def test_both_names_stay_when_the_link_is_lost(manifest):
+    write(sites(overlay("live"), overlay("standby", manifest)) | {"topology.yaml": REQUIREMENT})
+    report = check()
+    assert "MOM803 error" in codes(report)
+    assert "MOM104 error" not in codes(report)
+
+
 def test_unknown_end_stays_external():
     write(sites(overlay("live"), overlay("standby", mirror("kafka.example.com"))))
     assert [source for source, _ in links()] == ["there"]
@@ -119,6 +127,11 @@ def test_hosts_settle_an_ambiguous_end():
 def test_change_in_the_other_overlay_fails(old, new):
     before = sites(overlay("live", KAFKA, base=""), overlay("standby", mirror(f"{SERVICE}.live.svc")))
     assert "MOM808 error" in codes(check_edit(before, overlay("live", KAFKA.replace(old, new), base="")))
+
+
+def test_failback_mirror_fails_as_a_change():
+    before = sites(overlay("live"), overlay("standby", mirror(f"{SERVICE}.live.svc")))
+    assert "MOM801 error" in codes(check_edit(before, overlay("live", mirror(f"{SERVICE}.standby.svc"))))
 
 
 def application_set(generator, name):

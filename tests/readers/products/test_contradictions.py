@@ -136,3 +136,11 @@ def test_contradiction(name):
     for control in controls:
         write(control)
         assert not check().findings
+
+
+@pytest.mark.parametrize(("flags", "count"), [("", 1), (", --log, /state/nats.log", 0)])
+def test_a_store_flag_beside_the_only_volume(flags, count):
+    """nats-server 2.15.3 kept 0 of 3 messages in a folder that was replaced, and 3 of 3 in one that stayed."""
+    service = f"{{image: 'nats:2.11', command: [-js, -sd, /data{flags}], volumes: ['kept:/state']}}"
+    write({"compose.yaml": f"services:\n  hub: {service}\nvolumes: {{kept: {{}}}}\n"})
+    assert [finding.code for finding in check().findings].count("MOM837") == count

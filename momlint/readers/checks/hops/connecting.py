@@ -101,13 +101,18 @@ def _closed_port(broker: Broker, connection: Connection, address: Address, remot
         return None
     message = phrase("no-listener", broker=remote.name, port=remote.port)
     help_ = "correct the port, or add a listener for it"
-    usable = {listener.port for listener in offered_listeners(target) if _may_accept(connection, address, listener)}
+    listeners = [listener for listener in offered_listeners(target) if _may_accept(connection, address, listener)]
+    usable = {listener.port for listener in listeners}
     if len(usable) == 1 and not remote.resolution.forwarded and remote.port == address.port:
         help_ = f"correct the port to {min(usable)}, or add a listener for port {remote.port}"
     if remote.party == "link":
         help_ = f"correct the port; if a proxy forwards it, {manifest_advice(remote.peers, broker, target, address)}"
     label = f"the broker listens on {listed([*map(str, sorted(usable or target.ports))], plain=True) or 'no port'}"
-    return graded(address_fault(broker, address, message, help_, label), *remote.doubts(broker))
+    problem = address_fault(broker, address, message, help_, label)
+    # Either end may be wrong, so show the listener that the caller could use.
+    if len(listeners) == 1 and (at := target.stated_port(listeners[0])) is not None:
+        problem = replace(problem, related=(target.related(at, "the broker listens on this port"),))
+    return graded(problem, *remote.doubts(broker))
 
 
 def offered_listeners(broker: Broker) -> list[Listener]:

@@ -24,6 +24,7 @@ class _Answer(NamedTuple):
     standing: Standing
     reason: str
     at: At | None = None
+    doubt: str = ""
 
 
 _PREFERENCE: Final = (Standing.MET, Standing.ASSUMED, Standing.BROKEN)
@@ -39,7 +40,7 @@ def login_outcome(broker: Broker, connection: Connection, remote: Remote) -> Con
             Condition.LOGIN, Standing.ASSUMED, f"the input does not show who may log in to `{remote.name}`"
         )
     answers = [_answer(users, credentials, connection, remote.party) for credentials in connection.logins]
-    standing, reason, at = min(answers, key=lambda answer: _PREFERENCE.index(answer.standing))
+    standing, reason, at, doubt = min(answers, key=lambda answer: _PREFERENCE.index(answer.standing))
     is_unnamed = connection.mechanism in (None, ANY_MECHANISM)
     if standing is Standing.MET and is_unnamed and remote.listener and remote.listener.mechanisms:
         standing, reason = Standing.ASSUMED, f"the input does not show the {remote.party}'s SASL mechanism"
@@ -56,7 +57,9 @@ def login_outcome(broker: Broker, connection: Connection, remote: Remote) -> Con
             and refused.problem is not None
             and refused.problem.severity is Severity.ERROR
         ):
-            refused = refused._replace(problem=graded(refused.problem, users.doubt))
+            doubt = users.doubt
+        if doubt and refused.problem is not None:
+            refused = refused._replace(problem=graded(refused.problem, doubt))
         if users.shows_names and refused.problem is not None:
             return refused._replace(problem=replace(refused.problem, related=()))
         return refused
@@ -143,6 +146,10 @@ def _answer_for_user(user: User, credentials: Credentials, connection: Connectio
     matches = user.password.matches(credentials.password)
     if matches is None:
         return _Answer(Standing.ASSUMED, "the user exists, but momlint cannot compare its password hash", at)
+    if user.is_provisional or credentials.is_provisional:
+        if matches:
+            return _Answer(Standing.ASSUMED, "the user exists, but its password is a placeholder", at)
+        return _Answer(Standing.BROKEN, Mismatch.WRONG_PASSWORD, at, "something replaces the placeholder password")
     if matches:
         return _Answer(Standing.MET, "the user exists and the password matches", at)
     return _Answer(Standing.BROKEN, Mismatch.WRONG_PASSWORD, at)

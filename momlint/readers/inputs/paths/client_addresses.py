@@ -8,6 +8,7 @@ evidently means a broker in that project.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Final
 
 from momlint.base.faults import FaultTrait, fault_of
 from momlint.base.hosts import DOCKER_HOST, is_loopback, is_short
@@ -26,6 +27,9 @@ from momlint.readers.inputs.paths.compose_networks import name_doubt
 from momlint.readers.inputs.paths.ends import Packaged, PackagedBroker, broken_connection, client_end
 from momlint.readers.inputs.paths.repository import Repository
 
+#: Hosts that only fill a required value, as in the defaults of a chart. Their author does not expect them to resolve.
+_FILLERS: Final = ("dummy", "placeholder")
+
 
 class ClientAddresses:
     """The faulty addresses of the clients in a repository."""
@@ -43,7 +47,7 @@ class ClientAddresses:
             if isinstance(end, BrokerEndpoint) and end.home and end.placement
         ]
         setting = AddressSource() if dial.is_learnt else self._settings.of(source.endpoint, dial.address)
-        if setting.is_for_others or not brokers:
+        if setting.is_for_others or not brokers or host in _FILLERS:
             return EXTERNAL if resolution.path else resolution
         if path := resolution.path:
             # The deployment of the first broker reports the closed path to an external one.

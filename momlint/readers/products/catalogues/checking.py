@@ -197,7 +197,9 @@ def _meant_name(key: str, names: tuple[str, ...]) -> str | None:
 def _unknown_name(catalogue: Catalogue, setting: WrittenSetting, version: Version, doubt: str) -> Problem | None:
     """Return the problem with a name that no release has. If the version may be newer, only a misspelling counts."""
     if _is_outside(catalogue, version):
-        return None
+        if not _is_newer(catalogue, version):
+            return None
+        doubt = doubt or f"a release after {catalogue.title} {catalogue.releases[-1]} has added the setting"
     title, name = catalogue.title, setting.name[:_LONGEST_NAME]
     names = _names_in(catalogue, catalogue.releases_for(version))
     meant = _meant_name(setting.key[:_LONGEST_NAME], names)
@@ -228,8 +230,11 @@ def _doubt_about_patch(catalogue: Catalogue, version: Version) -> str:
 
 def _is_outside(catalogue: Catalogue, version: Version) -> bool:
     """Return whether a version is known to be in an older or a newer series than those of the catalogue."""
-    first, last = (parse_version(catalogue.releases[end], "").numbers[:2] for end in (0, -1))
-    return not version.at_least(*first) or version.numbers[:2] > last
+    return not version.at_least(*parse_version(catalogue.releases[0], "").numbers[:2]) or _is_newer(catalogue, version)
+
+
+def _is_newer(catalogue: Catalogue, version: Version) -> bool:
+    return version.numbers[:2] > parse_version(catalogue.releases[-1], "").numbers[:2]
 
 
 def _problem(code: str, setting: WrittenSetting, message: str, help_: str, *, fix: Fix | None = None) -> Problem:

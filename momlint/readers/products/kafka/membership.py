@@ -136,7 +136,8 @@ def dialled_clusters(
 def name_clusters(brokers: Sequence[Broker], aliases: Mapping[NodeId, str], peers: Peers) -> dict[NodeId, str]:
     """Return the name of the cluster of each server, and of each node in `aliases`.
 
-    A cluster that a mirror uses has the name in `aliases`, unless its own name identifies it better.
+    A cluster that a mirror uses has the name in `aliases`, unless its own name identifies it better. An alias
+    never gives a cluster the name of another one.
     """
     clusters = clusters_among([*filter(is_server, brokers)], peers.resolutions)
     number_of = {server.id: number for number, servers in enumerate(clusters) for server in servers}
@@ -153,13 +154,19 @@ def name_clusters(brokers: Sequence[Broker], aliases: Mapping[NodeId, str], peer
             names.setdefault(min(numbers), alias)
     taken = {*aliases.values(), *(name for id_, name in peers.names.items() if id_ not in number_of)}
     shared = _shared_aliases(brokers, aliases)
-    renamed = {}
-    for number, servers in enumerate(clusters):
-        own, alias = _own_name(servers, peers), names.get(number)
-        if alias is None:
+    own_names = [_own_name(servers, peers) for servers in clusters]
+    misleading = shared.union(own_names)
+    dropped = {
+        number: alias
+        for number, alias in names.items()
+        if own_names[number] != alias
+        and (alias in misleading or _prefers_own(own_names[number], alias, peers.manifest.written))
+    }
+    taken.difference_update(dropped.values())
+    for number, own in enumerate(own_names):
+        if number in dropped or number not in names:
             names[number] = reserve(own, taken)
-        elif own != alias and (alias in shared or _prefers_folder(own, alias, peers.manifest.written)):
-            names[number] = renamed[alias] = reserve(own, taken)
+    renamed = {alias: names[number] for number, alias in dropped.items()}
     of_mirrors = {node: renamed.get(alias, alias) for node, alias in aliases.items()}
     return of_mirrors | {NodeId(id_): names[number] for id_, number in number_of.items()}
 
@@ -178,9 +185,16 @@ def _shared_aliases(brokers: Sequence[Broker], aliases: Mapping[NodeId, str]) ->
     }
 
 
-def _prefers_folder(own: str, alias: str, written: str) -> bool:
-    """Return whether a cluster keeps a name such as ``east/events``. It does unless only its alias is `written`."""
-    return "/" in own and (is_written([own], written) or not is_written([alias], written))
+def _prefers_own(own: str, alias: str, written: str) -> bool:
+    """Return whether a cluster keeps its own name, because the topology file has that name and not the alias.
+
+    A name such as ``east/events`` stays unless only the alias is `written`.
+    """
+    if "/" in own:
+        return is_written([own], written) or not is_written([alias], written)
+    words = written.split()
+    # The word `kafka` is also the value of `product` and `syntax`.
+    return own in words and alias not in words and (own != "kafka" or not is_written([alias], written))
 
 
 def _own_name(servers: Sequence[Broker], peers: Peers) -> str:

@@ -178,6 +178,7 @@ def _expose(resource: KubernetesObject, pod: Pod, service: Service) -> set[str]:
     _add(service, CLUSTER_NETWORK, outer)
     if ports := forwarded_ports(resource, pod):
         service.ports = {**service.ports, **dict.fromkeys(sorted(hosts | outer), ports)}
+        service.port_lists += (resource.spec.at["ports"].location,)
     for entry in _tcp_ports(resource):
         node_port = number(entry.string("nodePort"))
         if not node_port and resource.spec.string("type") == "NodePort":

@@ -76,6 +76,10 @@ class Pod:
     shared_services: Sequence[str] = ()
     #: The name of a release whose only server it is.
     release_name: str = ""
+    #: See `Service.size_setting`.
+    size_setting: Scalar | None = None
+    #: See `Service.link_switch`.
+    link_switch: Scalar | None = None
     #: The names of the StatefulSet pods that it stands for. They are stable host names.
     replica_names: Sequence[str] = ()
     #: These two become the fields of `momlint.readers.formats.model.Service`.

@@ -38,11 +38,16 @@ def _cluster_names(resource: KubernetesObject) -> Iterator[str]:
             yield address[1]
 
 
+def dialled_cluster(cluster: KubernetesCluster, owner: KubernetesObject, servers: str) -> KubernetesObject | None:
+    """Return the ``Kafka`` resource that a client of `owner` connects to, if the project has it."""
+    address = _BOOTSTRAP.fullmatch(servers)
+    return cluster.find("Kafka", address[1], address[2] or owner.namespace) if address else None
+
+
 def message_limit(cluster: KubernetesCluster, owner: KubernetesObject, servers: str) -> Scalar | None:
     """Return the ``message.max.bytes`` of the ``Kafka`` resource that a client of `owner` connects to."""
-    address = _BOOTSTRAP.fullmatch(servers)
+    kafka = dialled_cluster(cluster, owner, servers)
     try:
-        kafka = cluster.find("Kafka", address[1], address[2] or owner.namespace) if address else None
         return None if kafka is None else kafka.spec.table("kafka").table("config").scalar("message.max.bytes")
     except Invalid:
         return None  # Kubernetes refuses a malformed cluster, so its settings come from somewhere else.

@@ -15,6 +15,7 @@ from momlint.readers.products.kafka.mirrors.legacy import STRIMZI
 from momlint.readers.products.kafka.mirrors.sizes import CLUSTER_LIMIT, WORKER_LIMIT
 from momlint.readers.products.kafka.packaging.kafka_users import message_limit
 from momlint.readers.products.kafka.packaging.mirror_workers import Workers
+from momlint.readers.products.kafka.packaging.strimzi_certificates import certificate_problems
 from momlint.readers.products.kafka.packaging.strimzi_clients import client_settings, worker_settings
 from momlint.readers.products.kafka.packaging.strimzi_fields import CATALOGUE, GROUP
 from momlint.source.gaps import as_fault
@@ -99,6 +100,7 @@ def _connector(resource: KubernetesObject, cluster: KubernetesCluster) -> Pod:
             _add_limits(config, cluster, connect, worker.string("bootstrapServers"), [worker])
             config = overlaid(config, worker_settings(cluster, connect, worker))
         pod.requests += _requests(resource.name, config, resource.spec, worker)
+        pod.link_switch = _stop_setting(resource.spec, worker)
     return pod
 
 
@@ -123,6 +125,7 @@ def _mirror(mirror: Table, pod: Pod, cluster: KubernetesCluster) -> Iterator[Api
     ]
     _add_limits(config, cluster, pod.owner, target.string("bootstrapServers"), workers)
     config = overlaid(config, worker_settings(cluster, pod.owner, workers[1] if workers[1:] else target))
+    pod.link_switch = _stop_setting(connector, spec) or pod.link_switch
     yield from _requests(at.with_value(f"{source.string('alias')}->{target.string('alias')}"), config, connector, spec)
     if mirror.get("checkpointConnector") is not None:
         yield from _checkpoints(mirror, ends, spec)
@@ -189,7 +192,10 @@ def _listed(alias: Scalar | None, mirror: Scalar, pod: Pod) -> Table | None:
 
 
 def _end(end: str, client: Table, pod: Pod, cluster: KubernetesCluster) -> Table:
-    """Return the connector settings for the ``source`` or ``target`` cluster."""
+    """Return the connector settings for the ``source`` or ``target`` cluster, and report its wrong certificates."""
+    pod.problems += [
+        problem for problem in certificate_problems(cluster, pod.owner, client) if problem not in pod.problems
+    ]
     settings = {"alias": client.scalar("alias"), **client_settings(cluster, pod.owner, client)}
     return table_of(**{f"{end}.cluster.{key}": value for key, value in settings.items() if value})
 
@@ -198,8 +204,15 @@ def _requests(name: Scalar, config: Table, connector: Table, worker: Table) -> I
     """Yield the calls that create a connector, and that stop it if it is paused or has no worker."""
     path = name.with_value("connectors"), name
     yield ApiRequest("PUT", (*path, name.with_value("config")), config, name)
-    state = connector.string("state")
-    if not state and connector.string("pause").lower() == "true":
-        state = "paused"
-    if state in ("paused", "stopped") or worker.string("replicas") == "0":
+    if _stop_setting(connector, worker):
         yield ApiRequest("PUT", (*path, name.with_value("stop")), None, name)
+
+
+def _stop_setting(connector: Table, worker: Table) -> Scalar | None:
+    """Return the value that pauses a connector or leaves it without a worker."""
+    state = connector.string("state")
+    if state in ("paused", "stopped"):
+        return connector.scalar("state")
+    if not state and connector.string("pause").lower() == "true":
+        return connector.scalar("pause")
+    return worker.scalar("replicas") if worker.string("replicas") == "0" else None

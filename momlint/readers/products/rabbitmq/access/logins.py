@@ -19,6 +19,7 @@ from momlint.readers.products.rabbitmq.access.bitnami_user import bitnami_passwo
 from momlint.readers.products.rabbitmq.model import rabbit
 from momlint.readers.products.rabbitmq.nodes.loading import Loading
 from momlint.readers.products.rabbitmq.nodes.node_config import IMAGE_DEFAULTS, NodeConfig, written_value
+from momlint.readers.products.rabbitmq.objects.passwords import is_provisional
 from momlint.source.origin import Sourced
 from momlint.source.template_variables import unknown_names
 
@@ -38,7 +39,11 @@ def user_list(broker: BrokerBuilder, config: NodeConfig, loading: Loading) -> Us
     for name, password in declared.passwords.items():
         # A command that adds an existing user fails, and an import replaces the user.
         is_ambiguous = name in users and name in declared.called and users[name].password != password
-        users[name] = User(None if is_ambiguous else password, services=declared.limited.get(name))
+        users[name] = User(
+            None if is_ambiguous else password,
+            services=declared.limited.get(name),
+            is_provisional=isinstance(password, PlainPassword) and is_provisional(password.text),
+        )
     for name in declared.deleted:
         users.pop(name, None)
     are_all_named = not unknown_names(" ".join(users))

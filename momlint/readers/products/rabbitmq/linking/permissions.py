@@ -10,6 +10,7 @@ from functools import cache, cached_property, partial
 
 from momlint.base.phrasing import phrase
 from momlint.model.facts.rabbitmq_settings import STRICT_RELEASES
+from momlint.model.network.clusters import location_of
 from momlint.model.network.locations import At, Token
 from momlint.model.network.model import Route
 from momlint.model.network.rights import Login, RequiredRight
@@ -204,7 +205,8 @@ class _Permissions:
             (ACCESS,), vhost_id.vhost, description, f"give the user a permission entry for `{vhost_id.vhost}`"
         )
         login = rights.login(at, peers.name_of(remote), (access, *needs), f"rabbit@{peers.name_of(broker)}")
-        return login._replace(is_complete=rights.is_complete and remote.id not in self.unread)
+        restriction = location_of(remote, rights.restrictions[0]) if len(rights.restrictions) == 1 else None
+        return login._replace(is_complete=rights.is_complete and remote.id not in self.unread, restriction=restriction)
 
     def _rights(self, vhost_id: VhostId, user: str) -> VhostRights:
         if (vhost_id, user) not in self.rights:

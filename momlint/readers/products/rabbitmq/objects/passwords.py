@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import re
+from collections.abc import Collection
 from typing import Final
 
 from momlint.model.network.locations import Token
@@ -19,12 +20,20 @@ _SALT_BYTES: Final = 4
 _ALGORITHMS: Final = {16: "md5", 32: "sha256", 64: "sha512"}
 #: Matches Base64 with correct padding, such as ``c2FsdA==``.
 _BASE64: Final = re.compile(r"(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?")
+_PROVISIONAL: Final = re.compile(r"(?i)[\w-]*change[-_]?(?:me|this)[\w!-]*")
 
 
-def is_deployed(broker: BrokerBuilder, secret: Token) -> bool:
-    """Return whether a user name or a password is deployed as the repository has it."""
+def is_deployed(broker: BrokerBuilder, secret: Token, *, is_in_secret: bool) -> bool:
+    """Return whether a user name or a password is deployed as the repository has it, at its location or in a Secret."""
+    if is_in_secret:
+        return not is_stand_in(secret.text) or is_provisional(secret.text)
     lines = range(secret.at.line, secret.at.end_line + 1)
     return is_written(secret.text, broker.texts[secret.at.text][1], lines) and not is_stand_in(secret.text)
+
+
+def is_provisional(password: str) -> bool:
+    """Return whether a password works as it is written, but asks to be replaced."""
+    return _PROVISIONAL.fullmatch(password) is not None
 
 
 def has_invalid_hash(user: JsonObject) -> bool:
@@ -34,12 +43,12 @@ def has_invalid_hash(user: JsonObject) -> bool:
     return not is_replaced and _BASE64.fullmatch("".join(encoded.split())) is None
 
 
-def password_of(user: JsonObject) -> Password | None:
-    """Return a user's password, or None if the repository does not show it."""
+def password_of(user: JsonObject, secrets: Collection[str]) -> Password | None:
+    """Return a user's password, or None if the repository does not show it. See `ApiRequest.secrets`."""
     plain = user.unchecked("password")
     if plain is not None:
-        is_known = plain.text and "password_hash" not in user and is_deployed(user.document.broker, plain)
-        return PlainPassword(plain.text) if is_known else None
+        is_known = is_deployed(user.document.broker, plain, is_in_secret=plain.text in secrets)
+        return PlainPassword(plain.text) if is_known and plain.text and "password_hash" not in user else None
     encoded = user.string("password_hash")
     data = base64.b64decode(encoded) if _BASE64.fullmatch(encoded) else b""
     salt, digest = data[:_SALT_BYTES], data[_SALT_BYTES:]

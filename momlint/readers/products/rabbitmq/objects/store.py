@@ -56,6 +56,8 @@ class DefinitionStore:
         #: The users that calls create or change, each with whether the call is certain, and the names that they delete.
         self.called_users: list[tuple[JsonObject, bool]] = []
         self.deleted_users: list[tuple[str, bool]] = []
+        #: The `ApiRequest.secrets` of all calls.
+        self.secrets: set[str] = set()
         #: The section and key of each object that a call deletes, whether or not it exists.
         self.deleted: set[tuple[str, ...]] = set()
         self._objects: dict[str, dict[tuple[str, ...], JsonObject]] = {section: {} for section in _IDENTITY}
@@ -92,6 +94,7 @@ class DefinitionStore:
 
     def apply(self, request: ApiRequest) -> None:
         """Apply an API call. Calls that read state or publish messages have no effect."""
+        self.secrets.update(request.secrets)
         path = list(request.path)
         if path and not path[-1].value:
             path.pop()

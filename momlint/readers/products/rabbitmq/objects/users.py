@@ -51,6 +51,8 @@ class RabbitUsers:
     #: The users that API calls create or change, and those that they delete.
     called: set[str] = field(default_factory=set)
     deleted: set[str] = field(default_factory=set)
+    #: See `DefinitionStore.secrets`.
+    secrets: set[str] = field(default_factory=set, repr=False)
 
     def grants(self, vhost: str, user: str) -> tuple[Grant, ...]:
         """Return the declared rights of a user in a virtual host."""
@@ -75,7 +77,7 @@ class RabbitUsers:
 
 def read_users(store: DefinitionStore) -> RabbitUsers:
     """Return the users and permissions that the imports and API calls leave."""
-    users = RabbitUsers(creators=store.creators, has_permissions=store.lists("permissions"))
+    users = RabbitUsers(creators=store.creators, has_permissions=store.lists("permissions"), secrets=store.secrets)
     for vhost, entry in store.objects("permissions"):
         patterns = {action: entry.unchecked(action) for action in ACTIONS}
         users.patterns[vhost, entry.string("user")] = {**patterns, ACCESS: Token(".*", entry.at)}
@@ -105,7 +107,7 @@ def _read_passwords(store: DefinitionStore, users: RabbitUsers) -> None:
     """
     imported = [(user, True) for root, _ in store.imports for user in root.unchecked_children("users")]
     for user, is_certain in (*imported, *store.called_users):
-        name, password = user.string("name"), password_of(user) if is_certain else None
+        name, password = user.string("name"), password_of(user, store.secrets) if is_certain else None
         users.passwords[name] = password if users.passwords.get(name, password) == password else None
     for user, _ in imported:
         limits = user.child("limits") if isinstance(user.table.get("limits"), Table) else None

@@ -34,7 +34,7 @@ from momlint.readers.products.rabbitmq.packaging.idle_users import idle_user_pro
 from momlint.readers.products.rabbitmq.packaging.misspelt_vhosts import misspelt_vhosts
 from momlint.readers.products.rabbitmq.packaging.operator_placement import pod_sets
 from momlint.readers.products.rabbitmq.packaging.operator_validation import operator_problems
-from momlint.readers.products.rabbitmq.packaging.topology_operator import KINDS, requests_of
+from momlint.readers.products.rabbitmq.packaging.topology_operator import KINDS, requests_of, user_requests
 from momlint.source.gaps import Gap
 from momlint.source.generated import TextBuilder
 from momlint.source.values import Invalid, Scalar, Table, text_at
@@ -78,7 +78,7 @@ def read(cluster: KubernetesCluster) -> None:
                 owners[resource] = _broker_of(setup, brokers, cluster)
                 members[setup.host, setup.port].append(resource)
     _apply_all(owners, cluster)
-    _check_users(brokers, cluster)
+    _add_users(brokers, cluster)
     for address, resources in members.items():
         if isinstance(broker := brokers.get(address), Setup):
             broker.problems += misspelt_references(resources, cluster)
@@ -123,8 +123,8 @@ def _apply(resource: KubernetesObject, broker: Pod | Setup, cluster: KubernetesC
         )
 
 
-def _check_users(brokers: _Brokers, cluster: KubernetesCluster) -> None:
-    """Add the faults of each ``User`` to its broker. A user alone implies no broker, and can hide no link."""
+def _add_users(brokers: _Brokers, cluster: KubernetesCluster) -> None:
+    """Add each ``User`` and its faults to its broker. A user alone implies no broker, and can hide no link."""
     by_address: dict[tuple[str, int | None], list[KubernetesObject]] = defaultdict(list)
     for user in _objects(cluster, "User"):
         reference = ("spec", "rabbitmqClusterReference")
@@ -137,6 +137,7 @@ def _check_users(brokers: _Brokers, cluster: KubernetesCluster) -> None:
             problems = (problem for user in users for problem in operator_problems(user, cluster))
             broker.problems += (problem for problem in problems if not isinstance(problem, Gap))
             broker.problems += idle_user_problems(users, cluster)
+            broker.requests += (request for user in users for request in user_requests(user, cluster))
 
 
 def _report_stray(resource: KubernetesObject, brokers: _Brokers, cluster: KubernetesCluster) -> None:
@@ -186,6 +187,7 @@ def _pod(resource: KubernetesObject) -> Pod:
         services=[name, f"{name}-nodes"],
         hosts=[f"{pod}.{name}-nodes" for pod in pods],
         replicas=replicas,
+        size_setting=spec.scalar("replicas"),
         replica_names=pods,
         volumes=[_data_volume(resource)],
         container=next(

@@ -71,14 +71,42 @@ def requests_of(resource: KubernetesObject, cluster: KubernetesCluster) -> list[
         if value and not is_zero:
             body.put(spec.at[field].with_value(_api_key(field)), value)
     causes: dict[str, str] = {}
+    secrets: list[str] = []
     if resource.kind in _URIS:
         for key in _URIS[resource.kind]:
+            secrets += _split_uris(_literal(resource, cluster, "uriSecret", key))
             body.put(resource.name.with_value(_api_key(key)), _uris(resource, cluster, key, causes))
         parameter, body = body, Table()
         body.put(resource.name.with_value("value"), parameter)
     method = "POST" if resource.kind == "Binding" else "PUT"
-    request = ApiRequest(method, path, body, resource.name, tuple(causes.items()), user="")
+    request = ApiRequest(method, path, body, resource.name, tuple(causes.items()), user="", secrets=tuple(secrets))
     return [request, *(_partitions(resource, *path[1:]) if resource.kind == "SuperStream" else ())]
+
+
+def user_requests(user: KubernetesObject, cluster: KubernetesCluster) -> list[ApiRequest]:
+    """Return the call that creates a ``User``, if the repository has the name and the password that it imports."""
+    name, password, hashed = (
+        _literal(user, cluster, "importCredentialsSecret", key) for key in ("username", "password", "passwordHash")
+    )
+    if hashed or not (name and password):
+        return []
+    word = user.name.with_value
+    body = table_of(password=word(password))
+    return [ApiRequest("PUT", (word("users"), word(name)), body, user.name, user="", secrets=(password,))]
+
+
+def _literal(resource: KubernetesObject, cluster: KubernetesCluster, field: str, key: str) -> str:
+    """Return a value of the Secret that a field names, or '' unless it is deployed as the repository has it."""
+    name = text_at(resource.body, "spec", field, "name")
+    secret = cluster.find("Secret", name, resource.namespace)
+    if secret is None or secret.is_templated or secret.has_other_keys or not is_final(secret):
+        return ""
+    value = cluster.value("Secret", name, resource.namespace, key)
+    return "" if value is None or value.unset or value.value.startswith("ENC[") else value.value
+
+
+def _split_uris(text: str) -> list[str]:
+    return [uri.strip() for uri in re.split(r",(?=\s*amqp)", text)]
 
 
 def _api_key(field: str) -> str:
@@ -99,6 +127,9 @@ def _segment(part: str, resource: KubernetesObject, cluster: KubernetesCluster) 
         return resource.name.with_value(_DEFAULTS[field])
     if field == "user":
         user = cluster.find("User", resource.spec.table("userReference").string("name"), resource.namespace)
+        if user and is_final(user) and user.spec.get("importCredentialsSecret") is None:
+            # The operator picks a random name, which no other login in the repository can have.
+            return resource.name.with_value(f"generated name of {user.name.value}")
         secret = user.spec.table("importCredentialsSecret").string("name") if user else ""
         return cluster.value("Secret", secret, resource.namespace, "username") or unknown(resource.name, "username")
     raise Invalid(resource.name, phrase("no-spec-field", field=field))
@@ -120,7 +151,7 @@ def _uris(resource: KubernetesObject, cluster: KubernetesCluster, key: str, caus
         return [variable]
     if value and ("://" in value.value or value.unset):
         at = value if is_templated else name
-        return [at.with_value(uri.strip()) for uri in re.split(r",(?=\s*amqp)", value.value)]
+        return [at.with_value(uri) for uri in _split_uris(value.value)]
     if refusal := next(misspelt_uri_keys(resource, cluster), None):
         raise Invalid(name, refusal.why)
     if secret is None or (is_templated and value is None):

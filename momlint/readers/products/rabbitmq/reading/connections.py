@@ -24,7 +24,7 @@ from momlint.readers.products.rabbitmq.access.certificate_logins import certific
 from momlint.readers.products.rabbitmq.access.handshakes import frame_needs
 from momlint.readers.products.rabbitmq.model import RabbitTerminus, rabbit
 from momlint.readers.products.rabbitmq.nodes.node_config import is_written
-from momlint.readers.products.rabbitmq.objects.passwords import is_deployed
+from momlint.readers.products.rabbitmq.objects.passwords import is_deployed, is_provisional
 from momlint.readers.products.rabbitmq.reading.uris import certificate_path, query_of
 
 #: The `Feature` that the upstream of a federated exchange needs.
@@ -127,7 +127,7 @@ def _remote(broker: BrokerBuilder, uri: Token, address: Address, service: str) -
     """Return the connection of a URI that has a host. An AMQP 0-9-1 URI without a user logs in as `guest`."""
     scheme, query = uri.text.partition("://")[0], query_of(uri)
     lines = range(uri.at.line, uri.at.end_line + 1)
-    is_scheme_known = is_written(f"{scheme}://", broker.texts[uri.at.text][1], lines)
+    is_scheme_known = _is_in_secret(broker, uri) or is_written(f"{scheme}://", broker.texts[uri.at.text][1], lines)
     has_certificate: bool | None = None
     if "certfile" in query:
         has_certificate = True
@@ -163,10 +163,16 @@ def _credentials(broker: BrokerBuilder, uri: Token) -> Credentials | None:
     user_info = _USER_INFO.fullmatch(before_query)
     if user_info is None:
         return UNKNOWN_CREDENTIALS if "@" in uri.text or "$" in before_query else None
+    is_in_secret = _is_in_secret(broker, uri)
     user, password = (
-        unquote(part) if part and is_deployed(broker, Token(part, uri.at)) else None for part in user_info.groups()
+        unquote(part) if part and is_deployed(broker, Token(part, uri.at), is_in_secret=is_in_secret) else None
+        for part in user_info.groups()
     )
-    return Credentials(user, password)
+    return Credentials(user, password, is_provisional=is_provisional(password or ""))
+
+
+def _is_in_secret(broker: BrokerBuilder, uri: Token) -> bool:
+    return uri.text in rabbit(broker).definitions.users.secrets
 
 
 def _upstream_needs(broker: BrokerBuilder, linker: Linker) -> Iterator[tuple[Address, tuple[FeatureNeed, ...]]]:

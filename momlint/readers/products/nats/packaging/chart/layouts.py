@@ -29,6 +29,9 @@ class Servers(NamedTuple):
     prefix: str
     domain: str
     file_store: FileStore
+    size_setting: Scalar | None = None
+    #: The ``enabled`` that switches off the leaf node remotes or the gateways in the values.
+    link_switch: Scalar | None = None
 
 
 def is_current(values: Table) -> bool:
@@ -93,6 +96,8 @@ def current(values: Table, full_name: str, namespace: str, at: Scalar) -> Server
     prefix = config.string("serverNamePrefix")
     return Servers(
         config=customised(root, config),
+        size_setting=config.table("cluster").scalar("replicas") if replicas > 1 else None,
+        link_switch=_link_switch(config),
         name=name,
         replicas=replicas,
         service=service,
@@ -213,6 +218,14 @@ def _legacy_accounts(auth: Table, at: Scalar) -> Table:
     if (kind := resolver.scalar("type")) and kind.value != "none":
         root = merged(root, build(kind, operator="operator.jwt", resolver=kind))
     return merged(root, pick(basic, "accounts"))
+
+
+def _link_switch(config: Table) -> Scalar | None:
+    for key, links in (("leafnodes", "remotes"), ("gateway", "gateways")):
+        options = config.table(key)
+        if not is_on(options) and isinstance(merge := options.get("merge"), Table) and merge.get(links):
+            return options.scalar("enabled")
+    return None
 
 
 def _replicas(cluster: Table) -> int:

@@ -100,6 +100,7 @@ def pods_of(release: NatsRelease, owner: KubernetesObject, problems: list[Proble
         pod.declared = WholeConfiguration() if is_whole else None
         pod.labels, pod.shared_services = labels, [servers.service, servers.headless, *names]
         pod.release_name = servers.name if servers.replicas == 1 else ""
+        pod.size_setting, pod.link_switch = servers.size_setting, servers.link_switch
         if not index:
             pod.services = pod.shared_services
             if is_whole and (ports := layouts.service_ports(values)):
