@@ -53,6 +53,7 @@ from momlint.tools.compose.project import (
     Refused,
     Service,
 )
+from momlint.tools.compose.publish_command import published_filters
 from momlint.tools.compose.text import rendered
 
 __all__ = ["plan_of_files", "project"]
@@ -329,12 +330,11 @@ def _client_settings(certificate: str, authority: str, servers: str = "") -> str
 
 
 def _published_examples(design: Design) -> Iterator[tuple[str, str]]:
-    """Yield a cluster and a topic for each publisher of each entry. The entries with subscribers come first."""
+    """Yield a cluster and a topic for each publisher of each entry."""
     topology = design.topology
-    for entry in sorted(topology.topics, key=lambda entry: not entry.subscribers):
-        if expression_in(entry.filter) is None:
-            topic = entry.filter.replace("*", "test").replace("?", "x")
-            yield from ((topology.brokers[broker].id, topic) for broker in entry.publishers)
+    for broker, filter_ in published_filters(topology):
+        if expression_in(filter_) is None:
+            yield topology.brokers[broker].id, filter_.replace("*", "test").replace("?", "x")
 
 
 def _memory_note(project: Project) -> str:

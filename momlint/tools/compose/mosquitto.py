@@ -38,6 +38,7 @@ from momlint.tools.compose.project import (
     Service,
     Trusted,
 )
+from momlint.tools.compose.publish_command import published_filters
 from momlint.tools.compose.start_order import start_order
 from momlint.tools.compose.text import rendered
 
@@ -172,7 +173,7 @@ def _client(certificate: Certificate, port: int | None = None) -> Client:
 def _publish_command(design: Design, plan: MosquittoPlan, numbers: Numbers) -> str:
     """Return a command that publishes to the first required topic, or else to a topic of its own."""
     own = (broker for broker in plan.brokers if not broker.server.is_external)
-    required = ((plan.brokers[number], topic.filter) for topic in design.topology.topics for number in topic.publishers)
+    required = ((plan.brokers[number], filter_) for number, filter_ in published_filters(design.topology))
     usable = (pair for pair in required if not (pair[0].server.is_external or pair[1].startswith("$SYS")))
     broker, filter_ = next(usable, (next(own), "#"))
     options = _client_options(_secrets(broker).application, numbers.port(broker.server.host))

@@ -37,6 +37,7 @@ from momlint.tools.compose.project import (
     Refused,
     Service,
 )
+from momlint.tools.compose.publish_command import published_filters
 from momlint.tools.compose.start_order import start_order
 from momlint.tools.compose.text import rendered
 
@@ -159,7 +160,7 @@ class _Printer:
     def _publish_command(self) -> str:
         """Return a command that publishes to the first required topic, or else to a subject of its own."""
         topology = self._plan.design.topology
-        uses = [(broker, topic.filter) for topic in topology.topics for broker in topic.publishers]
+        uses = [*published_filters(topology)]
         uses += ((broker, ">") for broker in range(len(topology.brokers)))
         clusters = ((self._plan.cluster_of[broker], filter_) for broker, filter_ in uses)
         cluster, filter_ = next(pair for pair in clusters if _own(pair[0].servers))

@@ -31,6 +31,7 @@ from momlint.tools.compose.project import (
     Refused,
     Service,
 )
+from momlint.tools.compose.publish_command import published_filters
 from momlint.tools.compose.rabbitmq_definitions import EXTERNAL_USER, TLS_PORT, definitions_text, link_uri
 from momlint.tools.compose.rabbitmq_format_1 import plan_of_files
 from momlint.tools.compose.rabbitmq_items import BrokerItems, retired_objects
@@ -272,9 +273,9 @@ def _pika_client(certificate: Certificate, ports: dict[str, list[int]]) -> Clien
 def _publish_command(design: Design, plan: Plan, exchanges: Exchanges) -> str:
     """Return a command that publishes a message of the first entry with a publisher at a written broker."""
     topology = design.topology
-    for topic in topology.topics:
-        for broker in (broker for broker in topic.publishers if not topology.brokers[broker].external):
-            for address in exchanges.matching(topic.filter):
+    for broker, filter_ in published_filters(topology):
+        if not topology.brokers[broker].external:
+            for address in exchanges.matching(filter_):
                 name = plan.brokers[broker].name
                 script = f"{Client(Certificate(application_login(name))).folder}/{_CLIENT_FILE}"
                 key = ".".join("test" if word in ("*", "#") else word for word in address.key)

@@ -1,11 +1,11 @@
 """Moves and abandons the sessions of Mosquitto's bridges on real brokers. Random series seldom draw these changes."""
 
-import re
 import signal
 from contextlib import ExitStack
 
 import pytest
 
+from tests.brokers.trials.cases import Edit, apply_edit
 from tests.brokers.trials.change_history import History
 from tests.brokers.trials.change_series import old_files, written_series
 from tests.brokers.trials.change_trial import run_series
@@ -49,17 +49,6 @@ def test_the_waiting_messages_arrive(name, tmp_path):
     fault, starts = run_series(history_of(tmp_path, *SERIES[name]), most=0)
     assert fault is None
     assert all(start.waiting and not start.exempt and not start.repeats for start in starts)
-
-
-def without(file, pattern):
-    """Return an edit that deletes the matching lines of a written file."""
-
-    def edit(folder):
-        text, count = re.subn(rf"(?m)^{pattern}.*\n", "", (folder / file).read_text())
-        assert count
-        (folder / file).write_text(text)
-
-    return edit
 
 
 @pytest.fixture
@@ -133,5 +122,6 @@ def test_an_upgrade_without_its_patterns_loses_what_an_absent_subscriber_should_
     history.restore(files)
     history.deploy()
     history.render(files["topology.yaml"])
-    history.deploy(without("hub/acl", "pattern read"))
+    history.deploy()
+    apply_edit(Edit("hub/acl", r"(?m)^pattern read .*\n", ""), history.deployments[-1].folder)
     assert run_series(history, most=0).fault.kind == "stranded"

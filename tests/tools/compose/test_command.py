@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from momlint.base import resources
+from momlint.model.facts.forwarding import PLANNED_PRODUCTS
 from momlint.tools.compose import mosquitto
 from tests.tools.compose.designs import contents, render, shops
 
@@ -17,6 +18,17 @@ def test_the_output_says_what_was_written(run):
     code, output, _ = render(run, shops())
     assert code == 0
     assert "Wrote 9 files for 3 Mosquitto brokers and 2 links to `deploy`, and checked them against" in output
+
+
+@pytest.mark.parametrize("product", PLANNED_PRODUCTS)
+def test_the_printed_command_publishes_to_a_topic_with_subscribers(run, product):
+    topics = {
+        "drafts": {"publishers": ["shop"], "never": ["hub"]},
+        "sales": {"publishers": ["shop"], "subscribers": ["shop"]},
+    }
+    design = {"momlint": 1, "routing": {"product": product}, "brokers": ["shop", "hub"], "topics": topics}
+    command = render(run, yaml.safe_dump(design)).out.partition("To try one")[2].splitlines()[1]
+    assert "sales" in command.split()
 
 
 @pytest.mark.parametrize(
