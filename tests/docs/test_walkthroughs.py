@@ -25,13 +25,14 @@ WALKTHROUGHS = [
 ]
 
 
-def test_the_readme_opens_with_the_commands_a_finding_a_proof_and_the_written_files() -> None:
-    set_up, _, finding, _, proof, written, *_ = steps(CHECKOUT / "README.md")
+def test_the_readme_opens_with_the_commands_a_finding_the_written_files_and_a_change() -> None:
+    set_up, _, finding, _, written, _, changed, *_ = steps(CHECKOUT / "README.md")
     assert "momlint check examples/designs/kafka-zones.yaml" in set_up.body.splitlines()[0]
     assert set_up.line <= 10
     assert len(re.findall(r"^error\[MOM[0-9]+\]", finding.body, re.MULTILINE)) == 1
-    assert "\nProved: " in proof.body
+    assert "\nProved: " in written.body
     assert "\nWrote " in written.body
+    assert "\nApply it with " in changed.body
 
 
 @pytest.mark.slow

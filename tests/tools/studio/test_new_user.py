@@ -46,24 +46,24 @@ def test_the_kafka_cluster(browser, tmp_path):
     assert yaml.safe_load(file.read_text()) == readme_design("kafka.yaml") | {"name": "kafka"}
 
 
-def test_the_triangle_of_routers(browser, tmp_path):
+def test_the_mesh_of_routers(browser, tmp_path):
     file, design = tmp_path / "topology.yaml", readme_design("topology.yaml")
     with tabs(browser, file):
         rename_first_broker(browser, "oslo")
-        for name in ("bern", "riga"):
+        for name in ("bern", "riga", "rome"):
             submit(browser, "broker", name=name)
         for tail, head in design["links"]:
             submit(browser, "link", **{"from": tail, "to": head})
         submit(browser, "topic", name="prices", publishers=["oslo"], subscribers=["bern"])
         submit(browser, "colour", name="green")
-        submit(browser, "colour", name="red", failed="oslo--bern")
-        submit(browser, "tolerance", links="1")
+        submit(browser, "colour", name="red", failed="oslo--bern, bern--rome")
+        submit(browser, "tolerance", links="2")
         save(browser)
     built = yaml.safe_load(file.read_text())
     assert [*built["brokers"]] == design["brokers"]
     assert [link["between"] for link in built["links"]] == design["links"]
     assert (built["topics"], built["colours"]) == (design["topics"], design["colours"])
-    assert built["failures"] == {"tolerate": {"links": 1}}
+    assert built["failures"] == design["failures"]
     assert momlint.check_text(file.read_text(), engine="graph").verdict.status == "proved"
 
 
