@@ -183,7 +183,7 @@ def set_aside(kind: type[T], conclusions: Iterable[Conclusion]) -> Generator[Con
 
     For example, ``drafts = yield from set_aside(Draft, search)`` lets a rule merge its findings before it yields them.
     """
-    kept = []
+    kept: list[T] = []
     for conclusion in conclusions:
         if isinstance(conclusion, kind):
             kept.append(conclusion)

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import repeat
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar, cast, overload
 
 from momlint.findings.guarantees import RowName
 from momlint.findings.locations import Position, Span
@@ -23,8 +23,8 @@ from momlint.findings.verdict import RequirementState
 if TYPE_CHECKING:
     from momlint.findings import CheckedRequirement
 
-Record = TypeVar("Record", "CheckedRequirement", RequirementState)
-Other = TypeVar("Other", "CheckedRequirement", RequirementState)
+Record = TypeVar("Record", bound="CheckedRequirement | RequirementState")
+Other = TypeVar("Other", bound="CheckedRequirement | RequirementState")
 
 #: The fields that a stand-in adds up.
 COUNTS: Final = ("routes", "forbidden", "exempt", "alike")
@@ -57,7 +57,7 @@ class Group(NamedTuple):
             columns["span"] = [Span(Position(*start), Position(*end)) for start, end in columns["span"]]
             columns["row"] = [row and RowName(*row) for row in columns["row"]]
         fields = (columns.get(name, repeat(value)) for name, value in stand_in._asdict().items())
-        return map(type(stand_in)._make, zip(*fields, strict=False))
+        return cast("Iterator[Record]", map(type(stand_in)._make, zip(*fields, strict=False)))
 
 
 def common_fields(requirement: CheckedRequirement) -> tuple[object, ...]:

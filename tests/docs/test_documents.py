@@ -80,6 +80,7 @@ def test_every_dependency_is_documented() -> None:
     ]
     names = {re.split(r"[\[<>=!~;\s]", requirement)[0].lower() for requirement in wanted}
     table = (CHECKOUT / "docs/design/dependencies.md").read_text(encoding="utf-8").lower()
+    table = table.partition("## code in place of a library")[0]
     listed = {word.strip() for row in re.findall(r"^\| ([^|]+) \|", table, re.MULTILINE) for word in row.split(",")}
     assert names - listed == set()
     assert listed - names - {"package", "---"} == set()

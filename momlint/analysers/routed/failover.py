@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from momlint.analysers.ledger import ALL_ENTRIES
 from momlint.analysers.routed.cases.cuts import CutFinder, CutQuery
 from momlint.analysers.routed.cases.failures import FailureSearch
 from momlint.analysers.routed.cases.proofs import Case, CutClaim, FailedIndices
@@ -121,7 +122,7 @@ class FailoverSearch:
                 remaining &= self._needs.of_other_topics(self._routes, self._routes[asked & ~remaining])
         if (undecided := remaining & ~finder.is_proved).any():
             topics = [self._topology.topics[topic].name for topic in self._needs.topics_of(self._routes[undecided])]
-            self._ask.leave_unfinished(subject, topics or None)
+            self._ask.leave_unfinished(subject, topics or ALL_ENTRIES)
         return remaining & finder.is_proved, beyond_uplinks
 
     def _lost(self, query: CutQuery, failure: FailedIndices) -> tuple[NDArray[np.bool_], NDArray[np.bool_]]:

@@ -283,8 +283,8 @@ class QueryRunner:
         """Queue a proof by cases for `settle`."""
         self.confirm(CasesRequest(claim, subject), answer=True)
 
-    def leave_unfinished(self, subject: str, topics: Sequence[str] | None) -> None:
-        """Record that `first_cuts` has had no time for some topics, or for a topology without topics."""
+    def leave_unfinished(self, subject: str, topics: Keys) -> None:
+        """Record that `first_cuts` has had no time for some topics."""
         reason = phrase("engine-timeout", engine="graph", limit=self._seconds)
         self.leave_undecided(subject, reason, UndecidedScope(topics, TIME_OR_FEWER_FAILURES))
 

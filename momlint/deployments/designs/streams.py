@@ -263,7 +263,7 @@ class StreamComparison:
     @cached_property
     def _from_external(self) -> dict[str, list[str]]:
         """Return the subjects that each broker copies from external ones, in the design."""
-        subjects = defaultdict(list)
+        subjects: dict[str, list[str]] = defaultdict(list)
         for stream in self._layout.streams:
             copied = (each.filter for each in stream.sources if self._alone.brokers[each.stream.broker].external)
             subjects[self._names[stream.broker]] += copied

@@ -65,7 +65,7 @@ class Classes(NamedTuple):
 
     def key_of(self, unit: int) -> bytes:
         """Return the key of the class for which a unit stands."""
-        return self.keys[self.units.searchsorted(unit)].tobytes()
+        return bytes(self.keys[self.units.searchsorted(unit)].tobytes())
 
 
 def merged_counts(parts: Sequence[ClassCounts]) -> tuple[Classes, dict[int, str | None]]:

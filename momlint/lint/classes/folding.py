@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import replace
+from typing import Any
 
 from momlint.findings import CheckedRequirement, Proof
 from momlint.findings.folded import COUNTS, Folded, Group, common_fields
@@ -86,7 +87,8 @@ def _folded(members: Sequence[CheckedRequirement], outcome: SliceResult) -> Fold
         groups[common_fields(entry), outcome.entries.get(key), key in outcome.durable, *guarantees[key]].append(entry)
     stand_ins = []
     for group in groups.values():
-        stand_ins.append(group[0]._replace(**{name: sum(getattr(entry, name) for entry in group) for name in COUNTS}))
+        sums: dict[str, Any] = {name: sum(getattr(entry, name) for entry in group) for name in COUNTS}
+        stand_ins.append(group[0]._replace(**sums))
     return Folded((), tuple(stand_ins), tuple(map(Group.of, groups.values())))
 
 

@@ -38,7 +38,7 @@ class Tally(NamedTuple):
         def folded(counts: RowCounts) -> RowCounts:
             sums: Counter[tuple[str, int | None]] = Counter()
             for (table, unit), rows in counts.items():
-                if unit in weights:
+                if unit is not None and unit in weights:
                     sums[table, _FOLDED] += rows * weights[unit]
                 else:
                     sums[table, unit] += rows

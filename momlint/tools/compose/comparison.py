@@ -22,7 +22,7 @@ class Change(NamedTuple):
 
 def changes_of(earlier: RecordedPlan, items: Sequence[Item], kinds: Iterable[Kind], topology: Topology) -> list[Change]:
     """Return each difference from an earlier plan. One that no kind knows is refused."""
-    changes = []
+    changes: list[Change] = []
     for item in items:
         changes += _changes_of_item(item, earlier.get(item.kind.noun, {}).get(item.name))
     planned = {(item.kind.noun, item.name) for item in items}

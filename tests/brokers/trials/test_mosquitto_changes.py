@@ -10,8 +10,7 @@ from tests.brokers.trials.change_history import History
 from tests.brokers.trials.change_series import old_files, written_series
 from tests.brokers.trials.change_trial import run_series
 from tests.brokers.trials.project import Project
-from tests.tools.compose.test_mosquitto import design
-from tests.tools.compose.test_mosquitto_changes import SALES, UPLINK, downlink, through
+from tests.tools.compose.mosquitto_designs import SALES, UPLINK, design, downlink, through
 
 pytestmark = [pytest.mark.slow, pytest.mark.release]
 

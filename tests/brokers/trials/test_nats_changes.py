@@ -5,7 +5,7 @@ import pytest
 from tests.brokers.trials.change_history import History
 from tests.brokers.trials.change_series import written_series
 from tests.brokers.trials.change_trial import run_series
-from tests.tools.compose.test_nats_changes import cluster, design, leaf, stored
+from tests.tools.compose.nats_designs import cluster, design, leaf, stored
 
 
 def orders(*subjects):

@@ -12,19 +12,10 @@ import momlint
 from momlint.findings.verdict import Status
 from tests.support.budget import SCALE
 from tests.tools.compose.designs import contents, render
+from tests.tools.compose.mosquitto_designs import design, grants, lines
 
 CARDS = '{filter: "pos/card/#", deny: true}'
 STANDBY = "alternatives: {hub: [spare]}"
-
-
-def design(*links, topics="", brokers="[shop, hub, spare]"):
-    entries = "".join(f"  - {{{link}}}\n" for link in links)
-    requirements = f"topics:\n  {topics}\n" if topics else ""
-    return f"momlint: 1\nrouting: {{product: mosquitto}}\nbrokers: {brokers}\nlinks:\n{entries}{requirements}"
-
-
-def lines(path, *keys):
-    return [line for line in contents()[path].decode().splitlines() if line.startswith(keys)]
 
 
 @pytest.mark.parametrize(
@@ -111,12 +102,6 @@ def test_the_sender_and_the_subscribers_broker_have_room_for_the_backlog(run, st
     assert render(run, text).code == 0
     assert lines("shop/mosquitto.conf", "max_queued") == [f"max_queued_messages {written}"]
     assert lines("hub/mosquitto.conf", "max_queued") == [f"max_queued_messages {8 * 60 * 30}"]
-
-
-def grants(broker, user):
-    """Return the lines of a user in an access list, without the one for the state of its bridge."""
-    section = contents()[f"{broker}/acl"].decode().partition(f"\nuser {user}\n")[2].partition("\n\n")[0]
-    return [line for line in section.splitlines() if not line.endswith("/state")]
 
 
 @pytest.mark.parametrize(

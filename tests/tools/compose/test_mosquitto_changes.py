@@ -7,12 +7,10 @@ import pytest
 
 from tests.support.repositories import write
 from tests.tools.compose.designs import contents, render
-from tests.tools.compose.test_mosquitto import design, grants, lines
+from tests.tools.compose.mosquitto_designs import SALES, UPLINK, design, downlink, grants, lines, through
 
 pytestmark = pytest.mark.every_case
 
-SALES = '"sales/#": {publishers: [shop], subscribers: [hub], durable: true}'
-UPLINK = 'from: shop, to: hub, topics: ["sales/#"], durable: true'
 OUTAGE = '"pos/sales": {publishers: [shop], subscribers: [hub], durable: true, rate: 1/min, max_outage: 1h}'
 NO_CARDS = '{filter: "pos/card/#", deny: true}, "pos/#"'
 EXTERNAL = "{shop: , hub: {external: true, hosts: [mq.example.net]}}"
@@ -78,13 +76,6 @@ def test_one_bridge_continues_the_backlogs_of_two(run):
     changed(run, apart)
     assert ids("hub") == ["remote_clientid hub-to-shop"]
     assert lines("shop/mosquitto.conf", "remote_username") == ["remote_username local.shop-to-hub"]
-
-
-def through(relay, uplink=UPLINK):
-    """Return a design in which `hub` and `spare` both lead to `office`."""
-    onward = [f'from: {hub}, to: office, topics: ["sales/#"], durable: true' for hub in ("hub", "spare")]
-    topics = SALES.replace("hub", "office")
-    return design(uplink.replace("hub", relay), *onward, topics=topics, brokers="[shop, hub, spare, office]")
 
 
 def test_a_backlog_follows_its_link_to_another_receiver(run):
@@ -155,12 +146,6 @@ def test_a_backlog_under_an_old_prefix_is_refused(run):
 
     changed(run, prefixed("a"))
     assert "`a/sales/#` may wait in the session `local.spare-to-hub`" in refused(run, prefixed("b"))
-
-
-def downlink(*filters, durable="true", **keys):
-    topics = ", ".join(f'"{each}"' for each in filters)
-    down = f"connection: wan, from: hub, to: shop, durable: {durable}, topics: [{topics}]"
-    return design(f"connection: wan, {UPLINK}", down, **keys)
 
 
 @pytest.mark.parametrize("brokers", ["[shop, hub]", EXTERNAL])

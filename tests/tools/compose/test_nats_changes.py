@@ -6,7 +6,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 import pytest
-import yaml
 
 import momlint
 from momlint.analysers.bridged.plan.design import design_of
@@ -20,30 +19,10 @@ from momlint.tools.compose.nats import plan_of_files, project
 from momlint.tools.compose.numbers import Numbers
 from momlint.tools.compose.project import Project, Refused
 from tests.tools.compose.designs import contents, render
+from tests.tools.compose.nats_designs import cluster, design, leaf, stored
 
 FOLDERS_OF_0_11 = Path(__file__).with_name("folders_of_0_11.json")
 TIMED = {"durable": True, "max_outage": "1h", "rate": "1/min"}
-
-
-def cluster(name, size, **keys):
-    return {f"{name}-{number}": {"cluster": name, **keys} for number in range(1, size + 1)}
-
-
-def leaf(name, hub="hub", **keys):
-    return {"between": [name, hub], "kind": "leaf", "durable": True, **keys}
-
-
-def stored(publisher, *subscribers, **keys):
-    return {"publishers": [publisher], "subscribers": [*subscribers], "replicas": 1, **keys}
-
-
-def design(topics, links=(), brokers=None):
-    """Return a design with the cluster `hub`, and a plain broker for each other end of a link."""
-    brokers = brokers or cluster("hub", 1)
-    clusters = {keys["cluster"] for keys in brokers.values()}
-    leaves = {name: None for link in links for name in link["between"] if name not in clusters}
-    document = {"momlint": 1, "routing": {"product": "nats"}, "brokers": brokers | leaves, "links": [*links]}
-    return yaml.safe_dump(document | {"topics": topics}, sort_keys=False)
 
 
 def sales(subject="sales.>", **link_keys):

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
+from momlint.analysers.ledger import ALL_ENTRIES
 from momlint.analysers.routed.cases.proofs import CutClaim
 from momlint.analysers.routed.diagnosis.context import CheckContext
 from momlint.analysers.routed.diagnosis.subjects import FIXED_ROUTES
@@ -159,7 +160,7 @@ def smallest_cuts(
     if (unproved := remaining & ~finder.is_proved).any() or not finder.is_finished:
         names = list(context.topics_of(all_pairs[unproved]))
         about = phrase("whether-named-topics-tolerate", topics=listed(names), failures=describe_tolerance(promise))
-        ask.leave_unfinished(about if names else subject, names if topics else None)
+        ask.leave_unfinished(about if names else subject, names if topics else ALL_ENTRIES)
     if (proved := remaining & finder.is_proved).any():
         ends = overlay.pair_source[proved], overlay.pair_dest[proved]
         ask.confirm_cases(CutClaim(replace(context.topology, tolerate=promise), "nobody", *ends, finder.proof), subject)

@@ -94,7 +94,7 @@ class NatsPlan:
 
     def system_account_of(self, supercluster: Supercluster) -> str:
         """Return the name of a system account. With another, a cluster forgets its streams, and then deletes them."""
-        return self.earlier.domains.get(supercluster.domain, {}).get("system_account", SYSTEM_ACCOUNT_NAME)
+        return str(self.earlier.domains.get(supercluster.domain, {}).get("system_account", SYSTEM_ACCOUNT_NAME))
 
     def is_remote(self, stream: Stream, reader: int) -> bool:
         """Return whether a broker reaches a stream only across a leaf connection."""
