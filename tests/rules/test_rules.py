@@ -15,7 +15,7 @@ import yaml
 
 from momlint.analysers import checks
 from momlint.analysers.bridged import checks as bridged_checks
-from momlint.analysers.catalogue import RuleName, load_rules, rule_name, rule_names
+from momlint.analysers.catalogue import RuleName, load_rules, rule_names
 from momlint.analysers.clients.analyser import FAMILY as PUBSUB
 from momlint.analysers.routed.analyser import FAMILIES
 from momlint.analysers.sites.analyser import FAMILY as DELIVERY
@@ -150,7 +150,9 @@ def test_check_files_belong_to_rules(package: str) -> None:
 
 def test_each_bridged_check_file_belongs_to_a_rule() -> None:
     files = {path.stem: path for path in Path(bridged_checks.__file__).parent.glob("find_*.py")}
-    codes = {f"find_{rule_name(code).id.replace('-', '_')}": code for code in bridged_checks.checked_codes()}
+    of_family = (name for name in rule_names() if name.family == bridged_checks.FAMILY)
+    own = (name for name in of_family if name.code not in bridged_checks.IN_OTHER_STAGES)
+    codes = {f"find_{name.id.replace('-', '_')}": name.code for name in own}
     assert files.keys() == codes.keys()
     for module, code in codes.items():
         assert files[module].read_text().startswith(f'"""{code}')

@@ -61,21 +61,22 @@ def test_each_login_has_only_the_permissions_that_it_needs():
 
 
 @pytest.mark.parametrize(
-    ("user", "action", "pattern", "advice"),
+    ("user", "action", "pattern", "advice", "blamed"),
     [
-        (SHOVEL, "write", "^lab$", "`^scans$` to the user's `write`"),
-        (FEDERATION, "read", "^federation: ", "`^rota-to-north$` to the user's `read`"),
-        (FEDERATION, "write", "^$", "to the user's `write`"),
-        (FEDERATION, "configure", "^$", "to the user's `configure`"),
+        (SHOVEL, "write", "^lab$", "`^scans$` to the user's `write`", "centre"),
+        (FEDERATION, "read", "^federation: ", "`^rota-to-north$` to the user's `read`", "centre"),
+        (FEDERATION, "write", "^$", "to the user's `write`", "north"),
+        (FEDERATION, "configure", "^$", "to the user's `configure`", "north"),
     ],
 )
-def test_a_link_without_a_permission_fails(user, action, pattern, advice):
+def test_a_link_without_a_permission_fails(user, action, pattern, advice, blamed):
+    """A refused topic is reported at the permission, and a link that cannot start at its URI."""
     confirmed(CLINIC)
     change(
         "centre",
         lambda own: next(each for each in own["permissions"] if each["user"] == user).update({action: pattern}),
     )
-    assert any(finding.file.endswith("north/definitions.json") and advice in finding.help for finding in errors())
+    assert any(finding.file.endswith(f"{blamed}/definitions.json") and advice in finding.help for finding in errors())
 
 
 @pytest.mark.parametrize("user", [SHOVEL, FEDERATION])
