@@ -90,7 +90,7 @@ def test_the_estimate_includes_colours_for_few_files(tmp_path: Path) -> None:
     first = text.index("    1: [")
     few.write_text(text[:first] + "#" * (len(text) - first - 1) + "\n")
     (with_colours,), (without,) = expected_seconds([str(many)]), expected_seconds([str(few)])
-    # 192 brokers and 385 colours take about half a second more on the machine of docs/speed.md.
+    # 192 brokers and 385 colours take about half a second more on an idle AMD EPYC core.
     assert 0.2 < with_colours - without < 1.0
     assert expected_seconds([str(many)], "smt")[0] > 5 * with_colours
     assert max(expected_seconds([str(many)] * 10)) < 1.1 * without
