@@ -85,6 +85,18 @@ def _grace_seconds(keys: dict[str, Any]) -> float:
     return sum(float(amount) * _UNIT_SECONDS[unit] for amount, unit in parts)
 
 
+def _with_descendants(process_id: int) -> Iterator[int]:
+    """Yield a process and those that it has started. A job's shell only sleeps while its tools wait for a processor."""
+    yield process_id
+    try:
+        children = Path(f"/proc/{process_id}/task/{process_id}/children").read_text().split()
+    except (FileNotFoundError, ProcessLookupError):
+        # The process has ended.
+        return
+    for child in children:
+        yield from _with_descendants(int(child))
+
+
 def _service(name: str, keys: dict[str, Any], folder: Path) -> Service:
     unknown = keys.keys() - _HONOURED_KEYS
     unknown.update("depends_on.restart" for needs in keys.get("depends_on", {}).values() if needs.get("restart"))
@@ -458,7 +470,8 @@ class Project:
     def _process_ids(self) -> Iterator[int]:
         yield os.getpid()
         for name in self._processes:
-            yield from self._main_process(name)
+            for main in self._main_process(name):
+                yield from _with_descendants(main)
 
     def _main_process(self, name: str) -> list[int]:
         """Return the id of the process that runs the command of a service, if there is one."""

@@ -196,3 +196,16 @@ def test_the_clock_ignores_a_process_that_has_ended(monkeypatch):
     with subprocess.Popen(["true"]) as ended:
         pass
     assert unloaded_clock.UnloadedClock().read([ended.pid]) > 0
+
+
+def test_the_clock_watches_the_tools_of_a_job(project_of, monkeypatch):
+    watched = set()
+
+    def no_waits(process_id):
+        watched.add(process_id)
+        return ()
+
+    monkeypatch.setattr(unloaded_clock, "_waits", no_waits)
+    project = project_of({"job": shell("(sleep infinity; true); true")})
+    # The test's own process, the shell, its subshell and `sleep`.
+    assert project.wait(lambda: len(watched) >= 4, 20)
