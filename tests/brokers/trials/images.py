@@ -36,15 +36,30 @@ _JVM_OPTIONS = (
     "-Dorg.slf4j.simpleLogger.showDateTime=true",
     "-XX:MaxJavaStackTraceDepth=6",
 )
-_KAFKA_TOOLS = {
+_KAFKA_PROGRAMS = {
     "kafka-server-start": "kafka.Kafka",
+    "kafka-console-producer": "org.apache.kafka.tools.ConsoleProducer",
+}
+_KAFKA_TOOLS = {
     "kafka-topics": "org.apache.kafka.tools.TopicCommand",
     "kafka-acls": "org.apache.kafka.tools.AclCommand",
-    "kafka-console-producer": "org.apache.kafka.tools.ConsoleProducer",
     "kafka-reassign-partitions": "org.apache.kafka.tools.reassign.ReassignPartitionsCommand",
     "kafka-configs": "org.apache.kafka.tools.ConfigCommand",
     "kafka-broker-api-versions": "org.apache.kafka.tools.BrokerApiVersionsCommand",
 }
+#: Passes a command to ``KafkaTools.java``. That JVM ends with the job, so each run has a folder with its start time.
+_KAFKA_TOOL = """\
+#!/bin/sh
+folder=/tmp/tools-$(cut -d " " -f 22 /proc/1/stat)
+if [ ! -d $folder ]; then
+  mkdir $folder && mkfifo $folder/request $folder/status
+  {java} $folder >&2 &
+fi
+printf '%s\\n' {main} "$@" >$folder/request
+read status <$folder/status
+cat $folder/output
+exit $status
+"""
 #: How often a Kafka broker deletes the records that are older than their retention.
 RETENTION_CHECK_SECONDS = 5
 #: An idle server polls less often, and a busy machine causes fewer elections.
@@ -220,8 +235,14 @@ def _rabbitmq() -> Image:
 
 @cache
 def kafka_program() -> JavaProgram:
-    """Return the program that runs Kafka's server and its tools."""
+    """Return the program that runs Kafka's server and its console producer."""
     return JavaProgram(_BROKERS / "edits" / "KafkaImage.java", "kafka-4")
+
+
+@cache
+def tools_program() -> JavaProgram:
+    """Return the program that runs the Kafka tools of a job."""
+    return JavaProgram(Path(__file__).with_name("KafkaTools.java"), "kafka-4")
 
 
 @cache
@@ -236,10 +257,14 @@ def java_command(main: JavaProgram) -> list[str]:
 
 
 def _kafka() -> Image:
-    kafka = java_command(kafka_program())
+    kafka, tools = java_command(kafka_program()), shlex.join(java_command(tools_program()))
     files = {
         **dict.fromkeys(["/mnt/shared/config", "/opt/kafka/config", "/var/lib/kafka/data"]),
-        **{f"/opt/kafka/bin/{name}.sh": _script(*kafka, main) for name, main in _KAFKA_TOOLS.items()},
+        **{f"/opt/kafka/bin/{name}.sh": _script(*kafka, main) for name, main in _KAFKA_PROGRAMS.items()},
+        **{
+            f"/opt/kafka/bin/{name}.sh": _KAFKA_TOOL.format(java=tools, main=main)
+            for name, main in _KAFKA_TOOLS.items()
+        },
         "/opt/kafka/bin/connect-mirror-maker.sh": _script(*java_command(mirror_program())),
         "/etc/kafka/docker/run": _KAFKA_RUN.format(java=shlex.join(kafka)),
         f"{_PROGRAMS}/nc": _NETCAT,

@@ -20,6 +20,7 @@ from tests.brokers.trials.images import (
     java_command,
     kafka_program,
     mirror_program,
+    tools_program,
 )
 from tests.brokers.trials.project import CLIENTS, FOLDER, Project
 from tests.brokers.trials.promises import Promises, outage_seconds, subscribed
@@ -271,9 +272,13 @@ class KafkaClients(Clients):
 
     def _archive_classes(self) -> None:
         """Make later starts cheaper, if the programs have done their usual work."""
-        workers = self._services_with(re.compile(r"->.*\.enabled"))
-        users = {self._program: [CLIENTS], kafka_program(): self._brokers_of(self.promises.brokers[0])}
-        for main, services in {**users, mirror_program(): workers}.items():
+        users = {
+            self._program: [CLIENTS],
+            kafka_program(): self._brokers_of(self.promises.brokers[0]),
+            tools_program(): self.project.jobs(),
+            mirror_program(): self._services_with(re.compile(r"->.*\.enabled")),
+        }
+        for main, services in users.items():
             for service in services[:1]:
                 class_list = self.project.sandbox.path(service, CLASS_LIST)
                 if self._has_received and class_list.exists():
