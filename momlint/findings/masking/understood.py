@@ -57,6 +57,8 @@ _REFERENCES: Final = (
     ),
     # The object that a command creates.
     re.compile(r"""\b(?:stream|consumer) (?:add|create) ["']?(?P<name>[\w./-]++)(?![\w=])"""),
+    # A placeholder that the user must replace, such as `<HUB_HOST>`.
+    re.compile(r"<(?P<name>[A-Z]++(?:_[A-Z]++)++)>"),
     # The name of an XML element.
     re.compile(rf"(?<![^\s>])</?(?P<name>{_NAME})(?=[\s/>])"),
     # The labels of a block in HCL, such as `resource "kafka_topic" "orders" {`.
