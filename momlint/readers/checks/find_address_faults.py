@@ -31,7 +31,7 @@ def find(network: Network) -> Iterator[Problem]:
     """Yield a problem for each address that is ambiguous or unresolved."""
     peers = network.peers
     for broker in network.brokers.values():
-        yield from _ambiguous_sessions(peers, broker)
+        yield from _uncertain_sessions(peers, broker)
         addresses = [address for address in broker.addresses() if _may_fail(peers, broker, address)]
         if not addresses:
             continue
@@ -60,12 +60,25 @@ def find(network: Network) -> Iterator[Problem]:
                 yield from _unresolved(peers, broker, address)
 
 
-def _ambiguous_sessions(peers: Peers, mirror: Broker) -> Iterator[Problem]:
-    """Yield a gap for each bootstrap server of a mirror that may belong to several clusters."""
+def _uncertain_sessions(peers: Peers, mirror: Broker) -> Iterator[Problem]:
+    """Yield a gap for each bootstrap server of a mirror whose cluster is uncertain."""
     connections = (connection for own in link_sessions(mirror) for connection in own.session.connections)
     for address in dict.fromkeys(connection.address for connection in connections):
-        if address and peers.resolution(mirror, address).kind == "ambiguous":
+        if address is None:
+            continue
+        resolution = peers.resolution(mirror, address)
+        if resolution.kind == "ambiguous":
             yield from _unresolved(peers, mirror, address)
+        elif resolution.kind == "similar":
+            name = resolution.targets[0].rpartition("#")[2]
+            message = phrase("similar-address", address=address.text, names=listed([name]))
+            help_ = f"if it does, {_hosts_advice(name, address)}; otherwise list it for another, `external` broker"
+            yield _gap(mirror, address, message, help_)
+
+
+def _hosts_advice(name: str, address: Address) -> str:
+    line = f"brokers: {{{json.dumps(name)}: {{hosts: [{json.dumps(address.text)}]}}}}"
+    return f"add `{line}` to a topology file with `deployment`"
 
 
 def _may_fail(peers: Peers, broker: Broker, address: Address) -> bool:
@@ -92,8 +105,7 @@ def _unresolved(peers: Peers, broker: Broker, address: Address) -> Iterator[Prob
         message = phrase("ambiguous-address", address=address.text, targets=listed(targets, 10))
         if all("#" in id_ for id_ in targets) and (prefixed := prefixed_by_project(targets)):
             first, *others = prefixed
-            line = f"brokers: {{{json.dumps(first)}: {{hosts: [{json.dumps(address.text)}]}}}}"
-            choose = f"if it reaches `{first}`, add `{line}` to a topology file with `deployment`"
+            choose = f"if it reaches `{first}`, {_hosts_advice(first, address)}"
             choose += f"; the other {'name is' if len(others) == 1 else 'names are'} {listed(others)}"
         yield replace(_gap(broker, address, message, choose), label="ambiguous address", severity=None)
     elif kind == "similar":

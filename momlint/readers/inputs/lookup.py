@@ -22,7 +22,13 @@ from momlint.readers.inputs.discovery.discover import discover
 from momlint.readers.inputs.environment import connects_to, container_ids, described_together, named_leftovers
 from momlint.readers.inputs.grouping import deployments_named, deployments_to_describe
 from momlint.readers.inputs.topology_files.description import documents_of, outlines_of, workspace_of
-from momlint.readers.inputs.topology_files.facts import declared_hosts, declared_name, hosts_for_clients, is_design
+from momlint.readers.inputs.topology_files.facts import (
+    declared_hosts,
+    declared_name,
+    hosts_for_clients,
+    is_design,
+    is_uncertain,
+)
 from momlint.source.workspace import Workspace
 
 _RELATIVE = "the path is relative to this file"
@@ -269,11 +275,13 @@ def _joined_by_hosts(
     edges: list[tuple[int, int]] = []
     for number, deployment in enumerate(deployments):
         # Brokers with the same name get their folders as a prefix only if one deployment has them all.
-        for (_, host, port), resolution in (*deployment.peers, *deployment.cluster_peers):
+        uncertain = [(key, resolution) for key, resolution in deployment.peers if resolution.kind == "ambiguous"]
+        uncertain += (peer for peer in deployment.cluster_peers if is_uncertain(*peer))
+        for (_, host, port), resolution in uncertain:
             declared = declared_name(hosts, host, port)
-            if resolution.kind == "ambiguous" and declared and len(owners.get(declared, ())) != 1:
+            if declared and len(owners.get(declared, ())) != 1:
                 edges += ((number, homes[target]) for target in resolution.targets if target in homes)
-            elif resolution.kind == "ambiguous" and declared:
+            elif declared:
                 edges.append((number, min(owners[declared])))
         for (_, host, port), _ in deployment.peers:
             targets = owners.get(declared_name(hosts, host, port) or "", ())

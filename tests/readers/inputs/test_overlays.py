@@ -123,6 +123,49 @@ def test_hosts_settle_an_ambiguous_end():
     assert check().verdict.status == "proved"
 
 
+def aliased_as_its_namesake(source, layout):
+    """Return two clusters, and a mirror whose source has the alias `shop`, which is also the name of one of them."""
+    shop, pull = KAFKA.replace("name: bus", "name: shop"), mirror(source).replace("there", "shop")
+    topology = "momlint: 1\ndeployment: .\ntopics: {orders: {publishers: [shop], subscribers: [bus]}}\n"
+    apart = overlay("live", shop, base=""), overlay("standby", pull)
+    overlays = apart if layout == "apart" else [overlay("standby", f"{shop}---\n{pull}")]
+    return sites(*overlays) | {"topology.yaml": topology}
+
+
+@pytest.mark.parametrize("layout", ["apart", "together"])
+def test_an_alias_does_not_stand_for_the_cluster_of_its_name(layout):
+    files = aliased_as_its_namesake("kafka.example.com", layout)
+    write(files)
+    report = check()
+    (finding,) = report.findings
+    line = 'brokers: {"shop": {hosts: ["kafka.example.com:9092"]}}'
+    assert (finding.code, report.verdict.status) == ("MOM815", "incomplete")
+    assert f"`{line}`" in finding.help
+    external = 'brokers: {partner: {external: true, hosts: ["kafka.example.com:9092"]}}'
+    for brokers, mirrored_clusters in ((line, 2), (external, 1)):
+        write({"topology.yaml": files["topology.yaml"] + brokers})
+        assert check().verdict.status == "proved"
+        assert run("inspect", ".")[1].count("mm2 cluster of 3") == mirrored_clusters
+
+
+def test_a_wrong_namespace_leaves_the_cluster_its_name():
+    write(aliased_as_its_namesake("shop-kafka-bootstrap.other.svc", "together"))
+    assert codes(check()) == ["MOM803 error"]
+    assert "shop #2" not in run("inspect", ".")[1]
+
+
+def test_the_nearest_cluster_without_a_namespace_wins():
+    pull = mirror("kafka.example.com").replace(f"{SERVICE}:", f"{SERVICE}.events.svc:")
+    write({"old/kafka/bus.yaml": KAFKA, "new/kafka/bus.yaml": KAFKA, "new/mirror/pull.yaml": pull})
+    assert codes(check()) == []
+    assert "pull.yaml, new/kafka/bus.yaml" in run("inspect", ".")[1]
+
+
+def test_the_help_names_a_placeholder_inside_an_address():
+    write({"pull.yaml": mirror("bus.apps.<QUUX_DOMAIN>")})
+    assert "`--var QUUX_DOMAIN=VALUE`" in run("check", ".")[1]
+
+
 @pytest.mark.parametrize(("old", "new"), [("port: 9092", "port: 9095"), ("name: bus", "name: main")])
 def test_change_in_the_other_overlay_fails(old, new):
     before = sites(overlay("live", KAFKA, base=""), overlay("standby", mirror(f"{SERVICE}.live.svc")))

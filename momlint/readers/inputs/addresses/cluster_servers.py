@@ -17,9 +17,10 @@ from itertools import pairwise
 
 from momlint.base.hosts import is_loopback
 from momlint.model.network.addresses import Address, read_address
-from momlint.model.network.applications import client_id_of
+from momlint.model.network.applications import client_id_of, link_sessions
 from momlint.model.network.locations import TOP
-from momlint.model.network.peers import PeerKey, Resolution
+from momlint.model.network.peers import EXTERNAL, PeerKey, Resolution
+from momlint.readers.inputs.addresses.broker_choice import ids_of, run_together
 from momlint.readers.inputs.addresses.endpoints import BrokerEndpoint, runs_in_container
 from momlint.readers.inputs.addresses.resolving import AddressIndex
 
@@ -53,6 +54,8 @@ def resolve_clusters(
             or (resolution.kind == "found" and _is_near(source, by_id[resolution.targets[0]], key[1]))
             or (key in sessions and _spans_clusters(resolution, by_id))
         }
+        if written and source.packaged:
+            peers[source].update(_namesakes(source, resolutions, servers))
     exact = AddressIndex(servers)
     for mirror in others:
         if mirror.broker.shares_nodes and not runs_in_container(mirror):
@@ -64,6 +67,27 @@ def _spans_clusters(resolution: Resolution, servers: Mapping[str, BrokerEndpoint
     """Return whether an address may lead to the pods of several projects."""
     targets = [servers[target] for target in resolution.targets] if resolution.kind == "ambiguous" else []
     return len({target.slot for target in targets}) > 1 and all(target.namespaces for target in targets)
+
+
+def _namesakes(
+    mirror: BrokerEndpoint, resolutions: Mapping[PeerKey, Resolution], servers: Sequence[BrokerEndpoint]
+) -> Iterator[tuple[PeerKey, Resolution]]:
+    """Yield a guess for a mirror's outside address if its alias is the name of a cluster in Kubernetes.
+
+    The address may be an external listener of that cluster. A requirement that uses the name could mean either.
+    """
+    assert mirror.packaged is not None
+    reached = {target for found in resolutions.values() if found.kind == "found" for target in found.targets}
+    unused = [server for server in servers if server.namespaces and server.broker.id not in reached]
+    for own in link_sessions(mirror.packaged):
+        addresses = [connection.address for connection in own.session.connections if connection.address]
+        keys = [(mirror.broker.id, address.host, address.port) for address in addresses]
+        # A cluster-local name that leads nowhere is a fault of its own.
+        is_outside = all("." in each.host and ".svc" not in each.host and not each.unknown for each in addresses)
+        if keys and is_outside and all(resolutions.get(key, EXTERNAL).kind in ("external", "similar") for key in keys):
+            named = (server for server in unused if server.name == own.node and run_together(mirror, server))
+            if targets := ids_of(named):
+                yield keys[0], Resolution("similar", targets)
 
 
 def session_peers(

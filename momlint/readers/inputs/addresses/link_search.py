@@ -308,12 +308,14 @@ class LinkSearch(Search[BrokerEndpoint, BrokerEndpoint]):
         name, namespace = service_of(host, "")
         if not (source.broker.shares_nodes and namespace and ".svc" in host):
             return None
-        named = self._by_key.get(("network", f"{CLUSTER_NETWORK}/{DEFAULT_NAMESPACE}", name), [])
+        key = "network", f"{CLUSTER_NETWORK}/{DEFAULT_NAMESPACE}", name
+        named = self._by_key.get(key, [])
         ends = [end for end in named if run_together(source, end) and _has_open_namespace(end)]
         dialled = {service_of(other, "") for other, _ in source.addresses if service_of(other, "")[0] == name}
         if len(dialled) > 1:  # The mirror uses the name in two namespaces, and only one of them can be its own.
             return Resolution("ambiguous", ids_of(ends)) if len({end.slot for end in ends}) > 1 else None
         ends = [end for end in ends if end.slot == source.slot] or same_environment(source, ends)
+        ends = self._nearest(dial, [key], ends.__contains__) or ends
         return decide(ends, lambda _: True) if ends else None
 
     def _in_other_namespace(self, dial: Link, namespaces: frozenset[str], host: str) -> list[BrokerEndpoint]:

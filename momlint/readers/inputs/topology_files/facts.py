@@ -54,12 +54,12 @@ class Facts(NamedTuple):
     hosts: Mapping[tuple[str, int | None], tuple[str, ...]] = {}
 
     def applied_to_mirrors(self, peers: Sequence[tuple[PeerKey, Resolution]]) -> tuple[tuple[PeerKey, Resolution], ...]:
-        """Settle the ambiguous addresses that ``hosts`` lists, and omit the faulty ones. Those are then assumed."""
+        """Settle the uncertain addresses that ``hosts`` lists, and omit the faulty ones. Those are then assumed."""
         kept: list[tuple[PeerKey, Resolution]] = []
         for (caller, host, port), resolution in peers:
             is_declared = (host, port) in self.hosts or (host, None) in self.hosts
             is_faulty = resolution.kind == "closed" or misses_name(resolution)
-            if is_declared and resolution.kind == "ambiguous":
+            if is_declared and is_uncertain((caller, host, port), resolution):
                 ids = self.hosts.get((host, port)) or self.hosts.get((host, None), ())
                 if servers := tuple(id_ for id_ in ids if id_ in resolution.targets)[:1]:
                     keys = (caller, host, port), (client_id_of(caller), host, port)
@@ -83,6 +83,11 @@ class Facts(NamedTuple):
         return client._replace(
             reaches=tuple((session, key, resolved(key, resolution)) for session, key, resolution in client.reaches)
         )
+
+
+def is_uncertain(key: PeerKey, resolution: Resolution) -> bool:
+    """Return whether only ``hosts`` can decide which cluster a mirror's address reaches."""
+    return resolution.kind == "ambiguous" or (resolution.kind == "similar" and not is_client_id(key[0]))
 
 
 def broker_entries(documents: Sequence[ValidatedDocument]) -> Iterator[tuple[int, str, BrokerEntry | None]]:
@@ -198,7 +203,14 @@ def read_facts(
             return resolution
         return Resolution("found" if families[source].connects_to(families[servers[0]]) else "foreign", servers[:1])
 
-    ids = {address: tuple(node.broker for node in configured.get(name, ())) for address, name in hosts.items()}
+    # A mirror's alias hides the cluster of that name until `hosts` joins the two.
+    clusters = [broker.id for part in parts for broker in part.brokers if is_cluster_server(broker.kind)]
+
+    def ids_named(name: str) -> tuple[str, ...]:
+        hidden = [id_ for id_ in clusters if id_.endswith(f"#{name}")]
+        return tuple(dict.fromkeys((*(node.broker for node in configured.get(name, ())), *hidden)))
+
+    ids = {address: ids_named(name) for address, name in hosts.items()}
     return Facts(
         tuple((key, resolved(key, resolution)) for key, resolution in peers), versions, tuple(others), drafts, ids
     )

@@ -10,8 +10,8 @@ from itertools import takewhile
 from momlint.base.components import connected
 from momlint.base.hosts import is_loopback
 from momlint.base.labels import is_written, reserve
-from momlint.model.network.addresses import read_address
-from momlint.model.network.applications import link_sessions
+from momlint.model.network.addresses import Address, read_address
+from momlint.model.network.applications import client_id_of, link_sessions
 from momlint.model.network.broker import Broker
 from momlint.model.network.locations import TOP
 from momlint.model.network.model import Node, NodeId
@@ -108,15 +108,27 @@ def _may_join(other: Broker, servers: Sequence[Broker]) -> bool:
     return not other.seeds or not set(_cluster_keys(other)).isdisjoint(_cluster_keys(servers[0]))
 
 
+def _written_addresses(mirror: Broker, node: Node) -> list[Address]:
+    """Return the addresses that a packaged mirror dials for one of its clusters."""
+    sessions = (own.session for own in link_sessions(mirror) if own.node == node.key) if mirror.project else ()
+    return [each.address for session in sessions for each in session.connections if each.address]
+
+
 def servers_at(mirror: Broker, node: Node, resolutions: Mapping[PeerKey, Resolution]) -> Iterator[str]:
     """Yield the ids of the servers that the bootstrap addresses of a mirror's cluster reach."""
     addresses = [read_address(host.partition(" ")[0], node.at) for host in sorted(node.hosts)]
-    sessions = (own.session for own in link_sessions(mirror) if own.node == node.key) if mirror.project else ()
-    addresses += (each.address for session in sessions for each in session.connections if each.address)
-    for address in addresses:
+    for address in (*addresses, *_written_addresses(mirror, node)):
         resolution = resolutions.get((mirror.id, address.host, address.port), EXTERNAL)
         if resolution.kind == "found":
             yield from resolution.targets
+
+
+def _missed_servers(mirror: Broker, node: Node, resolutions: Mapping[PeerKey, Resolution]) -> Iterator[str]:
+    """Yield the ids of the servers that have the name of an alias, and that its broken addresses evidently mean."""
+    for address in _written_addresses(mirror, node):
+        resolution = resolutions.get((client_id_of(mirror.id), address.host, address.port), EXTERNAL)
+        if resolution.path is not None and resolution.path.is_open is False:
+            yield from (id_ for id_ in resolution.targets if id_.endswith(f"#{node.key}"))
 
 
 def dialled_clusters(
@@ -145,7 +157,7 @@ def name_clusters(brokers: Sequence[Broker], aliases: Mapping[NodeId, str], peer
     for mirror in brokers:
         for node in mirror.nodes:
             if alias := aliases.get(NodeId(mirror.id, node.key)):
-                ids = servers_at(mirror, node, peers.resolutions)
+                ids = [*servers_at(mirror, node, peers.resolutions)] or _missed_servers(mirror, node, peers.resolutions)
                 reached[alias].update(number_of[id_] for id_ in ids if id_ in number_of)
     names: dict[int, str] = {}
     for alias, numbers in reached.items():
