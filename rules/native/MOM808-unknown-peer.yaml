@@ -21,6 +21,7 @@ reported_by:
   - readers/products/kafka/nodes/entity_operators.py
   - readers/products/kafka/nodes/strays.py
   - readers/products/kafka/packaging/strimzi.py
+  - readers/products/kafka/packaging/strimzi_certificates.py
   - readers/products/mqtt/emqx_bridges.py
   - readers/products/mqtt/emqx_rules.py
   - readers/products/mqtt/mosquitto.py

@@ -139,7 +139,8 @@ def topic_request(topic: DeclaredTopic, method: str = "POST", *, is_certain: boo
 
 def kept_requests(kept: Table | None) -> list[ApiRequest]:
     """Return the requests for the topics of an earlier revision, which exist before any command runs."""
-    names = ((entry, entry["name"]) for entry in (kept.entries(TOPICS) if kept else ()) if isinstance(entry, Table))
+    entries = kept.entries(TOPICS) if kept else ()
+    names = ((entry, entry["name"]) for entry in entries if isinstance(entry, Table))
     return [
         ApiRequest("POST", (name.with_value(TOPICS), name), entry, name)
         for entry, name in names
