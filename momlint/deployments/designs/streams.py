@@ -19,6 +19,7 @@ from momlint.deployments.designs.deployed_streams import DeployedCopy, DeployedS
 from momlint.deployments.designs.origin_denials import OriginDenials
 from momlint.deployments.designs.settings import lower_limit
 from momlint.findings import Draft, Place, RelatedDraft
+from momlint.model.facts.nats_names import token_of
 from momlint.model.facts.queue_limits import LIMIT_KEYS, QUEUE_RULES, Backlog, LimitKey
 from momlint.model.facts.stores import Location, replica_count
 from momlint.model.facts.streams import CopiedStream
@@ -82,7 +83,7 @@ class StreamComparison:
     def differences(self) -> Iterator[Difference]:
         """Yield the differences. A missing stream explains those that would copy it."""
         for stream, found in self.counterparts.items():
-            for deployed in found:
+            for deployed in found or self._copying_external(stream):
                 yield from self._replicas(stream, deployed)
             if not found and (difference := self._missing(stream)) is not None:
                 yield difference
@@ -98,6 +99,36 @@ class StreamComparison:
                 yield from self._external_surplus(deployed, source)
         if all(self.counterparts.values()):
             yield from self.denials.differences(self._overlapping)
+
+    def _copying_external(self, stream: Stream) -> list[DeployedStream]:
+        """Return the deployed streams that copy all of a designed source from its external broker.
+
+        They are no `counterparts`, so the verdict still lists the names that both ends must agree on.
+        """
+        if not stream.sources or not self._alone.brokers[stream.sources[0].stream.broker].external:
+            return []
+        api = f"$JS.{token_of(self._names[stream.sources[0].stream.broker])}.API"
+        copying: dict[str, DeployedStream] = {}
+        missing = set(stream.filters)
+        for found in self._deployed_at(stream):
+            copied = [text for source in found.facts.external_sources if source.api == api for text in source.subjects]
+            if covered := {own for own in stream.filters if any(covers(text, own, "nats") for text in copied)}:
+                copying[found.store.node] = found
+                missing -= covered
+        return [] if missing else [*copying.values()]
+
+    def _deployed_at(self, stream: Stream) -> list[DeployedStream]:
+        return [found for found in self.deployed.all.values() if self._names[stream.broker] in found.brokers]
+
+    def _lacks_external_source(self, stream: Stream) -> bool:
+        """Return whether a designed source copies from an external broker, and no deployed source can stand for it."""
+        if not self._alone.brokers[stream.sources[0].stream.broker].external:
+            return False
+        # A source with an unknown origin may be the one. The reader reports it.
+        is_unknown = any(
+            len(own.facts.unreached) > len(own.facts.external_sources) for own in self._deployed_at(stream)
+        )
+        return not (is_unknown or self._copying_external(stream))
 
     def _replicas(self, stream: Stream, deployed: DeployedStream) -> Iterator[Difference]:
         store = deployed.store
@@ -133,12 +164,12 @@ class StreamComparison:
                 return misplaced
             stated, lacking = self._stated(stream, "replicas"), phrase("design-lacks-origin", subject=stream.subject)
             advice = f"create a stream that listens to `{stream.subject}`"
-        elif self._is_needed(stream):
+        elif self._is_needed(stream) or self._lacks_external_source(stream):
             source = stream.sources[0]
-            upstream = self.counterparts[source.stream][0]
+            upstream = next((found.store.name for found in self.counterparts[source.stream]), source.stream.name)
             stated = self._durable_place(source) or self._stated(stream, "replicas")
             lacking = phrase("design-lacks-source", subject=source.filter, origin=self._names[source.stream.broker])
-            advice = f"create a stream that copies {listed(stream.filters)} from `{upstream.store.name}`"
+            advice = f"create a stream that copies {listed(stream.filters)} from `{upstream}`"
         else:
             return None
         if not self._shows_all_streams or any(hop.node in cluster.nodes for hop in self._sides.topology.client_hops):
@@ -174,8 +205,7 @@ class StreamComparison:
         if not is_at_home or not self.counterparts[source.sources[0].stream]:
             return False
         upstream = {found.store.name for found in self.counterparts[source.sources[0].stream]}
-        own = (found for found in self.deployed.all.values() if self._names[source.broker] in found.brokers)
-        if any(upstream.intersection(found.facts.unreached) for found in own):
+        if any(upstream.intersection(found.facts.unreached) for found in self._deployed_at(source)):
             return False  # The reader says why the source does not reach its origin.
         is_read = any(reading.stream is source for reading in self._layout.readings)
         return is_read or not any(self.counterparts[later] for later in self._downstream(source))

@@ -26,6 +26,8 @@ class CopiedStream(NamedTuple):
     needs_failover: bool = False
     #: Where the reader has reported that it copies nothing, or stalls.
     fault: _Location | None = None
+    #: The prefix of the JetStream API that it asks, if that belongs to an ``external`` broker.
+    api: str = ""
 
 
 class Exposure(NamedTuple):

@@ -74,6 +74,8 @@ class Wiring(NamedTuple):
     spans: tuple[str, ...] | None = None
     #: Whether it crosses a link that a design marks as ``assumed``. Resolution adds that link to `needs` and `spans`.
     crosses_assumed: bool = False
+    #: Whether it does so for a subscriber, which may read only the subjects that the assumed link forwards.
+    is_consumer: bool = False
     #: Whether it is the direction of a leaf connection from the leaf node to its hub.
     leads_to_hub: bool = False
 

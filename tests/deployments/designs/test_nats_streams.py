@@ -62,6 +62,26 @@ topics:
   prices: {{publishers: [hub], subscribers: ["depot-*"], replicas: 3, durable: true, max_outage: 10min, rate: 1/min}}
 """
 ASSUMED = SHOPS.replace("{max_age: 1d}}", "{max_age: 1d}, id: wan, assumed: true}")
+EXTERNAL = f"""{HEAD}brokers:
+  "hub-{{n}}": {{for_each: {{n: 1..3}}, cluster: hub, zone: "z{{n}}"}}
+  shop: {{external: true, hosts: [shop.example.net]}}
+links:
+  - {{between: [shop, hub], kind: leaf, durable: true, topics: [sales, orders.eu, news], backlog: {{max_messages: 30}}}}
+topics:
+  sales: {{publishers: [shop], subscribers: [hub], replicas: 3, durable: true, max_outage: 10min, rate: 1/min}}
+  "orders.>": {{publishers: [hub], subscribers: [hub], replicas: 3, rate: 1/min}}
+  orders.eu: {{publishers: [hub], subscribers: [shop], durable: true, max_outage: 10min, rate: 1/min}}
+  news: {{publishers: [hub], subscribers: [shop]}}
+failures: {{tolerate: {{zones: 1}}}}
+"""
+#: The cell's link denies `tele.>`, so the subscribers at the hub read the plant's source across the assumed link.
+READ_ACROSS = f"""{HEAD}brokers: {{hub-1: {{cluster: hub}}, plant-1: {{cluster: plant}}, cell: }}
+links:
+  - {{id: wan, between: [plant, hub], kind: leaf, latency_ms: 5, assumed: true}}
+  - {{between: [cell, plant], kind: leaf, durable: true, latency_ms: 20}}
+topics:
+  "tele.>": {{publishers: [cell], subscribers: [hub], replicas: 1, max_hops: 2, max_latency_ms: 25}}
+"""
 HUB, LIST = "servers/hub-1.conf", "streams.txt"
 
 
@@ -205,6 +225,30 @@ MISTAKES = {
         ("MOM855", "ORDERS_hub_shop-1.json"),
         "set `filter_subject` to `orders.1.>`",
     ),
+    "missing source before an assumed link": (
+        READ_ACROSS,
+        (LIST, r"\w+ nats:\S+ TELE_cell_plant\n", ""),
+        ("MOM855", "topology.yaml"),
+        "copies `tele.>` from `TELE_cell`, with 1 replica at `plant`",
+    ),
+    "missing source of an external stream": (
+        EXTERNAL,
+        (LIST, r"\w+ nats:\S+ SALES_shop_hub\n", ""),
+        ("MOM855", "topology.yaml"),
+        "copies `sales` from `SALES_shop`, with 3 replicas at `hub`",
+    ),
+    "missing origin of an external source": (
+        EXTERNAL,
+        (LIST, r"\w+ nats:\S+ ORDERS_hub\n", ""),
+        ("MOM855", "topology.yaml"),
+        "create a stream that listens to `orders.>`",
+    ),
+    "one replica of a source of an external stream": (
+        EXTERNAL,
+        ("streams/SALES_shop_hub.json", '"num_replicas": 3', '"num_replicas": 1'),
+        ("MOM855", "SALES_shop_hub.json"),
+        "set the stream's replicas to 3",
+    ),
     "one of two standby sources": (
         LINKED_STANDBY,
         (LIST, r"\w+ nats:\S+ TRIP_van_dr\n", ""),
@@ -338,6 +382,57 @@ topics:
     report = checked(design, files, tmp_path)
     assert report.verdict.status == "failed"
     assert [block.help for block in blocks(report)] == ["set `filter_subject` to `sales.eu`, or change the design"]
+
+
+@pytest.mark.parametrize(
+    ("file", "old", "new", "topic"),
+    [
+        ("SALES_shop_hub", '"sales"', '"other"', "sales"),
+        ("ORDERS_hub", r'"orders\.>"', '"orders.us"', "orders.eu"),
+        ("ORDERS_hub", '"retention"', '"max_age": 300000000000, "retention"', "orders.eu"),
+    ],
+)
+def test_a_route_with_an_external_end_needs_its_deployed_stream(file, old, new, topic, written, tmp_path):
+    verdict = checked(EXTERNAL, edited(written(EXTERNAL), f"streams/{file}.json", old, new), tmp_path).verdict
+    assert verdict.status == "failed"
+    assert topic not in {entry.topic for entry in verdict.requirements if entry.state == "holds"}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "code"),
+    [
+        ("max_hops: 2", "max_hops: 1", "MOM602"),
+        ("max_latency_ms: 25", "max_latency_ms: 24", "MOM601"),
+        ("topics:", "failures: {scenarios: {cut: [wan]}}\ntopics:", "MOM503"),
+        ("assumed: true", "assumed: true, topics: [other]", "MOM803"),
+    ],
+)
+def test_a_consumer_depends_on_the_assumed_link_that_it_crosses(old, new, code, written, tmp_path):
+    report = checked(READ_ACROSS.replace(old, new), written(READ_ACROSS), tmp_path)
+    assert {finding.code for finding in blocks(report)} == {code}
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [("streams/TELE_cell_plant.json", r'"tele\.>"', '"tele.a"'), ("servers/plant-1.conf", r" *domain: .*\n", "")],
+    ids=["narrow source", "no domain"],
+)
+def test_a_consumer_needs_a_readable_stream_across_an_assumed_link(edit, written, tmp_path):
+    report = checked(READ_ACROSS, edited(written(READ_ACROSS), *edit), tmp_path)
+    assert [finding.code for finding in blocks(report)] == ["MOM803"]
+
+
+def test_subscribers_read_their_own_origin_beside_a_source_across_an_assumed_link(written):
+    assert "streams/TELE_hub.json" in written(
+        READ_ACROSS.replace("publishers: [cell]", "publishers: [cell, plant, hub]")
+    )
+
+
+def test_the_backlog_for_an_external_broker_waits_in_the_deployed_origin(written, tmp_path):
+    design = EXTERNAL.replace("replicas: 3, rate: 1/min", "replicas: 3, rate: 5/min")
+    (full,) = blocks(checked(design, written(EXTERNAL), tmp_path))
+    assert full.code == "MOM820"
+    assert "the stream `ORDERS_hub` must hold 60 messages" in full.message
 
 
 def test_a_publisher_without_a_zone_is_no_relay_of_a_route_with_a_budget(written):

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from momlint.analysers.bridged.matching.patterns import Constraint, TopicSets, whole
 from momlint.analysers.bridged.model.bound_queues import BoundQueues
-from momlint.analysers.bridged.model.form import BridgedNetwork
+from momlint.analysers.bridged.model.form import Arc, BridgedNetwork
 from momlint.analysers.bridged.model.mirrored_names import MirroredNames
 from momlint.analysers.bridged.model.requirements import Requirement
 from momlint.analysers.bridged.model.topic_stores import TopicStores, has_topic_stores
@@ -22,6 +22,7 @@ from momlint.model.facts.designed_stores import CLUSTERING, WITHOUT_ENTRY, Entry
 from momlint.model.facts.designed_streams import StoredSubject
 from momlint.model.facts.stores import Cluster, Store, StoreSetting
 from momlint.model.topology.covering import covers, is_filter, overlap
+from momlint.model.topology.nats_paths import forwards_all
 from momlint.model.topology.resolved import QueueSubscriber, Topic
 from momlint.model.topology.resolved_clients import ClientEnd
 from momlint.model.topology.takeover import targets_of
@@ -137,6 +138,10 @@ class RequiredStores:
             for broker in requirement.publishers:
                 if broker in self.with_topics:
                     yield from self.matching(broker, whole(requirement.published(net, broker)), topic.filter)
+        if net.streams and (topic.replicas or topic.durable):
+            for subscriber in requirement.subscribers:
+                for node in self._copied_by(subscriber.broker, topic.filter):
+                    yield ClusterStore(self._cluster_at[node], net.streams[node])
         yield from self.read(requirement)
 
     def read(self, requirement: Requirement) -> Iterator[ClusterStore]:
@@ -175,6 +180,66 @@ class RequiredStores:
             copies = any(overlap(subject, requirement.topic.filter, "nats") for subject in facts.unreached_subjects)
             if (listens or copies) and (number in entered or number in at_subscribers):
                 yield ClusterStore(number, store)
+
+    def _copied_by(self, broker: int, subject: str) -> list[int]:
+        """Return the nodes of the deployed streams from which an external broker copies a subject."""
+        nodes = (self.copied_across(arc, subject) for arc in self._to_external.get(broker, ()))
+        return [node for node in nodes if node is not None]
+
+    def copied_across(self, arc: Arc, subject: str) -> int | None:
+        """Return the node of the stream that keeps a subject for an external broker, behind a ``durable`` link.
+
+        That stream listens to the whole subject, in the cluster and the account that the arc leaves.
+        """
+        net = self._net
+        if not net.streams or not self._leads_to_external(arc):
+            return None
+        for inlet in self._into_streams.get(self._account_of(arc.tail), ()):
+            facts = net.streams[inlet.head].stream
+            if facts is not None and facts.is_certain and forwards_all(net.topology.links[inlet.link], subject):
+                return inlet.head
+        return None
+
+    def crosses_external_source(self, publisher: int, subscriber: int, subject: str) -> bool:
+        """Return whether a source copies a subject between a deployed stream and an external end of a route."""
+        net = self._net
+        if not net.topology.brokers[publisher].external:
+            holders = {self._cluster_at[node] for node in self._copied_by(subscriber, subject)}
+            return self._cluster_at.get(publisher) in holders
+        for node, store in net.streams.items():
+            facts = store.stream
+            assert facts is not None
+            if facts.is_certain and self._account_of(net.owners[node]) == self._account_of(subscriber):
+                copied = (text for source in facts.external_sources for text in source.subjects)
+                if any(covers(text, subject, "nats") for text in copied):
+                    return True
+        return False
+
+    def _account_of(self, broker: int) -> Hashable:
+        """Return a key that is equal for one account at all the servers of a cluster."""
+        return self._cluster_at.get(broker), self._part(self._net.names[broker])
+
+    def _leads_to_external(self, arc: Arc) -> bool:
+        topology = self._net.topology
+        return not arc.is_client and topology.brokers[arc.head].external and bool(topology.links[arc.link].durable)
+
+    @cached_property
+    def _to_external(self) -> dict[int, list[Arc]]:
+        """Return the arcs of the ``durable`` links to each external broker."""
+        arcs = defaultdict(list)
+        for arc in filter(self._leads_to_external, self._net.arcs):
+            arcs[arc.head].append(arc)
+        return arcs
+
+    @cached_property
+    def _into_streams(self) -> dict[Hashable, list[Arc]]:
+        """Return the arcs over which the deployed streams listen to each account."""
+        streams, arcs = self._net.streams, defaultdict(list)
+        for arc in self._net.arcs:
+            listens = arc.head in streams and arc.tail not in streams and not arc.is_client
+            if listens and self._cluster_at.get(arc.tail) == self._cluster_at[arc.head]:
+                arcs[self._account_of(arc.tail)].append(arc)
+        return arcs
 
     def bound_queue(self, requirement: Requirement, broker: int) -> Store | None:
         """Return the declared queue that the subscribers of a design's requirement read at a broker."""

@@ -64,7 +64,7 @@ def senders_of(queues: Queues, room: Room, origins: Origins) -> list[Sender]:
 
 def queue_name(net: BridgedNetwork, room: Room) -> str:
     """Name the queue of a room by its link, and by its sender unless the link has only one."""
-    if (stream := net.streams.get(room.arc.tail)) is not None:
+    if (stream := room.deployed) is not None:
         return f"the stream `{stream.name}`"
     link = net.topology.links[room.arc.link]
     if link.one_way and link.tail == room.arc.tail and link.written_id is None:
@@ -118,7 +118,7 @@ class OverflowFindings:
         )
 
     def _is_stream(self, room: Room) -> bool:
-        return room.stream is not None or room.holder in self._net.streams
+        return room.stream is not None or room.deployed is not None
 
     def _loss(self, topic: str, room: Room) -> str:
         queue, most, age = queue_name(self._net, room), room.max_messages.amount, room.max_age.amount

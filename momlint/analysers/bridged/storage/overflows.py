@@ -225,9 +225,10 @@ class _ClassCheck:
         if not queues.has_queue(self.net.arcs[step.arc]):
             return None
         stores = self._stores_at(spot) if queues.depends_on_topics(broker) else ()
-        is_stored = broker in self.net.streams or queues.stores.subject_of(self._requirement)
-        subject = self._requirement.topic.filter if is_stored else None
-        return self.results.of_link(self._check, step, outage, stores, subject)
+        subject = self._requirement.topic.filter
+        is_deployed = queues.stream_behind(self.net.arcs[step.arc], subject) is not None
+        is_stored = is_deployed or queues.stores.subject_of(self._requirement)
+        return self.results.of_link(self._check, step, outage, stores, subject if is_stored else None)
 
     def _stores_at(self, spot: BrokerTopic) -> tuple[QueueLimits, ...]:
         """Return the limits of the topics that hold the class at a spot."""

@@ -31,6 +31,7 @@ from momlint.model.facts.queue_limits import (
     LimitKey,
     QueueLimits,
 )
+from momlint.model.facts.stores import Store
 from momlint.model.topology.covering import overlap
 
 if TYPE_CHECKING:
@@ -76,6 +77,8 @@ class Room(NamedTuple):
     max_bytes: ConfiguredLimit | None = None
     #: The planned JetStream stream that holds the backlog. It has its own load.
     stream: Stream | None = None
+    #: The deployed stream that holds it.
+    deployed: Store | None = None
     #: The messages per second of one filter, if `max_messages` applies to each subject.
     subject_load: Fraction | None = None
 
@@ -177,6 +180,13 @@ class Queues:
         """Return whether the files of a broker give each topic its own limits."""
         return self.has_files and broker in self.stores.with_topics
 
+    def stream_behind(self, arc: Arc, subject: str | None) -> int | None:
+        """Return the node of the deployed stream in which a subject waits while an arc is down, if there is one."""
+        if arc.tail in self.net.streams:
+            return arc.tail
+        node = self.stores.copied_across(arc, subject) if subject else None
+        return None if node is None or self.net.streams[node].limits is None else node
+
     def of_link(
         self,
         number: int,
@@ -198,7 +208,9 @@ class Queues:
         backlog = link.backlog_from(self.net.names[self.net.arcs[number].tail])
         if arc.tail in self._of_brokers:
             stores = [self._of_brokers[arc.tail]]
-        if (deployed := self.net.streams.get(arc.tail)) is not None and deployed.limits is not None:
+        node = self.stream_behind(arc, subject)
+        deployed = None if node is None else self.net.streams[node]
+        if deployed is not None and deployed.limits is not None:
             stores = [deployed.limits]
         if stores:
             product = stores[0].product
@@ -216,7 +228,7 @@ class Queues:
                 limits[key] = self._default(arc.tail, product, key, is_other_stated=backlog is not None)
         room = Room(
             "kept",
-            queue=(self._connections[number], arc.tail) if deployed is None else stream_queue(arc.tail),
+            queue=(self._connections[number], arc.tail) if node is None else stream_queue(node),
             arc=arc,
             holder=arc.tail,
             outage=outage,
@@ -225,6 +237,7 @@ class Queues:
             max_age=limits["max_age"],
             backlog=backlog,
             max_bytes=lowest_limit(store.max_bytes for store in stores),
+            deployed=deployed,
         )
         if deployed is not None:
             whole = self._compared(self.counted(room) if room.has_size_limit else room)

@@ -15,8 +15,9 @@ from momlint.findings import Place
 from momlint.model.facts.forwarding import FORWARDING
 from momlint.model.facts.syntaxes import Syntax
 from momlint.model.facts.wiring import WireNeed
-from momlint.model.topology.design import Design, Ends, WrittenBroker, directions, servers_by_cluster
+from momlint.model.topology.design import Design, Ends, WrittenBroker, directions, filters_of, servers_by_cluster
 from momlint.model.topology.membership import ClusterMembership
+from momlint.model.topology.nats_paths import forwards_all
 from momlint.model.topology.requirements.dividing import written_names
 from momlint.model.topology.resolution.added_links import added_by
 from momlint.model.topology.resolution.bridged import with_valid_filters
@@ -258,7 +259,7 @@ class DesignResolver:
         return replace(link, wiring=link.wiring._replace(spans=(link.id,))) if link.wiring.entries else link
 
     def _over_assumed(self, link: Link) -> Link:
-        """Let a JetStream source that crosses an ``assumed`` link fail with that link, and count as it."""
+        """Let a JetStream source or consumer that crosses an ``assumed`` link fail with that link, and count as it."""
         if not link.wiring.crosses_assumed:
             return link
         design = self._design
@@ -268,6 +269,10 @@ class DesignResolver:
                 {design.units[end], *design.standbys_of(written, end)} for end in (written.tail, written.head)
             )
             if tail in tails and head in heads and written.wire is not None:
+                if link.wiring.is_consumer:
+                    filters = filters_of(link, self._syntax)
+                    passing = (entry for entry in filters if entry.deny or forwards_all(written, entry.filter))
+                    link = replace(link, filters=tuple(passing))
                 return replace(link, wiring=link.wiring._replace(needs=(WireNeed(written.wire),), spans=(written.id,)))
         return replace(link, filters=())
 

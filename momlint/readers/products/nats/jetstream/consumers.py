@@ -8,7 +8,7 @@ Where no source lies on the way, they read the origin itself, which needs permis
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping, Sequence, Set
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
@@ -85,18 +85,38 @@ class StreamClients:
 
     def readings(self, subscriber: StreamSubscriber, nodes: Mapping[str, NodeId]) -> list[Reading]:
         """Return the streams that some subscribers read. `nodes` has the account of each server by its name."""
+        readings = self._readings(subscriber, nodes, frozenset())
+        if readings is None:
+            # Only the written links can decide, unless a deployed link stops the subject before an assumed one.
+            neighbours = {nodes[name] for name in self._homes.assumed_neighbours(subscriber.servers[0])}
+            stops = (self._is_stopped(nodes[name], subject, neighbours) for name, subject in subscriber.publishers)
+            readings = self._readings(subscriber, nodes, neighbours) if any(stops) else None
+        return readings or []
+
+    def _is_stopped(self, publisher: NodeId, subject: str, goals: Set[NodeId]) -> bool:
+        """Return whether links join a publisher to one of some `goals`, but core NATS brings its subject to none."""
+        passages = self._homes.passages
+        is_joined = any(passages.path(publisher, goal) is not None for goal in goals)
+        return is_joined and goals.isdisjoint(passages.reach(publisher, subject))
+
+    def _readings(
+        self, subscriber: StreamSubscriber, nodes: Mapping[str, NodeId], neighbours: Set[NodeId]
+    ) -> list[Reading] | None:
+        """Return None if no link leads to a needed stream. Assumed links lead to the `neighbours`."""
         reader = nodes[subscriber.servers[0]]
         stated = {nodes[name] for name in subscriber.placement}
         chosen: dict[tuple[Stream, str], Reading] = {}
         for publisher, subject in subscriber.publishers:
             origins = self.hearing(nodes[publisher], subject)
+            if neighbours and not neighbours.isdisjoint(self._homes.passages.reach(nodes[publisher], subject)):
+                origins += self.hearing(reader, subject)
             options = sorted(
-                (self._nearest(origin, reader, subscriber.filter, subject, stated) for origin in origins),
+                (self._nearest(origin, reader, subscriber.filter, subject, stated, neighbours) for origin in origins),
                 key=lambda option: option.rank,
             )
             holders = (self._homes.holder(option.reading.placed) for option in options)
-            if options and all(self._distance(holder, reader) == _FAR for holder in holders):
-                return []  # A missing or assumed link lies in between, and only the written links can decide.
+            if options and all(self._distance(holder, reader, neighbours) == _FAR for holder in holders):
+                return None
             # Origins that store the same message stand in for each other. A source of one is there to be read.
             nearest = [option for option in options if option.rank[:2] == options[0].rank[:2]]
             uncopied = [option for option in nearest if option.reading.placed is option.origin]
@@ -106,15 +126,21 @@ class StreamClients:
         return [*chosen.values()]
 
     def _nearest(
-        self, origin: PlacedStream, reader: NodeId, subject_filter: str, subject: str, stated: set[NodeId]
+        self,
+        origin: PlacedStream,
+        reader: NodeId,
+        subject_filter: str,
+        subject: str,
+        stated: set[NodeId],
+        neighbours: Set[NodeId],
     ) -> _Option:
         """Return the stream that a subscriber reads for one origin. It prefers one at the `stated` servers."""
-        whole = self._distance(self._homes.holder(origin), reader)
+        whole = self._distance(self._homes.holder(origin), reader, neighbours)
         with_filter = {placed.stream for _, placed, has_all in self._holding(origin, subject_filter) if has_all}
         options = []
         for depth, placed, has_all in self._holding(origin, subject):
             holder = self._homes.holder(placed)
-            rest = self._distance(holder, reader)
+            rest = self._distance(holder, reader, neighbours)
             is_stated = depth > 0 and holder in stated
             is_on_the_way = (
                 rest == 0 or whole == _FAR or self._distance(self._homes.holder(origin), holder) + rest <= whole
@@ -143,9 +169,12 @@ class StreamClients:
                     holding.append((depth + 1, copy.placed, is_whole))
         return holding
 
-    def _distance(self, start: NodeId, goal: NodeId) -> int:
+    def _distance(self, start: NodeId, goal: NodeId, neighbours: Set[NodeId] = frozenset()) -> int:
+        """Count the connections between two accounts. An assumed link joins each of the `neighbours` to `goal`."""
         distance = self._homes.passages_between(start, goal).distance(start, goal)
-        return _FAR if distance is None else distance
+        if distance is None:
+            return 1 if start in neighbours else _FAR
+        return distance
 
     def _reading(self, placed: PlacedStream, reader: NodeId, subject_filter: str, subject: str) -> Reading:
         if self._homes.home(reader) == placed.home:
@@ -165,7 +194,9 @@ class StreamClients:
         holder, name, server = self._homes.holder(placed), placed.name, server_of(placed.broker)
         own_server = server_of(self._homes.server(reader))
         # A server with JetStream answers the requests of its own domain itself.
-        if server.domain == own_server.domain and own_server.has_jetstream:
+        is_answered = server.domain == own_server.domain and own_server.has_jetstream
+        # Only a domain leads a request across an assumed link.
+        if is_answered or (not server.domain and passages.path(reader, holder) is None):
             setting = server.settings.get("jetstream")
             at = setting.key_at if setting else placed.broker.nodes[0].at
             advice = f"set `domain: {passages.name_of(holder)}` in the `jetstream` block of each server of this cluster"

@@ -121,9 +121,16 @@ class Homes:
         """Return the home of the streams of an account."""
         return self._systems[account.broker], account.key
 
-    def is_external(self, source: StreamSource) -> bool:
+    def is_external(self, stream: Stream, source: StreamSource) -> bool:
         """Return whether a source copies, without renaming, from the domain of a design's ``external`` broker."""
-        return source.api is not None and source.api.value in self._external_apis and not source.transforms
+        renames = source.transforms or stream.transform
+        return source.api is not None and source.api.value in self._external_apis and not renames
+
+    def assumed_neighbours(self, name: str) -> set[str]:
+        """Return the servers to which an ``assumed`` link without standbys joins the server with a `name`."""
+        moving = {end for pair, is_standby in self._assumed_pairs.items() if is_standby for end in pair}
+        pairs = (pair for pair in self._assumed_pairs if name in pair and moving.isdisjoint(pair))
+        return {end for pair in pairs for end in pair} - {name}
 
     def server(self, account: NodeId) -> BrokerBuilder:
         """Return the server of an account."""

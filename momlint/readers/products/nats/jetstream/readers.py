@@ -15,6 +15,7 @@ from momlint.model.facts.durability import KEPT
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.stores import Location
 from momlint.model.facts.streams import Consumer, CopiedStream, Exposure, StreamFacts, StreamSubscriber
+from momlint.model.facts.wiring import Wiring
 from momlint.model.network.model import End, Filter, Node, NodeId, Route
 from momlint.readers.products.linker import Linker
 from momlint.readers.products.nats.jetstream.consumers import DEFAULT_INBOX, Copy, Reading, StreamClients
@@ -37,7 +38,8 @@ def stopped(route: Route, reason: str, obstacle: Obstacle | None) -> Route:
 
 def _as_written(source: StreamSource) -> CopiedStream:
     subject = source.filter.value if source.filter else ">"
-    return CopiedStream(source.name.value, (subject,), (source.filter or source.name).location, delivery_of(source))
+    location, api = (source.filter or source.name).location, source.api.value if source.api else ""
+    return CopiedStream(source.name.value, (subject,), location, delivery_of(source), api=api)
 
 
 class StreamReaders:
@@ -117,7 +119,11 @@ class StreamReaders:
             removable=False,
             unmodelled=NOT_EDITED,
         )
-        route = self._homes.across(broker, route, self._homes.holder(placed), account)
+        holder = self._homes.holder(placed)
+        if self._homes.passages_between(holder, account).path(holder, account) is None:
+            route = route._replace(wiring=Wiring(spans=(), crosses_assumed=True, is_consumer=True))
+        else:
+            route = self._homes.across(broker, route, holder, account)
         refusal = next(filter(None, (reading.refusal for reading in readings)), None)
         return route if refusal is None else stopped(route, *refusal)._replace(filters=route.filters[: len(filters)])
 
@@ -152,7 +158,9 @@ class StreamReaders:
                 unreached=tuple(source.name.value for source in unreached),
                 unreached_subjects=tuple(source.filter.value if source.filter else ">" for source in unreached),
                 is_certain=not stream.doubts,
-                external_sources=tuple(map(_as_written, filter(self._homes.is_external, unreached))),
+                external_sources=tuple(
+                    _as_written(each) for each in unreached if self._homes.is_external(stream, each)
+                ),
             )
         return facts
 

@@ -196,7 +196,7 @@ class _Streams:
         if not self._linker.manifest.declares_interest:
             return
         for source, origin in self._sources[stream]:
-            if origin is None and not self._homes.is_external(source):
+            if origin is None and not self._homes.is_external(stream, source):
                 message = phrase("origin-not-declared", stream=source.name.value)
                 problems.append(source.name.problem(message, "declare that stream in the repository"))
 
