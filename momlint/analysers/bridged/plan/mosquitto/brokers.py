@@ -125,8 +125,9 @@ def _add_bridges(
         plan.sessions[named.name] = sessions = [*sessions_of_bridge(named, hosts, saving, by_name)]
         named = named._replace(stale_filters=_stale_filters(sessions))
         plan.brokers[named.bridge.local].bridges.append(named)
-        for remote in named.bridge.remotes if named.has_login else ():
-            plan.brokers[remote].dialled_by.append(named)
+        if named.has_login:
+            for remote in named.bridge.remotes:
+                plan.brokers[remote].dialled_by.append(named)
     plan.stranded += backlogs.stranded_by([*chain.from_iterable(plan.sessions.values())])
 
 

@@ -91,12 +91,13 @@ def sessions_of_bridge(
     for sender in (bridge.local, *bridge.remotes):
         is_local = sender == bridge.local
         is_clean = named.has_clean_local_session if is_local else named.has_clean_remote_session
+        receivers = bridge.remotes if is_local else [bridge.local]
         session = Session(
             host=hosts[sender],
             client_id=named.local_id if is_local else named.name,
             link=named.link,
             is_local=is_local,
-            receivers=tuple(hosts[receiver] for receiver in (bridge.remotes if is_local else [bridge.local])),
+            receivers=tuple(hosts[receiver] for receiver in receivers),
             lines=named.lines_of("out" if is_local else "in"),
             denials=denials,
             is_saved=sender in saving and not is_clean,

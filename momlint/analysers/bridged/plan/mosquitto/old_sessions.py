@@ -48,8 +48,9 @@ def old_sessions(design: Design, sessions: Iterable[Session]) -> OldSessions:
         return OldSessions({}, is_second_step=True)
     filters: dict[str, set[str]] = defaultdict(set)
     for ends in design.routes:
-        for broker in ends.subscribers if ends.requirement.topic.durable else ():
-            filters[session_host(servers_of(design, broker)[0])].add(ends.subscribed_filter)
+        if ends.requirement.topic.durable:
+            for broker in ends.subscribers:
+                filters[session_host(servers_of(design, broker)[0])].add(ends.subscribed_filter)
     for session in sessions:
         if not session.is_local:
             filters[session.host].update(session.queued_filters)
