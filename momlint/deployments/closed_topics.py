@@ -65,8 +65,10 @@ def _refusals(topology: Topology, network: Network, *, is_design: bool) -> Itera
     def rights_at(name: str) -> ClientRights | None:
         broker, key = nodes[name]
         rights = reader(broker.family.client_rights)(broker, key)
-        if rights is None or not is_design or _OPERATORS.isdisjoint(rights.logins):
-            return rights
+        if rights is None:
+            return None
+        if not is_design or _OPERATORS.isdisjoint(rights.logins):
+            return rights._replace(without_groups=())  # Only the subscribers of written files are known to use groups.
         others = (login for login in rights.logins if login not in _OPERATORS and login not in rights.of_links)
         return rights._replace(logins=[*others])
 
@@ -76,18 +78,29 @@ def _refusals(topology: Topology, network: Network, *, is_design: bool) -> Itera
             continue
         broker = nodes[name][0]
         own_filter = translated(peers.prefix(broker) + filter_, peers.syntax, broker.family.syntax)
-        if not rights.allows_some(direction, own_filter):
+        if (lacking := _lacking(rights, direction, own_filter)) is not None:
             why = phrase("no-login-may", action="publish" if direction == "writes" else "receive", broker=name)
             problem = Problem(
                 "MOM803",
                 rights.at.span,
                 phrase("publisher-refused", key=topic.filter, why=why),
-                f"allow `{own_filter}` to the login of the applications at `{name}`",
+                f"allow {lacking} to the login of the applications at `{name}`",
                 file=rights.file or broker.file_of(rights.at),
                 label="grants no application the topic",
                 data={"broker": name},
             )
             yield topic, direction, problem
+
+
+def _lacking(rights: ClientRights, direction: Direction, filter_: str) -> str | None:
+    """Return the right that the logins lack, or None if one of them may use some topic of a filter."""
+    if not rights.allows_some(direction, filter_):
+        return f"`{filter_}`"
+    if direction == "reads" and rights.without_groups:
+        with_groups = [login for login in rights.logins if login not in rights.without_groups]
+        if not rights._replace(logins=with_groups).allows_some(direction, filter_):
+            return "`Read` on a consumer group"
+    return None
 
 
 def _uses(topology: Topology) -> Iterator[tuple[Topic, int, Direction, str]]:

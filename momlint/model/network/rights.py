@@ -159,6 +159,8 @@ class ClientRights(NamedTuple):
     of_links: Collection[str] = ()
     #: The file of `at`, if that may belong to another server of the cluster.
     file: str = ""
+    #: The logins that may join no consumer group. They can read only the partitions that they assign themselves.
+    without_groups: Collection[str] = ()
 
     def allows_some(self, direction: Direction, filter_: str) -> bool:
         """Return whether some login may use some topic of a filter."""

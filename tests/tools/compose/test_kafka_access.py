@@ -112,10 +112,11 @@ def test_a_job_or_a_server_that_cannot_log_in_fails(file, old, new, reason, at):
     assert any(reason in finding.message and finding.file.endswith(at) for finding in errors())
 
 
-def test_applications_without_their_grant_fail():
+@pytest.mark.parametrize(("kind", "advice"), [("topic", "orders`"), ("group", "`Read` on a consumer group")])
+def test_applications_without_their_grant_fail(kind, advice):
     confirmed(design(ORDERS, links=[f"{FLOW}, topics: [orders]"]))
-    replace("west/plan.txt", "allow app-west All topic literal *", "")
-    assert [finding.code for finding in errors()] == ["MOM803"]
+    replace("west/plan.txt", f"allow app-west All {kind} literal *", "")
+    assert [(finding.code, advice in finding.help) for finding in errors()] == [("MOM803", True)]
 
 
 def test_two_workers_share_a_key_store_that_a_later_run_keeps(run):

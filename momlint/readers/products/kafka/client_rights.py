@@ -53,14 +53,29 @@ def client_rights(network: Network) -> Callable[[Broker, str], ClientRights | No
         of_servers = {server.certificate.common_name for server in servers if server.certificate}
         logins = dict.fromkeys([*sorted(authoriser.super_users), *users.by_principal, WILDCARD])
         at = setting_at(first, servers[0].get("authorizer.class.name"))
-        return ClientRights(at, logins, partial(_grants, users), _Globs(), of_links | of_servers, first.file_of(at))
+        return ClientRights(
+            at,
+            logins,
+            partial(_grants, users),
+            _Globs(),
+            of_links=of_links | of_servers,
+            file=first.file_of(at),
+            without_groups={login for login in logins if not _may_join_a_group(users, login)},
+        )
 
     return lambda broker, key: rights(network.peers.name(broker.id, key))
 
 
 def _grants(users: KafkaPrincipals, login: str, direction: Direction) -> tuple[Grant, ...]:
-    operation = WRITE if direction == "writes" else READ
+    return _grants_on(users, login, "topic", WRITE if direction == "writes" else READ)
+
+
+def _may_join_a_group(users: KafkaPrincipals, login: str) -> bool:
+    return any(grant.allows for grant in _grants_on(users, login, "group", READ))
+
+
+def _grants_on(users: KafkaPrincipals, login: str, kind: str, operation: str) -> tuple[Grant, ...]:
     if login in users.authoriser.super_users:
         return (Grant(operation, WILDCARD),)
     own = users.by_principal[login].acls if login in users.by_principal else ()
-    return grants_of((*own, *users.shared), "topic", operation)
+    return grants_of((*own, *users.shared), kind, operation)
