@@ -46,7 +46,7 @@ def _harmless(overlay: Overlay, elements: Elements) -> set[int]:
     assert overlay.transit is not None
     is_transit = overlay.transit.tolist()
     stubs = [broker for broker in range(overlay.n) if not is_transit[broker]]
-    part, _ = strong_parts(AdjacencyLists(overlay), (), stubs)
+    part, _ = strong_parts(AdjacencyLists(overlay), stubs)
     attachments: dict[tuple[bool, int, int], list[int]] = defaultdict(list)
     needed = set()
     arcs = zip(overlay.arc_tail.tolist(), overlay.arc_head.tolist(), overlay.arc_link.tolist(), strict=True)

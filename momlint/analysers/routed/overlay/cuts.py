@@ -1,8 +1,5 @@
 """Find the links and brokers whose failure splits a network with two-way or one-way links.
 
-The functions take adjacency lists and sets of failed links and brokers, so they can be called repeatedly for different
-failures.
-
 Bridges and articulation points use lowpoints (R. Tarjan, Depth-first search and linear graph algorithms, 1972).
 Strong bridges and strong articulation points come from forward and backward dominators (G. Italiano, L. Laura,
 F. Santaroni, 2012).
@@ -29,12 +26,10 @@ class AdjacencyLists:
     `two_way`: every link has an arc in each direction; in that case `out` is sufficient.
     """
 
-    __slots__ = ("arcs", "into", "links", "n", "out", "two_way")
+    __slots__ = ("into", "n", "out", "two_way")
 
     def __init__(self, overlay: Overlay) -> None:
         self.n = overlay.n
-        self.links = overlay.links
-        self.arcs = len(overlay.arc_tail)
         self.two_way = is_two_way(overlay)
         self.out: list[list[tuple[int, int]]] = [[] for _ in range(self.n)]
         self.into: list[list[tuple[int, int]]] = [[] for _ in range(self.n)]
@@ -48,35 +43,29 @@ class AdjacencyLists:
 class Forest:
     """A depth-first search forest of a two-way network, with its single points of failure.
 
-    `order` lists the live brokers in preorder, and ``order[first[u]:last[u]]`` is the subtree of u. `parent` and
-    `parent_link` are -1 for a root. All per-broker values are -1 for a failed broker. `bridges` lists the brokers whose
-    parent link is a bridge. `parts` maps each articulation point to the children whose subtrees it separates.
+    `order` lists the brokers in preorder, and ``order[first[u]:last[u]]`` is the subtree of u. `parent_link` is -1 for
+    a root. `bridges` lists the brokers whose parent link is a bridge. `parts` maps each articulation point to the
+    children whose subtrees it separates.
     """
 
     order: list[int]
     first: list[int]
     last: list[int]
     root: list[int]
-    parent: list[int]
     parent_link: list[int]
     bridges: list[int]
     parts: dict[int, list[int]]
 
 
-def forest(graph: AdjacencyLists, down_links: Iterable[int] = (), down_brokers: Iterable[int] = ()) -> Forest:
-    """Build the depth-first forest of a two-way graph without the failed links and brokers, in linear time."""
+def forest(graph: AdjacencyLists) -> Forest:
+    """Build the depth-first forest of a two-way graph, in linear time."""
     n, out = graph.n, graph.out
-    dead = bytearray(graph.links)
-    for link in down_links:
-        dead[link] = 1
     first = [-1] * n
     last = [-1] * n
     low = [0] * n
     root = [-1] * n
     parent = [-1] * n
     parent_link = [-1] * n
-    for broker in down_brokers:
-        first[broker] = n  # counts as visited, and exceeds every lowpoint
     order: list[int] = []
     bridges: list[int] = []
     parts: dict[int, list[int]] = {}
@@ -94,8 +83,6 @@ def forest(graph: AdjacencyLists, down_links: Iterable[int] = (), down_brokers: 
             for to, link in arcs:
                 number = first[to]
                 if number == -1:
-                    if dead[link]:
-                        continue
                     low[at] = lowpoint
                     first[to] = low[to] = len(order)
                     root[to], parent[to], parent_link[to] = start, at, link
@@ -103,7 +90,7 @@ def forest(graph: AdjacencyLists, down_links: Iterable[int] = (), down_brokers: 
                     stack.append((to, iter(out[to])))
                     break
                 # A parallel link to the parent is a back edge, but the tree link is not.
-                if number < lowpoint and link != above and not dead[link]:
+                if number < lowpoint and link != above:
                     lowpoint = number
             else:
                 low[at] = lowpoint
@@ -119,24 +106,20 @@ def forest(graph: AdjacencyLists, down_links: Iterable[int] = (), down_brokers: 
                 low[up] = min(low[up], lowpoint)
         if len(parts.get(start, ())) < 2:
             parts.pop(start, None)  # a root with one child is not an articulation point
-    for broker in down_brokers:
-        first[broker] = -1
     bridges.sort(key=first.__getitem__)
-    return Forest(order, first, last, root, parent, parent_link, bridges, parts)
+    return Forest(order, first, last, root, parent_link, bridges, parts)
 
 
-def strong_parts(
-    graph: AdjacencyLists, down_links: Iterable[int] = (), down_brokers: Iterable[int] = ()
-) -> tuple[list[int], list[list[int]]]:
-    """Return each broker's strongly connected component (-1 if failed), and the members of each component.
+def strong_parts(graph: AdjacencyLists, omitted: Iterable[int] = ()) -> tuple[list[int], list[list[int]]]:
+    """Return each broker's strongly connected component (-1 if `omitted`), and the members of each component.
 
     Tarjan's algorithm numbers the components so that arcs between them lead to lower numbers.
     """
-    dead, down = set(down_links), set(down_brokers)
+    down = set(omitted)
     successors = {}
     for broker, arcs in enumerate(graph.out):
         if broker not in down:
-            successors[broker] = [head for head, link in arcs if link not in dead and head not in down]
+            successors[broker] = [head for head, _ in arcs if head not in down]
     parts = [members[::-1] for members in strong_components(successors, successors)]
     part = [-1] * graph.n
     for number, members in enumerate(parts):
@@ -145,22 +128,19 @@ def strong_parts(
     return part, parts
 
 
-def suspects(
-    graph: AdjacencyLists, down_links: Iterable[int] = (), down_brokers: Iterable[int] = ()
-) -> tuple[list[int], list[int]]:
+def suspects(graph: AdjacencyLists) -> tuple[list[int], list[int]]:
     """Return the sorted links and brokers whose failure may disconnect a graph with one-way links.
 
     No disconnecting element is missed. Within a strongly connected component, the candidates are a root and its forward
     and backward dominators. Every link between components is a candidate, as are both its ends. The caller must test
     whether a candidate separates a particular pair.
     """
-    dead, down = set(down_links), set(down_brokers)
-    part, parts = strong_parts(graph, dead, down)
+    part, parts = strong_parts(graph)
     links: set[int] = set()
     brokers: set[int] = set()
     for tail in range(graph.n):
         for head, link in graph.out[tail]:
-            if link not in dead and part[tail] != -1 and part[head] not in (-1, part[tail]):
+            if part[head] != part[tail]:
                 links.add(link)
                 brokers.update((tail, head))
     for number, members in enumerate(parts):
@@ -169,9 +149,7 @@ def suspects(
         root = min(members)
         brokers.add(root)
         for arcs in (graph.out, graph.into):
-            inside = {
-                at: [(to, link) for to, link in arcs[at] if link not in dead and part[to] == number] for at in members
-            }
+            inside = {at: [(to, link) for to, link in arcs[at] if part[to] == number] for at in members}
             found_links, found_brokers = _dominating(root, inside)
             links |= found_links
             brokers |= found_brokers

@@ -146,13 +146,12 @@ class Elements:
         """Return the number of elements in the largest tolerated failure."""
         return max(sum(min(limit.most, len(self.pool(limit))) for limit in case) for case in promise.cases)
 
-    def failures(self, promise: Tolerate, size: int, spared: Set[int] = frozenset()) -> Iterator[tuple[int, ...]]:
-        """Yield every tolerated failure of `size` elements once, in canonical order. No `spared` element fails."""
+    def failures(self, promise: Tolerate, size: int) -> Iterator[tuple[int, ...]]:
+        """Yield every tolerated failure of `size` elements once, in canonical order."""
         seen: set[tuple[int, ...]] = set()
         may_repeat = len(promise.cases) > 1
         for split in self.splits(promise, size):
-            draws = (draw._replace(pool=[each for each in draw.pool if each not in spared]) for draw in split)
-            for failure in failures_of(tuple(draws)):
+            for failure in failures_of(split):
                 if failure not in seen:
                     yield failure
                 if may_repeat:

@@ -147,12 +147,7 @@ def test_bridges_and_articulation_points(seed: int) -> None:
     graph.add_nodes_from(range(topology.n))
     for index, link in enumerate(topology.links):
         graph.add_edge(link.tail, link.head, key=index)
-    draw = random.Random(seed)
-    down_links = draw.sample(range(len(topology.links)), min(len(topology.links), draw.randrange(3)))
-    down_brokers = draw.sample(range(topology.n), draw.randrange(min(topology.n, 3)))
-    graph.remove_edges_from([(*topology.links[i][:2], i) for i in down_links])
-    graph.remove_nodes_from(down_brokers)
-    found = forest(AdjacencyLists(topology.overlay), down_links, down_brokers)
+    found = forest(AdjacencyLists(topology.overlay))
     single = nx.Graph(graph)
     bridge_ends = nx.bridges(single) if len(single) else ()
     bridges = {next(iter(graph[a][b])) for a, b in bridge_ends if len(graph[a][b]) == 1}
@@ -161,8 +156,7 @@ def test_bridges_and_articulation_points(seed: int) -> None:
     parts = {frozenset(part) for part in nx.connected_components(single)}
     by_root: dict[int, set[int]] = {}
     for broker, root in enumerate(found.root):
-        if root != -1:
-            by_root.setdefault(root, set()).add(broker)
+        by_root.setdefault(root, set()).add(broker)
     assert {frozenset(part) for part in by_root.values()} == parts
 
 
