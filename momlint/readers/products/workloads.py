@@ -10,6 +10,7 @@ import posixpath
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from typing import Final
 
 from momlint.base.hosts import is_loopback
@@ -106,9 +107,14 @@ def _dialled_hosts(container: Container) -> Iterator[str]:
 
 def _dialled_addresses(container: Container) -> Iterator[Address]:
     for name, variable in container.environment.items():
-        if DISTRIBUTIONS.address.search(f"{name}={variable.value}"):
-            for address in variable.value.split(","):
-                yield read_address(address, At(0, 0, 0, 0))
+        yield from _addresses_in(name, variable.value)
+
+
+@lru_cache(maxsize=10_000)  # Each service asks about the variables of all its neighbours.
+def _addresses_in(name: str, value: str) -> tuple[Address, ...]:
+    if not DISTRIBUTIONS.address.search(f"{name}={value}"):
+        return ()
+    return tuple(read_address(address, At(0, 0, 0, 0)) for address in value.split(","))
 
 
 def dialled_distribution(service: Service, neighbours: Sequence[Service]) -> Distribution | None:

@@ -21,6 +21,8 @@ from momlint.run.config import Config
 from momlint.source.nodes import MappingNode
 
 _FOLDER: Final = "written-files"
+#: The note about single points of failure decides no verdict, and its search grows faster than the design.
+_ADVICE: Final = ("MOM501",)
 
 
 class Confirmation(NamedTuple):
@@ -69,7 +71,7 @@ def check_files(
                 _write(copy, content)
             if path.startswith(f"{os.pardir}/"):
                 originals[copy] = os.path.normpath(os.path.join(folder, path))
-        arguments = Arguments([design], root=root, max_file_mb=max_file_mb, no_respect_gitignore=True)
+        arguments = Arguments([design], ignore=_ADVICE, root=root, max_file_mb=max_file_mb, no_respect_gitignore=True)
         run = Run(arguments, settings=Config())
         with run.on_all_cores():
             report = run.check(progress=progress, finds_root_causes=False)

@@ -17,6 +17,7 @@ from momlint.base.read_cache import Parsed
 from momlint.base.table_limit import LARGE_ROWS, LargeTables, stopping_at
 from momlint.findings import Draft
 from momlint.model.network.lowering import Lowered
+from momlint.model.network.model import Route
 from momlint.model.network.peers import ManifestSettings, PeerKey, Resolution
 from momlint.model.topology.design import servers_by_cluster
 from momlint.model.topology.load import LoadedTopology, Loader, read_documents, read_without_tables
@@ -302,6 +303,11 @@ def _differs(described: Lowered, plain: Lowered) -> bool:
     )
     # The link of a consumer only adds a subscriber.
     consumers = {store.node for cluster in described.clusters for store in cluster.stores if store.consumer}
-    routes = [link.route for link in described.network.all_links() if link.head not in consumers]
-    plain_routes = [link.route for link in plain.network.all_links()]
+    routes = [_unexplained(link.route) for link in described.network.all_links() if link.head not in consumers]
+    plain_routes = [_unexplained(link.route) for link in plain.network.all_links()]
     return not before <= after or routes != plain_routes
+
+
+def _unexplained(route: Route) -> Route:
+    """Return a route without its selector and its bindings, which only word and locate findings."""
+    return route._replace(selector=None, filters=tuple(entry._replace(binding=None) for entry in route.filters))

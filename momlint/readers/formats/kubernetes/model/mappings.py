@@ -12,7 +12,7 @@ def build(at: Scalar, /, **entries: Value | str) -> Table:
     """Return a mapping without its null entries. Plain strings are located at `at`."""
     table = Table()
     for key, entry in entries.items():
-        value = at.with_value(entry)._replace(plain=True) if isinstance(entry, str) else entry
+        value = Scalar(entry, at.source, at.start, at.end, plain=True) if isinstance(entry, str) else entry
         if value is not None:
             table.put((value if isinstance(value, Scalar) else at).with_value(key), value)
     return table

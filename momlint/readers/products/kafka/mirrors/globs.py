@@ -52,7 +52,8 @@ def covers(wide: str, narrow: str) -> bool:
         return wide in ("*", narrow)
     if "?" not in wide and "*" not in wide[:-1]:  # Nearly all filters and ACLs are names or prefixes.
         return narrow.startswith(wide[:-1]) if wide.endswith("*") else wide == narrow
-    return subsumes(glob_words(wide), glob_words(narrow))
+    ending = wide.rpartition("*")[2].rpartition("?")[2]
+    return narrow.endswith(ending) and subsumes(glob_words(wide), glob_words(narrow))
 
 
 def acl_overlap(pattern: str, glob: str) -> str | None:

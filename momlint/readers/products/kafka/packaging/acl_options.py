@@ -61,7 +61,8 @@ def _rights(at: Scalar, options: _Options) -> Iterator[tuple[Table, str]]:
     roles = [by_option for role, by_option in _ROLES.items() if role in options]
     for option, kind in _KINDS.items():
         operations = [operation for role in roles for operation in role.get(option, ())] if roles else stated
-        for name, operation in product(options.get(option, ()), operations):
-            yield build(at, type=kind, name=name, patternType="literal" if kind == "cluster" else pattern), operation
+        for name in options.get(option, ()):
+            resource = build(at, type=kind, name=name, patternType="literal" if kind == "cluster" else pattern)
+            yield from ((resource, operation) for operation in operations)
     if "producer" in options and "idempotent" in options:
         yield build(at, type="cluster"), "IdempotentWrite"
