@@ -1,4 +1,4 @@
-"""Runs small Kafka designs with each kind of client, and without one listed setting."""
+"""Runs small Kafka designs through a change, with each kind of client, and without one listed setting."""
 
 from contextlib import ExitStack
 from typing import NamedTuple
@@ -7,6 +7,7 @@ import pytest
 import yaml
 
 from tests.brokers.trials.cases import Case, Edit, side_by_side
+from tests.brokers.trials.change_cases import Series, series_outcome
 from tests.brokers.trials.clients import ANSWER_SECONDS, Batch, Reader
 from tests.brokers.trials.designs import write_design
 from tests.brokers.trials.kafka_clients import (
@@ -29,8 +30,9 @@ from tests.brokers.trials.kafka_designs import (
 from tests.brokers.trials.project import Project
 from tests.brokers.trials.promises import Promises
 from tests.brokers.trials.trial import write_files
+from tests.support.budget import seeds
 
-pytestmark = [pytest.mark.slow, pytest.mark.release]
+pytestmark = pytest.mark.slow
 
 
 def without(files, setting):
@@ -94,11 +96,21 @@ def trials(request):
         yield started
 
 
+#: The first seed has two servers and a flow with `durable` topics. Its change forbids a topic that the flow has copied.
+@pytest.mark.parametrize("seed", seeds(1, first=41))
+def test_running_clusters_follow_a_random_change(seed, tmp_path):
+    outcome, _ = series_outcome(Series(f"kafka:{seed}", starts=1, servers=2, most=0), tmp_path)
+    assert outcome.fault is None
+    assert outcome.starts
+
+
+@pytest.mark.release
 @pytest.mark.parametrize("name", SOUND)
 def test_the_written_settings_serve_each_kind_of_client(name, trials):
     assert trials[name].result() is None
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("name", MISSING_SETTINGS)
 def test_a_missing_setting_breaks_a_promise(name, trials):
     fault = trials[name].result()
@@ -122,6 +134,7 @@ def texts_at(reader, clients):
     return texts
 
 
+@pytest.mark.release
 @pytest.mark.parametrize("client_kind", [KafkaClients, ShareGroupClients])
 def test_a_group_needs_its_listed_setting_to_read_the_earlier_records_at_a_standby(client_kind, tmp_path):
     file = write_design(yaml.safe_load(STANDBY), tmp_path)

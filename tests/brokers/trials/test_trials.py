@@ -133,12 +133,6 @@ def test_a_random_rabbitmq_design_keeps_its_promises(seed, tmp_path):
     assert outcome(Case(("rabbitmq", seed)), tmp_path) is None
 
 
-#: The design of the first seed has two servers, a flow with a deny list, `durable` and `never`.
-@pytest.mark.parametrize("seed", seeds(1, first=40))
-def test_a_random_kafka_design_keeps_its_promises(seed, tmp_path):
-    assert outcome(Case(("kafka", seed)), tmp_path) is None
-
-
 @pytest.mark.release
 @pytest.mark.parametrize("product", ["rabbitmq", "kafka"])
 def test_a_starter_with_clusters_survives_each_kind_of_failure(product, tmp_path):
