@@ -354,3 +354,14 @@ topics:
     report = kafka(("main", "abc"), rest=rest)
     assert "three-brokers" in dict(report.verdict.assumptions)
     assert "has at least three: `lake`" in " ".join(render("text", report).text.split())
+
+
+@pytest.mark.every_case
+@pytest.mark.parametrize(
+    ("topic", "keys", "is_listed"), [("orders", "", False), ("orders", "partitions: 2", True), ("orders.*", "", True)]
+)
+def test_a_kafka_consumer_starts_at_the_first_record_if_new_partitions_may_appear(topic, keys, is_listed):
+    entry = f'"{topic}": {{publishers: [hub], subscribers: [hub], durable: true, rate: 1/s, max_outage: 1h, {keys}}}'
+    report = momlint.check_text(f"momlint: 1\nrouting: {{product: kafka}}\nbrokers: [hub]\ntopics:\n  {entry}\n")
+    assert report.verdict.status == "proved"
+    assert ("auto.offset.reset" in {setting.name for setting in report.verdict.settings}) == is_listed

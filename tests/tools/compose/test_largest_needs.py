@@ -96,3 +96,10 @@ def test_a_nats_stream_outlasts_the_longest_outage_of_its_subscribers(files):
     link = "between: [shop, hub], kind: leaf, durable: true, backlog: {max_messages: 100000, max_age: 10min}"
     written = files("nats", "hub-1: {cluster: hub}, shop: {}", topics, [link])
     assert json.loads(written["streams/SALES_hub.json"])["max_age"] == 2 * 60 * 60 * 10**9
+
+
+def test_one_server_with_a_rack_makes_a_nats_supercluster_place_replicas_by_tag(files):
+    brokers = '"hub-{n}": {for_each: {n: 1..3}, cluster: hub, rack: "r{n}"}, us-1: {cluster: us}'
+    topics = [f"sales: {{{LOCAL}, replicas: 3}}"]
+    written = files("nats", brokers, topics, ["between: [hub, us], kind: gateway"])
+    assert all("unique_tag" in written[f"servers/{server}.conf"] for server in ("hub-1", "us-1"))

@@ -257,3 +257,10 @@ def test_a_narrower_link_of_0_11_is_a_loss(run, of_0_11):
 def test_an_edited_file_of_0_11_settles_no_session(run, of_0_11):
     Path("deploy/shop/mosquitto.conf").unlink()
     assert "only the unedited `shop/mosquitto.conf`" in refused(run, of_0_11)
+
+
+def test_a_narrower_filter_unsubscribes_only_from_a_session_that_the_remote_broker_saves(run):
+    link = 'from: shop, to: hub, durable: true, topics: ["{}/#"]'
+    topics = '"sales/eu/#": {publishers: [shop], subscribers: [hub], durable: true}'
+    changed(run, design(link.format("sales"), topics=topics), design(link.format("sales/eu"), topics=topics))
+    assert lines("shop/mosquitto.conf", "topic ") == ["topic sales/eu/# out 1"]
