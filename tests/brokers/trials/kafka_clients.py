@@ -35,6 +35,8 @@ _PRODUCER_TIMEOUTS = {
 _CONSUMER_TIMEOUTS = {"metadata.max.age.ms": 3000, "session.timeout.ms": 20_000, "fetch.max.wait.ms": 2000}
 _ADMIN_TIMEOUTS = {"request.timeout.ms": 10_000, "default.api.timeout.ms": 10_000}
 _WORKER_PORT = 8083
+#: An internal topic of a flow has the name of the cluster at its other end.
+_FLOW_STATE = re.compile(r"mm2-(?P<kind>[a-z-]+)\.(?P<other>.+?)\.internal")
 #: An old record expires this long after it is written, if its topic keeps records for just ``max_outage``.
 _SPARE_SECONDS = 3600
 #: A record may have 1 MiB, and the producer of a MirrorMaker task buffers 32 MiB.
@@ -152,8 +154,9 @@ class KafkaClients(Clients):
                 yield from self._attempts_of_flow(source, target)
 
     def attempts_of_removed(self, link: Credentials, topics: Sequence[str]) -> Iterator[Attempt]:
+        """Also read the state of the flows. At its target, a flow could read only that."""
         for cluster in self.promises.brokers:
-            for topic in (name for name in self._existing_topics(cluster) if name in topics):
+            for topic in (name for name in self._existing_topics(cluster) if name in topics or name.startswith("mm2-")):
                 yield self._attempt(cluster, link.certificate.stem, "read", topic)
 
     def old_logins(self) -> Iterator[Attempt]:
@@ -182,7 +185,7 @@ class KafkaClients(Clients):
     def _attempts_of_applications(self, cluster: str) -> Iterator[Attempt]:
         attempt = partial(self._attempt, cluster, application_login(cluster).name)
         yield Attempt(f"an application uses its own topic at {cluster}", partial(self._uses_own_topic, cluster), True)
-        topics = self._existing_topics(cluster)
+        topics = self._protected_topics(cluster)
         for topic in topics:
             yield attempt("delete", topic)
         yield from (attempt(action, topics[-1]) for action in ("change", "grant"))
@@ -198,7 +201,7 @@ class KafkaClients(Clients):
         allowed, denied = (
             lists.get(key, "").replace(", ", "|").replace("\\\\", "\\") for key in ("topics", "topics.exclude")
         )
-        for topic in self._existing_topics(source):
+        for topic in self._protected_topics(source):
             is_listed = re.fullmatch(allowed, topic) and not re.fullmatch(denied, topic)
             # An ACL has only a prefix, so it withholds from `*.eu` only the topics that the design names.
             is_named = topic.startswith(("__", "mm2-")) or topic in self._created_topics(source)
@@ -234,6 +237,17 @@ class KafkaClients(Clients):
             cluster
         )
         return sorted(name for name in names if name.startswith(("__", "mm2-")) or name in planned)
+
+    def _protected_topics(self, cluster: str) -> list[str]:
+        """Leave out the state of removed flows. Like a removed topic, it is no longer a part of the plan."""
+
+        def is_of_removed_flow(topic: str) -> bool:
+            if not (state := _FLOW_STATE.match(topic)):
+                return False
+            ends = (cluster, state["other"]) if state["kind"] == "offset-syncs" else (state["other"], cluster)
+            return not self._workers(*ends)
+
+        return [topic for topic in self._existing_topics(cluster) if not is_of_removed_flow(topic)]
 
     def _attempt(self, cluster: str, login: str, action: str, name: str) -> Attempt:
         return Attempt(
