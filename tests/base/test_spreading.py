@@ -76,13 +76,23 @@ def die(number):
     return number
 
 
+def die_while_sending(number):
+    def send_a_part(connection, reply):
+        os.write(connection.fileno(), len(reply).to_bytes(4) + reply[:1])
+        os.kill(os.getpid(), signal.SIGKILL)
+
+    if os.getpid() != PARENT and number == 2:
+        forking.Connection.send_bytes = send_a_part
+    return number
+
+
 def fail(number):
     if os.getpid() != PARENT:
         raise MemoryError
     return number
 
 
-@pytest.mark.parametrize("task", [int, die, fail])
+@pytest.mark.parametrize("task", [int, die, die_while_sending, fail])
 @pytest.mark.parametrize("workers", [2, 3])
 @pytest.mark.slow
 def test_results_keep_their_order_whatever_happens_to_the_workers(task_seconds, task, workers):
