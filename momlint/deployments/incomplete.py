@@ -236,8 +236,7 @@ def account_for_optional_fragments(
     idle = {_key(finding) for finding in possible if finding.meaning.link is LinkEffect.BROKEN}
     harmful = [finding for finding in possible if _key(finding) not in idle]
     if not (harmful or is_needed):
-        result.findings = [finding for finding in result.findings if _key(finding) not in idle]
-        return result
+        return replace(result, findings=[finding for finding in result.findings if _key(finding) not in idle])
     conditions = [
         index
         for index, finding in enumerate(certain.findings)

@@ -22,7 +22,7 @@ from momlint.base.phrasing import phrase
 from momlint.findings import Position, Problem, Related, Span
 from momlint.source.decoding import LINE_BREAK, Text
 from momlint.source.excerpts import excerpt
-from momlint.source.expanding import MappingResolver, measure
+from momlint.source.expanding import ExpandedSizes, MappingResolver
 from momlint.source.libyaml import LibyamlStream, load_libyaml
 from momlint.source.nodes import AliasUse, MappingNode, Node, Positioned, ScalarNode, SequenceNode
 from momlint.source.regions import Abandoned, DocumentRegion, ReadingLimits, most_merged
@@ -83,7 +83,7 @@ class _Composer:
         #: The `id` of each collection that contains an alias or a complex key, and so needs `settle`.
         self._unusual: set[int] = set()
         self._mappings.open_document(self._region)
-        self._measured: dict[int, tuple[int, int]] = {}
+        self._sizes = ExpandedSizes()
 
     def run(self, index: int) -> int | None:
         """Parse from the line that starts at offset `index`. Return the offset to resume at after an error, or None."""
@@ -407,7 +407,7 @@ class _Composer:
         children.append(use)
         if parent is not None:
             self._unusual.add(id(parent))
-        size, depth = measure(target, self._measured)
+        size, depth = self._sizes.of(target)
         self._alias_nodes += size
         if self._alias_nodes > self.limits.alias_nodes:
             message = phrase("alias-limit", name=name, limit=self.limits.alias_nodes)

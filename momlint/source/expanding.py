@@ -11,33 +11,39 @@ from momlint.source.nodes import AliasUse, MappingEntry, MappingNode, Node, Posi
 from momlint.source.regions import Abandoned, DocumentRegion
 
 
-def measure(node: Node, done: dict[int, tuple[int, int]]) -> tuple[int, int]:
-    """Return the node count and nesting depth of a node with aliases expanded. `done` caches the collections."""
-    if isinstance(node, ScalarNode):
-        return 1, 0
-    todo = [node]
-    while todo:
-        current = todo[-1]
-        if id(current) in done:
-            todo.pop()
-            continue
-        size, depth = 1, 1
-        waiting = []
-        for child in current.children:
-            target = child.target if isinstance(child, AliasUse) else child
-            if isinstance(target, ScalarNode):
-                size += 1
-            elif id(target) in done:
-                inner_size, inner_depth = done[id(target)]
-                size += inner_size
-                depth = max(depth, inner_depth + 1)
+class ExpandedSizes:
+    """Measures the nodes of one document, and each collection only once."""
+
+    def __init__(self) -> None:
+        self._done: dict[int, tuple[int, int]] = {}
+
+    def of(self, node: Node) -> tuple[int, int]:
+        """Return the node count and nesting depth of a node with aliases expanded."""
+        if isinstance(node, ScalarNode):
+            return 1, 0
+        done, todo = self._done, [node]
+        while todo:
+            current = todo[-1]
+            if id(current) in done:
+                todo.pop()
+                continue
+            size, depth = 1, 1
+            waiting = []
+            for child in current.children:
+                target = child.target if isinstance(child, AliasUse) else child
+                if isinstance(target, ScalarNode):
+                    size += 1
+                elif id(target) in done:
+                    inner_size, inner_depth = done[id(target)]
+                    size += inner_size
+                    depth = max(depth, inner_depth + 1)
+                else:
+                    waiting.append(target)
+            if waiting:
+                todo.extend(waiting)
             else:
-                waiting.append(target)
-        if waiting:
-            todo.extend(waiting)
-        else:
-            done[id(current)] = size, depth
-    return done[id(node)]
+                done[id(current)] = size, depth
+        return done[id(node)]
 
 
 class MappingResolver:

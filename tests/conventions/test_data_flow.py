@@ -31,8 +31,6 @@ EXCEPTIONS = {
     ),
     "analysers/bridged/plan/mosquitto/brokers.py: _bridge_or_none": "It is a step of building the plan that it gets.",
 }
-#: The rule does not hold in these packages yet. Most of their functions collect problems while they read.
-UNCHECKED_PACKAGES = ("deployments/", "lint/", "model/", "readers/", "source/", "tools/")
 
 
 def context_fields() -> set[str]:
@@ -75,8 +73,7 @@ def test_no_other_file_writes_a_field_of_a_context() -> None:
 def test_a_function_that_says_return_writes_into_no_argument() -> None:
     """Return the new data, and let the caller record it. If the function is an action, say what it does instead."""
     assert len(EXCEPTIONS) <= 10
-    found = {name: written for name, written in queries_that_write().items() if not name.startswith(UNCHECKED_PACKAGES)}
-    assert {name: written for name, written in found.items() if name not in EXCEPTIONS} == {}
+    assert {name: written for name, written in queries_that_write().items() if name not in EXCEPTIONS} == {}
 
 
 @pytest.mark.every_case

@@ -29,8 +29,7 @@ class Change(NamedTuple):
 
 def change_between(old: Catalogue, new: Catalogue) -> Change:
     """Compare the rows of two versions."""
-    numbers: dict[tuple[object, ...], int] = {}
-    old_rows, new_rows = _rows_by_stem(old, numbers), _rows_by_stem(new, numbers)
+    old_rows, new_rows = _rows_by_stem(old, new)
     edited = {stem for stem, _ in old_rows.items() ^ new_rows.items()}
     needed = set(_stems_with_new_prefixes(old, new))
     for catalogue in (old, new):
@@ -38,18 +37,20 @@ def change_between(old: Catalogue, new: Catalogue) -> Change:
     return Change(edited, needed, _entries_of(old) == _entries_of(new))
 
 
-def _rows_by_stem(catalogue: Catalogue, numbers: dict[tuple[object, ...], int]) -> dict[str, int]:
-    """Return a number for the rows of each stem. Equal rows get the same one from `numbers`, in either version."""
-    units = catalogue.units
-    is_ordered = any(rows.layout.is_ordered for rows in units.tables)
-    folder = os.path.dirname(catalogue.file) or os.curdir
-    files = {rows: os.path.relpath(rows.table.file, folder) for rows in units.tables}
-    patterns = units.patterns()
-    of_pattern = {}
-    for pattern in set(patterns):
-        rows = [(files[row.rows], row.prefix, *row.values.items()) for row in units.rows_of(pattern)]
-        of_pattern[pattern] = numbers.setdefault(tuple(rows if is_ordered else sorted(rows)), len(numbers))
-    return dict(zip(units.numbers, map(of_pattern.__getitem__, patterns), strict=False))
+def _rows_by_stem(*catalogues: Catalogue) -> Iterator[dict[str, int]]:
+    """Yield for each version a number for the rows of each stem. Equal rows get the same number in all versions."""
+    numbers: dict[tuple[object, ...], int] = {}
+    for catalogue in catalogues:
+        units = catalogue.units
+        is_ordered = any(rows.layout.is_ordered for rows in units.tables)
+        folder = os.path.dirname(catalogue.file) or os.curdir
+        files = {rows: os.path.relpath(rows.table.file, folder) for rows in units.tables}
+        patterns = units.patterns()
+        of_pattern = {}
+        for pattern in set(patterns):
+            rows = [(files[row.rows], row.prefix, *row.values.items()) for row in units.rows_of(pattern)]
+            of_pattern[pattern] = numbers.setdefault(tuple(rows if is_ordered else sorted(rows)), len(numbers))
+        yield dict(zip(units.numbers, map(of_pattern.__getitem__, patterns), strict=False))
 
 
 def _entries_of(catalogue: Catalogue) -> list[object]:

@@ -22,8 +22,8 @@ def symbolic_host(name: str) -> str:
     return re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-") + ".computed"
 
 
-def rendered_mount(project: Project, path: str, content: LocatedString, at: Scalar) -> Mount:
-    """Return a mount of rendered text, and record in `project` where the text comes from."""
+def register_rendered_text(project: Project, path: str, content: LocatedString, at: Scalar) -> Mount:
+    """Record in `project` where a rendered text comes from. Return the text as a mount."""
     name = f"{project.file}#{len(project.origins)}{path}"
     project.origins[name] = (content or LocatedString([at.with_value("\n")])).origin(name)
     return Mount(path, at, name, at.with_value(str(content)))

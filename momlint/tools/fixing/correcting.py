@@ -33,7 +33,7 @@ _EFFORT = 8
 
 
 def apply_corrections(trials: FixTrials, state: Snapshot, why: dict[tuple[object, ...], str]) -> tuple[Snapshot, bool]:
-    """Return the state after the corrections, and whether the user must choose the edit for a remaining finding.
+    """Apply the corrections. Return the new state, and whether the user must choose the edit for another finding.
 
     `why` receives the reason for each correction that is not applied.
     """

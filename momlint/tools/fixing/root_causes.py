@@ -29,7 +29,7 @@ def is_searched(state: Snapshot) -> bool:
 
 
 def fix_root_causes(trials: FixTrials, state: Snapshot, declined: dict[FindingKey, str]) -> Snapshot:
-    """Return the state after the advised edits. `declined` receives the reason for each one that is not made.
+    """Make the advised edits, and return the new state. `declined` receives the reason for each that is not made.
 
     Another fix must not silence the findings of such an edit, so they go into `trials.left_to_author`.
     """

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from types import MappingProxyType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from momlint.analysers.answers import ANSWER_SECONDS, NOTHING_FAILED, Failure, Route, RouteAnswer, Scenario
 from momlint.analysers.routed.answers.routes import RoutedAnswers
@@ -79,9 +79,14 @@ def draw(
     if sight.failed:
         supposed = answers.scenario(sight.failed).failure
     most_pairs = _most_pairs(answers)
-    listed = _listed_scenarios(answers, picture, supposed, sight.most, most_pairs)
+    listed, picture.tolerated, lacks_single_failures = _listed_scenarios(answers, supposed, sight.most, most_pairs)
+    if lacks_single_failures:
+        instead = "" if sight.most is None else " Simulate a failure to see its effect."
+        picture.notes.append(f"The failures of single links and brokers are too many to show.{instead}")
     if picture.tolerated == "some" and sight.most is None:
-        listed += _sampled_scenarios(answers, picture, findings, known={scenario.failure for _, scenario in listed})
+        sampled = _sampled_scenarios(answers, findings, known={scenario.failure for _, scenario in listed})
+        picture.notes.append(f"The page offers {len(sampled)} of the tolerated failures. The verdict covers all.")
+        listed += sampled
     picture.states = [_drawn_scenario(loaded, places, kind, scenario) for kind, scenario in listed]
     # Normal operation is the first scenario.
     normal = next((number for number, (_, scenario) in enumerate(listed) if not scenario.names), 0)
@@ -139,18 +144,23 @@ def _most_pairs(answers: RoutedAnswers) -> int:
     return max(1, min(MAX_PAIRS, answers.required_pairs(0)[1] if topology.topics else len(topology.brokers) ** 2))
 
 
-def _listed_scenarios(
-    answers: RoutedAnswers, picture: Picture, supposed: Failure | None, most: int | None, most_pairs: int
-) -> list[tuple[StateKind, Scenario]]:
+class _Listing(NamedTuple):
+    """The scenarios that fit a page. `tolerated` says how many of the tolerated failures are among them."""
+
+    scenarios: list[tuple[StateKind, Scenario]]
+    tolerated: Literal["none", "some", "all"]
+    lacks_single_failures: bool = False
+
+
+def _listed_scenarios(answers: RoutedAnswers, supposed: Failure | None, most: int | None, most_pairs: int) -> _Listing:
     """Return the declared scenarios, and then the other failures that fit."""
     topology = answers.topology
     listed: list[tuple[StateKind, Scenario]] = [("colour", scenario) for scenario in answers.declared()]
     listed = listed or [("supposed", answers.scenario())]
-    if topology.tolerate is not None:
-        picture.tolerated = "all"
+    complete: Literal["none", "all"] = "none" if topology.tolerate is None else "all"
     # Recovery routes exist only for the declared scenarios. Without them, any failure can be traced.
     if topology.recovery_rows is not None:
-        return listed
+        return _Listing(listed, complete)
     known = {scenario.failure for _, scenario in listed}
     for failure in (supposed, NOTHING_FAILED):
         if failure is not None and failure not in known:
@@ -163,28 +173,24 @@ def _listed_scenarios(
     is_listable = answers.count_tolerated() <= MAX_PROMISED
     tolerated = [failure for failure in answers.tolerated() if failure not in known] if is_listable else []
     if not is_listable or (tolerated and len(listed) + len(tolerated) > most_states):
-        picture.tolerated = "some"
-    else:
-        listed += (("promised", answers.scenario_of(failure)) for failure in tolerated)
+        return _Listing(listed, "some", lacks_single_failures=True)
+    listed += (("promised", answers.scenario_of(failure)) for failure in tolerated)
     known.update(tolerated)
     single = [Failure.of(links=[link]) for link in range(len(topology.links))]
     single += (Failure.of(brokers=[broker]) for broker in range(len(topology.brokers)))
     single = [failure for failure in single if failure not in known]
-    if picture.tolerated == "some" or len(listed) + len(single) > most_states:
-        instead = "" if most is None else " Simulate a failure to see its effect."
-        picture.notes.append(f"The failures of single links and brokers are too many to show.{instead}")
-    else:
-        listed += (("supposed", answers.scenario_of(failure)) for failure in single)
-    return listed
+    if len(listed) + len(single) > most_states:
+        return _Listing(listed, complete, lacks_single_failures=True)
+    listed += (("supposed", answers.scenario_of(failure)) for failure in single)
+    return _Listing(listed, complete)
 
 
 def _sampled_scenarios(
-    answers: RoutedAnswers, picture: Picture, findings: Sequence[Finding], known: Collection[Failure]
+    answers: RoutedAnswers, findings: Sequence[Finding], known: Collection[Failure]
 ) -> list[tuple[StateKind, Scenario]]:
     """Return a few tolerated failures, starting with those that errors name."""
     cuts = (finding.witness.cut for finding in findings if finding.witness and finding.severity == "error")
     sampled = [failure for failure in answers.sample_of_tolerated(cuts, _SAMPLED) if failure not in known]
-    picture.notes.append(f"The page offers {len(sampled)} of the tolerated failures. The verdict covers all.")
     return [("promised", answers.scenario_of(failure)) for failure in sampled]
 
 

@@ -299,7 +299,7 @@ class _Selection(NamedTuple):
         for path in filter(lambda path: _section(checked, path), _NAMES):
             homes = ((key, self.homes.get((document, path, key))) for key, _ in _items(checked, path))
             keys = [key for key, home in homes if home is not None and self._has(home[:1])]
-            values[path] = _only(_section(checked, path), keys, path, kept) or None
+            values[path] = _keep_only(_section(checked, path), keys, path, kept) or None
         # Keep every scenario and group, but only with the members that belong here.
         groups = {name for name, _ in _items(checked, ("groups",))}
         for path in filter(lambda path: _section(checked, path), _FAILING):
@@ -310,7 +310,7 @@ class _Selection(NamedTuple):
                     for position, member in enumerate(members or ())
                     if member in groups or self._may_fail(member)
                 ]
-                values[path][name] = [*map(self._narrowed, _only(members or [], keys, (*path, name), kept))]
+                values[path][name] = [*map(self._narrowed, _keep_only(members or [], keys, (*path, name), kept))]
         brokers = {name: entry for name, entry in _items(checked, ("brokers",)) if self._has(self.owners.get(name, ()))}
         values["brokers",] = brokers or None
         topics = values.get(("topics",)) or {}
@@ -359,7 +359,7 @@ class _Selection(NamedTuple):
         if not names:
             return {}
         keys = [position for position, name in enumerate(names) if self._has(self.owners.get(name, ()))]
-        return {path: _only(names, keys, path, kept)}
+        return {path: _keep_only(names, keys, path, kept)}
 
     def _tolerated(self, tolerate: Tolerated | None, at: Path, kept: dict[Path, list[int]]) -> Tolerated | None:
         """Return the ``tolerate`` at a path without the brokers, sites and clusters of other topologies."""
@@ -378,7 +378,7 @@ class _Selection(NamedTuple):
                 if not keys:
                     case = changed(case, among=None, brokers=0, clusters=0)
                 elif len(keys) < len(names):
-                    case = changed(case, among=_only(names, keys, (*path, "among"), kept))
+                    case = changed(case, among=_keep_only(names, keys, (*path, "among"), kept))
             cases.append(case)
         return cases if isinstance(tolerate, list) else cases[0]
 
@@ -395,8 +395,8 @@ class _Selection(NamedTuple):
         return self._has(next((self.failing[name] for name in prefixes if name in self.failing), ()))
 
 
-def _only(section: Any, keys: Sequence[Any], path: Path, kept: dict[Path, list[int]]) -> Any:
-    """Return the entries of a mapping or list with these keys. Record a list's source positions in `kept`."""
+def _keep_only(section: Any, keys: Sequence[Any], path: Path, kept: dict[Path, list[int]]) -> Any:
+    """Narrow a mapping or list to the entries with these keys, and record a list's source positions in `kept`."""
     if isinstance(section, dict):
         return {key: section[key] for key in keys}
     kept[path] = [kept[path][key] for key in keys] if path in kept else [*keys]

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
     from momlint.model.topology.resolved import Topology
 
 
-def backlogs_of(
+def resolve_backlogs(
     context: ResolutionContext, entry: LinkEntry, link: Place, ends: tuple[str, str]
 ) -> tuple[Backlog, ...]:
-    """Return the limits of a link that has ``backlog``: one record for both directions, or one for each."""
+    """Resolve a link's ``backlog`` to one record for both directions, or one for each. Report a wrong direction."""
     assert entry.backlog is not None
     place = link.below("backlog")
     if not isinstance(entry.backlog, dict):

@@ -54,8 +54,8 @@ def resolve_bridged(
             for role, clients in (("producers", queue.producers), ("consumers", queue.consumers)):
                 brokers.look_up_list(clients or (), number, ("queues", name, role))
     topology.links = [with_valid_filters(context, topology.syntax, link) for link in topology.links]
-    topology.subscriptions = topology.subscriptions and _valid(context, topology.syntax, topology.subscriptions)
-    topology.publications = topology.publications and _valid(context, topology.syntax, topology.publications)
+    topology.subscriptions = topology.subscriptions and _drop_invalid(context, topology.syntax, topology.subscriptions)
+    topology.publications = topology.publications and _drop_invalid(context, topology.syntax, topology.publications)
 
 
 def with_valid_filters(context: ResolutionContext, syntax: Syntax, link: Link) -> Link:
@@ -63,12 +63,12 @@ def with_valid_filters(context: ResolutionContext, syntax: Syntax, link: Link) -
     filters = link.filters
     if not filters:
         return link
-    valid = _valid(context, syntax, filters)
+    valid = _drop_invalid(context, syntax, filters)
     return replace(link, filters=tuple(valid)) if len(valid) < len(filters) else link
 
 
-def _valid(context: ResolutionContext, syntax: Syntax, filters: Sequence[Filter]) -> list[Filter]:
-    """Return the valid filters. Report Kafka regular expressions that cannot be compiled, and misuse of `to`."""
+def _drop_invalid(context: ResolutionContext, syntax: Syntax, filters: Sequence[Filter]) -> list[Filter]:
+    """Report and drop the filters with a Kafka regular expression that cannot be compiled, or a misuse of `to`."""
     valid = []
     for entry in filters:
         mistake = regex_mistake(entry.filter, entry.syntax or syntax, entry.place)

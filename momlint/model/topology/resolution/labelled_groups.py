@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Literal
 
 from momlint.base.phrasing import listed, phrase
@@ -14,10 +14,10 @@ from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Broker, Group
 
 
-def labelled_groups(
+def resolve_labelled_groups(
     context: ResolutionContext, brokers: Sequence[Broker], clusters: Sequence[Cluster], key: Literal["site", "zone"]
 ) -> list[Group]:
-    """Return a group for each value of a key, located at its first broker. Report a declared cluster without it."""
+    """Resolve each value of a key to a group, located at its first broker. Report a declared cluster without it."""
     declared = [
         cluster
         for cluster in clusters
@@ -51,7 +51,12 @@ def labelled_groups(
             continue  # Without a label, the failure is judged as for a file that is no design.
         for member in written:
             places.setdefault(getattr(member.entry, key), member.place)
-        for server, label in _labels_of_servers(context, name, cluster, key).items():
+        from momlint.model.topology.resolution.designed_members import designed_labels
+
+        labels = designed_labels(written, cluster, key)
+        if labels is None:
+            context.drafts.append(_unmatched_servers(name, cluster, key, written[0].place))
+        for server, label in (labels or {}).items():
             members[label].append(server)
         if len(own_labels) == 1:  # The cluster may have servers that the files do not show.
             plain[own_labels.pop()] += (numbers[node] for node in cluster.nodes if node in numbers)
@@ -60,16 +65,7 @@ def labelled_groups(
             message = phrase("member-lacks-counted-label", cluster=unlabelled[place], key=key)
             context.drafts.append(Draft("MOM102", place.key, message, f"add `{key}` to each of its brokers"))
             context.incomplete.add("brokers")
-    # A deployed cluster fails with a site in which the file puts all its members.
-    # Outside Kubernetes, a design may also write it as one broker.
-    deployed = []
-    for cluster in clusters:
-        if cluster.name in context.origins.members:
-            is_placed = context.is_design or cluster.name in label_of
-        else:
-            is_placed = context.is_design and cluster.placement is None and not cluster.is_plain_broker
-        if is_placed:
-            deployed.append(cluster)
+    deployed = [cluster for cluster in clusters if _fails_as_a_whole(context, cluster, label_of)]
     membership = ClusterMembership(brokers, declared or deployed)
     groups = []
     for label, place in places.items():
@@ -91,18 +87,22 @@ def placed_by_design(context: ResolutionContext, clusters: Sequence[Cluster]) ->
     return deployed_clusters(context.origins.members, outside)
 
 
-def _labels_of_servers(context: ResolutionContext, name: str, cluster: Cluster, key: str) -> dict[str, str]:
-    """Return the label of each server of a deployed cluster. If they are unknown, report that and return none."""
-    from momlint.model.topology.resolution.designed_members import designed_labels
+def _fails_as_a_whole(context: ResolutionContext, cluster: Cluster, brokers: Collection[str]) -> bool:
+    """Return whether a deployed cluster fails with a site in which the file puts all its members.
 
-    written = context.origins.members[name]
-    labels = designed_labels(written, cluster, key)
-    if labels is None:
-        servers = listed([member.name for member in cluster.members], 3)
-        message = phrase("servers-not-matched", cluster=name, key=key, servers=servers)
-        help_ = "give the brokers the names of the deployed servers, or list those names under `hosts`"
-        context.drafts.append(Draft("MOM816", written[0].place.below(key), message, help_))
-    return labels or {}
+    Outside Kubernetes, a design may also write the cluster as one broker.
+    """
+    if cluster.name in context.origins.members:
+        return context.is_design or cluster.name in brokers
+    return context.is_design and cluster.placement is None and not cluster.is_plain_broker
+
+
+def _unmatched_servers(name: str, cluster: Cluster, key: str, place: Place) -> Draft:
+    """Return the finding about a deployed cluster whose servers match no written member, and so have no label."""
+    servers = listed([member.name for member in cluster.members], 3)
+    message = phrase("servers-not-matched", cluster=name, key=key, servers=servers)
+    help_ = "give the brokers the names of the deployed servers, or list those names under `hosts`"
+    return Draft("MOM816", place.below(key), message, help_)
 
 
 def cluster_groups(context: ResolutionContext, brokers: Sequence[Broker], clusters: Sequence[Cluster]) -> list[Group]:

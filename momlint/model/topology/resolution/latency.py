@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 
 
 def resolve_budgets(context: ResolutionContext, entry: TopicEntry, topic: Place) -> tuple[float | None, float | None]:
-    """Return a topic's latency budget for every scenario, and its tighter one for normal operation."""
+    """Resolve a topic's latency budget for every scenario, and its tighter one for normal operation.
+
+    Report a budget that is empty, or higher for normal operation than for a failure.
+    """
     budget = entry.max_latency_ms
     if budget is None or isinstance(budget, float):
         return budget, None

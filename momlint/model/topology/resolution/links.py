@@ -12,7 +12,7 @@ from momlint.model.facts.choices import AddressChoice, Choice
 from momlint.model.facts.selectors import LinkSelector
 from momlint.model.facts.syntaxes import Syntax
 from momlint.model.facts.wiring import UNWIRED, Wiring
-from momlint.model.topology.resolution.backlogs import backlogs_of
+from momlint.model.topology.resolution.backlogs import resolve_backlogs
 from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolved import Link, LinkFilter
@@ -216,7 +216,7 @@ class Links:
             deduplicated=entry.deduplicated,
             echo=entry.echo,
             durable=entry.durable,
-            backlogs=() if entry.backlog is None else backlogs_of(self._context, entry, place, ends),
+            backlogs=() if entry.backlog is None else resolve_backlogs(self._context, entry, place, ends),
             unguarded=entry.unguarded or entry.forgets,
             forgets=entry.forgets,
             alternatives=self._alternatives(number, path, ends, entry.alternatives) if entry.alternatives else (),

@@ -102,7 +102,7 @@ class RecoveryResolver:
                     self._context.report_duplicate(f"the recovery table of broker `{broker_name}`", place, first)
                     self._context.incomplete.add("failures.recovery")
                     continue
-                rows += self._table(broker_name, entries, place, known)
+                rows += self._resolve_table(broker_name, entries, place, known)
         # An empty section counts as absent, unless it is empty because its routes were invalid.
         has_routes = bool(rows or self._pattern_routes)
         is_absent = not has_routes and "failures.recovery" not in self._context.incomplete
@@ -129,14 +129,17 @@ class RecoveryResolver:
                 return PlanRecord(planned.network, frozenset(planned.added), tables)
         return None
 
-    def _table(
+    def _resolve_table(
         self,
         broker_name: str,
         entries: Sequence[RecoveryRowEntry] | None,
         place: Place,
         known: tuple[tuple[str, ...], tuple[str, ...]],
     ) -> list[RecoveryRow]:
-        """Return the valid exact routes of one table, and keep those with patterns. See `_CachedTable` for `known`."""
+        """Resolve one table, and report its unknown names. Return its exact routes, and keep those with patterns.
+
+        `entries` caches the result. See `_CachedTable` for `known`.
+        """
         document, path = place.document, place.path
         table_pattern = self._patterns.pattern(broker_name)
         locations = self._brokers_named(broker_name, place)

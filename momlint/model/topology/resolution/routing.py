@@ -50,7 +50,10 @@ def resolve_reaction(context: ResolutionContext) -> tuple[Literal["heal", "keep"
 def resolve_takeover(
     context: ResolutionContext, brokers: BrokerResolver
 ) -> tuple[dict[int, FailoverTargets], dict[int, Place]]:
-    """Return each broker's failover targets, and the locations of their declarations."""
+    """Resolve each broker's failover targets, and report unknown or repeated brokers.
+
+    Return the targets, and the locations of their declarations.
+    """
     takeover: dict[int, FailoverTargets] = {}
     places: dict[int, Place] = {}
     for number, model in context.models:
@@ -58,11 +61,11 @@ def resolve_takeover(
             path = ("failures", "takeover", failed)
             failed_broker = brokers.look_up(failed, number, path, "key")
             if isinstance(entry, str | list):
-                targets = FailoverTargets.shared(*_targets(context, brokers, number, path, entry))
+                targets = FailoverTargets.shared(*_resolve_targets(context, brokers, number, path, entry))
             else:
                 targets = FailoverTargets(
-                    _targets(context, brokers, number, (*path, "publishers"), entry.publishers),
-                    _targets(context, brokers, number, (*path, "subscribers"), entry.subscribers),
+                    _resolve_targets(context, brokers, number, (*path, "publishers"), entry.publishers),
+                    _resolve_targets(context, brokers, number, (*path, "subscribers"), entry.subscribers),
                 )
             if failed_broker is None or not targets.publishers or not targets.subscribers:
                 context.incomplete.add("failures.takeover")
@@ -79,10 +82,10 @@ def resolve_takeover(
     return takeover, places
 
 
-def _targets(
+def _resolve_targets(
     context: ResolutionContext, brokers: BrokerResolver, document: int, path: Path, names: str | list[str]
 ) -> tuple[int, ...]:
-    """Return the distinct known brokers among the failover targets at `path`."""
+    """Resolve the failover targets at `path` to distinct brokers. An unknown one makes the section incomplete."""
     if isinstance(names, str):
         targets = [brokers.look_up(names, document, path, "value")]
     else:

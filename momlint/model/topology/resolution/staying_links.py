@@ -21,15 +21,15 @@ from momlint.model.topology.resolved import Link, Topology
 
 def with_staying_links(
     topology: Topology, links: Sequence[Link], membership: ClusterMembership, written: int
-) -> list[Link]:
-    """Return some links with an address choice for each that does not return. Record what the proof then assumes.
+) -> tuple[list[Link], set[str]]:
+    """Return some links with an address choice for each that does not return, and what the proof then assumes.
 
     The documents from number `written` on come from configuration files, so ``routing.product`` does not apply to them.
     """
     moves = _Moves(topology, membership)
     choices = _Choices(topology)
     product = None if topology.product is None else FORWARDING[topology.product]
-    result = []
+    result, assumed = [], set()
     for stated in links:
         link = stated
         returns, can_return = link.returns, link.wiring.can_return
@@ -38,21 +38,21 @@ def with_staying_links(
             can_return = product.returns is not False
             if product.picks_addresses and link.alternatives:
                 if returns:
-                    topology.assumed_returns |= {"links-are-returned"}
+                    assumed.add("links-are-returned")
                 else:
                     link = replace(link, address_choices=tuple(choices.at_random(link)))
         added = []
         for addresses in moves.addresses_after(link):
             if returns is None:
-                topology.assumed_returns |= {"links-return"}
+                assumed.add("links-return")
             elif not returns:
                 added.append(choices.staying(link, addresses, can_return=can_return))
             else:
                 added += choices.among_learnt(link, addresses)
                 if not can_return:
-                    topology.assumed_returns |= {"links-are-returned"}
+                    assumed.add("links-are-returned")
         result.append(replace(link, address_choices=(*link.address_choices, *added)) if added else link)
-    return result
+    return result, assumed
 
 
 class _Moves:

@@ -13,8 +13,8 @@ from momlint.model.topology.resolution.brokers import BrokerResolver
 from momlint.model.topology.resolution.context import ResolutionContext
 from momlint.model.topology.resolution.labelled_groups import (
     cluster_groups,
-    labelled_groups,
     placed_by_design,
+    resolve_labelled_groups,
     undivided_groups,
 )
 from momlint.model.topology.resolved import Colour, Group, Tolerate, Topic, Topology
@@ -61,10 +61,10 @@ def resolve_tolerate(
     entries = [entry for cases in written.values() for _, entry in cases]
     sites: list[Group] = []
     if any(entry.sites for entry in entries):
-        sites += labelled_groups(context, brokers.declared, clusters, "site")
+        sites += resolve_labelled_groups(context, brokers.declared, clusters, "site")
     first_zone = groups + len(sites)
     if any(entry.zones for entry in entries):
-        sites += labelled_groups(context, brokers.declared, clusters, "zone")
+        sites += resolve_labelled_groups(context, brokers.declared, clusters, "zone")
     first_cluster = groups + len(sites)
     whole_clusters = []
     if any(entry.clusters for entry in entries):

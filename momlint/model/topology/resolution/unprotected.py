@@ -22,7 +22,7 @@ def with_unprotected(
 
     An unreadable item drops the requirement, which would otherwise report each cut that the item accepts.
     """
-    entries = _entries(context, brokers)
+    entries = _resolve_entries(context, brokers)
     if "failures.unprotected" in context.incomplete and "failures.tolerate" not in context.incomplete:
         context.incomplete.add("failures.tolerate")
         return None
@@ -45,8 +45,8 @@ def with_unprotected(
     return tolerate
 
 
-def _entries(context: ResolutionContext, brokers: BrokerResolver) -> dict[Place, list[int]]:
-    """Return the brokers of each written item."""
+def _resolve_entries(context: ResolutionContext, brokers: BrokerResolver) -> dict[Place, list[int]]:
+    """Resolve each written item to its brokers. An unknown one makes the section incomplete."""
     entries: dict[Place, list[int]] = {}
     for document, model in context.models:
         if model.failures is None:

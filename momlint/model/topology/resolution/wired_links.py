@@ -19,21 +19,24 @@ def complete_links(topology: Topology, membership: ClusterMembership, written: i
     """Add to the links where they may be, and what they then do. See `with_staying_links` for `written`."""
     links = topology.links
     if not any(link.wiring.noun for link in links):
-        topology.links = with_staying_links(topology, links, membership, written)
+        topology.links, assumed = with_staying_links(topology, links, membership, written)
+        topology.assumed_returns |= assumed
         return
     links = _through_entries(topology, with_refusals(topology))
     failures = PossibleFailures(topology, membership)
     intact = PossibleFailures(replace(topology, tolerate=None, colours=()), membership)
     links = HubClusters(topology, links, intact, may_pool=True).with_fault_pools()
 
-    def placed(*, may_pool: bool) -> list[Link]:
+    def placed(*, may_pool: bool) -> tuple[list[Link], set[str]]:
         at_hubs = HubClusters(topology, links, failures, may_pool=may_pool).links()
         return with_staying_links(topology, at_hubs, membership, written)
 
     has_budget = any(topic.has_latency_budget or topic.max_hops is not None for topic in topology.topics)
-    topology.links = placed(may_pool=not (has_budget or topology.specs))
+    topology.links, assumed = placed(may_pool=not (has_budget or topology.specs))
+    topology.assumed_returns |= assumed
     if any(link.wiring.pools for link in topology.links):
-        topology.links_without_pools = placed(may_pool=False)
+        topology.links_without_pools, assumed = placed(may_pool=False)
+        topology.assumed_returns |= assumed
 
 
 def _through_entries(topology: Topology, links: Sequence[Link]) -> list[Link]:

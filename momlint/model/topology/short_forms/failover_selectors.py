@@ -62,18 +62,19 @@ def expand_among(expansion: Expansion) -> None:
     failures, path = expansion.model.failures, ("failures", "tolerate")
     if failures is None or not selects_among(failures.tolerate):
         return
-    tolerate, is_whole = with_selected_among(expansion, failures.tolerate, {}, path, path)
+    tolerate, is_whole = expand_tolerate(expansion, failures.tolerate, {}, path, path)
     expansion.model.failures = changed(failures, tolerate=tolerate)
     if not is_whole:
         expansion.checked.incomplete.add("failures.tolerate")
 
 
-def with_selected_among(
+def expand_tolerate(
     expansion: Expansion, tolerate: Tolerated | None, bindings: Bindings, written: Path, path: Path
 ) -> tuple[Tolerated, bool]:
-    """Return the ``tolerate`` at `written` with brokers in each ``among``, and whether each selector has matched.
+    """Expand each ``among`` of the ``tolerate`` at `written`, and record the source positions of its brokers.
 
-    The result belongs at `path`. The matches of an entry share a list if its selectors use the same values.
+    Return the expanded ``tolerate``, and whether each selector has matched. The result belongs at `path`.
+    The matches of an entry share a list if its selectors use the same values.
     """
     cases: list[ToleratedWord | TolerateEntry] = []
     is_whole = True

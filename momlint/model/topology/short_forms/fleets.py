@@ -27,7 +27,7 @@ from momlint.model.topology.short_forms.cell_lists import LIST_ROLES, listed_val
 from momlint.model.topology.short_forms.empty_entries import empty_requirement
 from momlint.model.topology.short_forms.exceptions import idle_exception
 from momlint.model.topology.short_forms.expansion import MAX_NAMED_ENTRIES, Expansion, substituted, variables_in
-from momlint.model.topology.short_forms.failover_selectors import with_selected_among
+from momlint.model.topology.short_forms.failover_selectors import expand_tolerate
 from momlint.model.topology.short_forms.forbidden_members import ForbiddenMembers, uses_labels
 from momlint.model.topology.short_forms.list_selectors import shared_bindings
 from momlint.model.topology.short_forms.row_accounts import pass_over
@@ -254,7 +254,7 @@ class FleetExpander:
                 is_whole = is_whole and listed.is_whole
         if selects_among(entry.tolerate):
             written, path = ("topics", key, "tolerate"), ("topics", name, "tolerate")
-            fields["tolerate"], has_all = with_selected_among(expansion, entry.tolerate, bindings, written, path)
+            fields["tolerate"], has_all = expand_tolerate(expansion, entry.tolerate, bindings, written, path)
             is_whole = is_whole and has_all
         elif ("topics", key, "tolerate") in checked.partial_failures:
             checked.partial_failures.add(("topics", name, "tolerate"))

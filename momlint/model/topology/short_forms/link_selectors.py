@@ -119,7 +119,12 @@ class _LinkExpander:
         by_key: dict[tuple[object, ...], _Pair] = {}
         for row, row_starts in starts:
             self._add_pairs(by_key, row, row_starts, used)
-        pairs = [pair for pair in by_key.values() if not self._is_in_other_mesh(pair, meshed)]
+        pairs = [*by_key.values()]
+        if self._is_mesh():
+            firsts = [meshed.setdefault(frozenset((pair.tail, pair.head)), (entry, pair.bindings)) for pair in pairs]
+            pairs = [
+                pair for pair, first in zip(pairs, firsts, strict=True) if not self._is_in_other_mesh(pair, *first)
+            ]
         # Links share their attributes if these use the same values.
         attributes: dict[tuple[object, ...], LinkEntry] = {}
         links = []
@@ -175,12 +180,14 @@ class _LinkExpander:
             refuse_overlapping_filters(expansion, unordered, written[0][1])
         return list(filters.values())
 
-    def _is_in_other_mesh(self, pair: _Pair, meshed: _Meshed) -> bool:
-        """Return whether this entry is a mesh, and an overlapping one has the same link. Record the link if not."""
+    def _is_mesh(self) -> bool:
         entry = self._entry
-        if not entry.between or self.ends[0] != self.ends[1] or entry.for_each or entry.id or entry.alternatives:
-            return False
-        first, bindings = meshed.setdefault(frozenset((pair.tail, pair.head)), (entry, pair.bindings))
+        is_plain = not (entry.for_each or entry.id or entry.alternatives)
+        return bool(entry.between) and self.ends[0] == self.ends[1] and is_plain
+
+    def _is_in_other_mesh(self, pair: _Pair, first: LinkEntry, bindings: Bindings) -> bool:
+        """Return whether the `first` mesh that joins a pair is another entry, with the same attributes for it."""
+        entry = self._entry
         if first.between == entry.between:
             return False  # A copy of an entry is a mistake.
         return vars(substituted(_attributes(first), bindings)) == vars(substituted(_attributes(entry), pair.bindings))

@@ -36,7 +36,7 @@ class ColumnFinder:
         self._without_header: set[Table] = set()
 
     def bind(self, entry: WrittenEntry, table: Table) -> RowEntry | None:
-        """Return the entry with its columns in the order of the table, or None after a mistake."""
+        """Bind the variables of an entry to columns, in the order of the table. Report a mistake, and return None."""
         has_rows = not isinstance(entry.model.for_each, dict)
         columns: dict[str, int] = {}
         for use in (*entry.uses, *entry.grouping, *entry.testing):

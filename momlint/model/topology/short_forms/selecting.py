@@ -43,8 +43,9 @@ def expand_selectors(
     lost: Collection[str],
     deployed: Sequence[Collection[str]] = (),
 ) -> list[ValidatedDocument]:
-    """Return copies of the documents with names in place of selectors. The copies also have the mistakes.
+    """Expand the selectors in copies of the documents, and record in `origins` where each name comes from.
 
+    Return the copies, which also have the mistakes.
     `trees` are the documents as written, and `lost` the sections that an unreadable file may have added to. For a
     deployment, `deployed` has the names of its brokers: first those that a ``for_each`` prefers, and last all of them.
     """

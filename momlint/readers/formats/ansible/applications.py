@@ -16,7 +16,7 @@ from momlint.readers.formats.ansible.broker_files import SETTINGS, product_of
 from momlint.readers.formats.ansible.file_modules import file_content, inline_content, sources_of
 from momlint.readers.formats.ansible.model import Installed, ManagedHost, Task
 from momlint.readers.formats.ansible.other_modules import host_path
-from momlint.readers.formats.ansible.services import host_networks, mount_of
+from momlint.readers.formats.ansible.services import host_networks, register_rendered_file
 from momlint.readers.formats.containers import Container, on_host
 from momlint.readers.formats.filesystem import ContainerFiles
 from momlint.readers.formats.model import Project, Service
@@ -62,7 +62,7 @@ def add_applications(
                 by_application[_application_of(path)][path] = file
         for application, files in by_application.items():
             label = reserve(f"{name}-{application}", taken)
-            mounts = [mount_of(project, name, path, file) for path, file in files.items()]
+            mounts = [register_rendered_file(project, name, path, file) for path, file in files.items()]
             edited = {path: at.sourced() for path, at in host.uncertain.items() if path in files}
             container = _container(mounts[0].at.with_value(label))._replace(paths=[*files], edited=edited)
             service = Service(

@@ -46,7 +46,10 @@ def apply(task: Task, host: ManagedHost) -> bool:
         content = Installed(task.at, inline_content(task, "content"))
         if _has_unknown_name(task, destination, content.text):
             return True
-        return _matters(task, path, content.text, host) and _install(task, host, path, content)
+        if _matters(task, path, content.text, host):
+            return _install(task, host, path, content)
+        host.ignored.add(path)
+        return False
     return _copy_source(task, host, destination, path)
 
 
@@ -78,6 +81,7 @@ def _copy_source(task: Task, host: ManagedHost, destination: Scalar, path: str) 
         if _matters(task, chosen, text, host):
             matters = _install(task, host, chosen, Installed(task.at, file_content(task, file)))
         else:
+            host.ignored.add(chosen)
             matters |= _has_unknown_name(task, destination, text)
     return matters
 
@@ -119,7 +123,7 @@ def _is_broker_folder(task: Task, path: str) -> bool:
 
 
 def _matters(task: Task, path: str, text: str, host: ManagedHost) -> bool:
-    """Return whether a file may belong to a broker. Record its path as ignored if it does not."""
+    """Return whether a file may belong to a broker."""
     if is_read(path, host):
         return True
     if CONFIG.search(path) and not OTHER_PROGRAM.search(path):
@@ -127,7 +131,6 @@ def _matters(task: Task, path: str, text: str, host: ManagedHost) -> bool:
         named = posixpath.dirname(path) if _DROP_IN.fullmatch(path) else path
         if task.repository.broker_word.search(named) or looks_like_config(path, text, task.repository.products):
             return True
-    host.ignored.add(path)
     return False
 
 

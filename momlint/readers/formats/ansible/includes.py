@@ -29,9 +29,7 @@ def load_variables(task: Task, names: Sequence[Scalar]) -> list[Layer]:
             break
     if not files and names and not any(holds_secrets(name.value) for name in names):
         problem = names[0].problem(phrase("variable-file-missing"), "add the file, or correct its path")
-        return [
-            task.repository.missing.setdefault(join(names[0].source.folder, names[0].value), UnreadVariables(problem))
-        ]
+        return [task.repository.missing_variables(join(names[0].source.folder, names[0].value), problem)]
     layers = [layer for file in files for layer in task.repository.variable_file(file)]
     if len(files) == 1:
         return [*layers]

@@ -262,7 +262,7 @@ class EntryOutlines(PossibleValues):
         if call.module not in ("template", "copy"):
             outline.edits_settings = bool(SETTINGS.search(name))
         elif SETTINGS.search(name) or not _SUFFIX.search(name):
-            outline.has_client = self._may_install_client(outline, call, folders, path)
+            outline.has_client = self._outline_client_file(outline, call, folders, path)
         if call.module == "file" and state and state.value == "absent":
             return
         # Inline content is no config if its destination has a literal name that is not a config's.
@@ -294,17 +294,23 @@ class EntryOutlines(PossibleValues):
             text for text in texts_of(arguments.get("content")) if "\n" in text or text.startswith("{{")
         }
         if call.module in ("template", "copy") and (source := _first(arguments, "src")) and not outline.has_broker:
-            files = self._possible_sources(outline, call, source, folders)
+            files, searches = self._possible_sources(call, source, folders)
+            outline.searches |= searches
             outline.has_broker = any(self._is_config(file, path if CONFIG.search(path) else "") for file in files)
 
-    def _may_install_client(self, outline: EntryOutline, call: TaskCall, folders: Folders, path: str) -> bool:
-        """Return whether a ``template`` or ``copy`` task may write the address of a broker to a settings file."""
+    def _outline_client_file(self, outline: EntryOutline, call: TaskCall, folders: Folders, path: str) -> bool:
+        """Add the search of a ``template`` or ``copy`` task to `outline`.
+
+        Return whether the task may write the address of a broker to a settings file.
+        """
         repository, source = self.repository, _first(call.arguments, "src")
         if any(map(self._names_broker, texts_of(call.arguments.get("content")))):
             return True
         if source is None:
             return False
-        for file in self._possible_sources(outline, call, source, folders):
+        files, searches = self._possible_sources(call, source, folders)
+        outline.searches |= searches
+        for file in files:
             name = path if SETTINGS.search(path) else repository.products.without_template_suffix(file)
             if not SETTINGS.search(name) or self._is_config(file, name):
                 continue
@@ -320,17 +326,20 @@ class EntryOutlines(PossibleValues):
         words = ("broker", *products.client_ports)
         return any(word in text for word in words) or products.may_hold_address(text.encode(errors="replace"))
 
-    def _possible_sources(self, outline: EntryOutline, call: TaskCall, source: Scalar, folders: Folders) -> list[str]:
-        """Return the files that a ``src`` may name. For a computed name, that is every file in the role's folder."""
+    def _possible_sources(self, call: TaskCall, source: Scalar, folders: Folders) -> tuple[list[str], bool]:
+        """Return the files that a ``src`` may name, and whether Ansible may search beyond the role's folder.
+
+        A computed name stands for every file in that folder.
+        """
         kind = "templates" if call.module == "template" else "files"
         files = self._find(source, folders, kind)
-        outline.searches |= not files or not all(file.startswith(f"{folders[0]}/") for file in files)
+        searches = not files or not all(file.startswith(f"{folders[0]}/") for file in files)
         searched: list[str] = []
         if files is None or "{" in source.value:
             searched += [join(folder, kind) for folder in folders[:1]]
         if not files:
             searched += search_paths(source, folders, kind, source.value)
-        return [*(files or ()), *(file for folder in searched for file in self.repository.walk(folder))]
+        return [*(files or ()), *(file for folder in searched for file in self.repository.walk(folder))], searches
 
     def _unit(self, outline: EntryOutline, call: TaskCall, folders: Folders) -> None:
         """Record the commands that may start a broker in a systemd unit that a task writes."""

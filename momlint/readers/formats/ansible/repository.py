@@ -63,8 +63,7 @@ class AnsibleRepository:
         self._is_file: dict[str, bool] = {}
         self._variable_files: dict[str, list[str]] = {}
         self._roles: dict[tuple[str, ...], str | None] = {}
-        #: One gap for each variable file that is missing, however many plays name it.
-        self.missing: dict[str, UnreadVariables] = {}
+        self._missing: dict[str, UnreadVariables] = {}
         self._reset()
 
     def _reset(self) -> None:
@@ -219,6 +218,10 @@ class AnsibleRepository:
         if key not in self._roles:
             self._roles[key] = self._find_role(name, folders)
         return self._roles[key]
+
+    def missing_variables(self, file: str, problem: Problem) -> UnreadVariables:
+        """Return the one gap of a variable file that is missing, however many plays name it."""
+        return self._missing.setdefault(file, UnreadVariables(problem))
 
     def missing_role(self, name: Scalar) -> Problem | None:
         """Return the problem of a role that is not in the repository, if its name is that of a broker."""

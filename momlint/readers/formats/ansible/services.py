@@ -44,7 +44,7 @@ def add_services(
     for modules in products.ansible.modules:
         if host.requests[modules.product] and all(kind != modules.product for kind, _ in brokers):
             brokers.append((modules.product, modules.config))
-    mounts = [mount_of(project, name, path, file) for path, file in files.items()] if brokers else []
+    mounts = [register_rendered_file(project, name, path, file) for path, file in files.items()] if brokers else []
     for index, (kind, main) in enumerate(brokers):
         # `standard` is the product's usual config folder, and `main` the path of this broker's main file.
         image, standard, command = products.ansible.installations.get(kind, _UNKNOWN)[:3]
@@ -118,8 +118,8 @@ def _brokers(files: dict[str, Installed], started: Collection[str], products: Pr
         yield from ((kind, path) for path in mains)
 
 
-def mount_of(project: Project, host: str, path: str, file: Installed) -> Mount:
-    """Return a rendered file as a mount, and record which template each part of its text comes from."""
+def register_rendered_file(project: Project, host: str, path: str, file: Installed) -> Mount:
+    """Record in `project` which template each part of a rendered file comes from. Return the file as a mount."""
     owner = file.pieces[0].template if file.pieces else file.at
     builder = TextBuilder(owner._replace(end=owner.start))
     for piece in file.pieces:

@@ -162,9 +162,10 @@ class PlaybookCommands:
             ):
                 self.settings.append(Scalar(key, source, match.start(), match.end(1)))
 
-    def _start(self, at: Scalar, words: list[str]) -> PlaybookCommand | None:
+    def _start(self, at: Scalar, arguments: Sequence[str]) -> PlaybookCommand | None:
         """Return what a command runs, or None if it deploys nothing."""
         start, options = PlaybookCommand(at), allow_lists("ansible")["option"]
+        words = [*arguments]
         while words:
             word = words.pop(0)
             if not word.startswith("-") or word in ("-", "--"):
@@ -190,7 +191,10 @@ class PlaybookCommands:
 
     def _option(self, start: PlaybookCommand, at: Scalar, name: str, value: str) -> None:
         if name in ("-e", "--extra-vars"):
-            start.variables += self._extra(start, at, value)
+            files = self._find(value[1:], at.source) if value.startswith("@") else []
+            if _UNKNOWN not in value:
+                start.files += files
+            start.variables += self._extra(at, value, files)
         elif name.startswith(("-i", "--inventory")):
             if _UNKNOWN not in value:
                 start.inventories += self._find(value, at.source, with_folders=True)
@@ -201,14 +205,15 @@ class PlaybookCommands:
             else:
                 start.tags |= tags
 
-    def _extra(self, start: PlaybookCommand, at: Scalar, value: str) -> Sequence[Layer]:
-        """Return the variables of one ``--extra-vars`` value: ``@FILE``, a YAML mapping or ``name=value`` words."""
+    def _extra(self, at: Scalar, value: str, files: Sequence[str]) -> Sequence[Layer]:
+        """Return the variables of one ``--extra-vars`` value: ``@FILE``, a YAML mapping or ``name=value`` words.
+
+        `files` are those that ``@FILE`` may name.
+        """
         if value.startswith("@"):
-            files = self._find(value[1:], at.source)
             if _UNKNOWN in value:
                 texts = "\n".join(map(self._repository.preview, files))
                 return [_possible(at, set(re.findall(r'(?m)^(?:\s*")?(\w+)"?:', texts)))]
-            start.files += files
             if files:
                 return self._repository.variable_file(files[0])
             if holds_secrets(value):

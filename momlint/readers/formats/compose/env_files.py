@@ -22,7 +22,7 @@ def read_env(
     raw: bool = False,
     is_sample: bool = False,
 ) -> dict[str, Scalar]:
-    """Return the assignments in a file. References use `variables` first, then earlier lines.
+    """Read the assignments in a file, and report its invalid lines. References use `variables`, then earlier lines.
 
     With `raw`, quotes and dollar signs have no special meaning. The passwords and placeholders of a sample are unknown.
     Raise `Invalid` if the file is too large.

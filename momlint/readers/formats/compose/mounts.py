@@ -15,10 +15,11 @@ from momlint.readers.formats.unlisted import unlisted_keys
 from momlint.source.values import Scalar, Table
 
 
-def mounts_of(model: ComposeModel, name: str, problems: list[Problem]) -> list[Mount]:
-    """Return the mounts of a service. A nested mount comes before the mount that contains it."""
+def mounts_of(model: ComposeModel, name: str) -> tuple[list[Mount], list[Problem]]:
+    """Return the mounts of a service, and their problems. A nested mount comes before the mount that contains it."""
     mounts: dict[str, Mount] = {}
-    for owner in reversed(_volume_owners(model, name, problems)):
+    owners, problems = _volume_owners(model, name)
+    for owner in reversed(owners):
         volumes = model.services.table(owner).table("volumes")
         mounts.update((target, _volume(model, volumes.at[target], volumes.table(target))) for target in volumes)
         for source in (volumes.table(target).string("source") for target in volumes):
@@ -37,7 +38,7 @@ def mounts_of(model: ComposeModel, name: str, problems: list[Problem]) -> list[M
             _hide_replaced_files(model, target, mount.name, mounts)
         if (path := mount.at.with_value(target)).unset:
             problems.append(unset(path, "the target of this mount"))
-    return sorted(mounts.values(), key=lambda mount: -len(mount.target))
+    return sorted(mounts.values(), key=lambda mount: -len(mount.target)), problems
 
 
 def _hide_replaced_files(model: ComposeModel, target: str, source: str, mounts: dict[str, Mount]) -> None:
@@ -51,9 +52,12 @@ def _hide_replaced_files(model: ComposeModel, target: str, source: str, mounts: 
             mounts[inner] = Mount(inner, at, unknown=phrase("source-replaced"))
 
 
-def _volume_owners(model: ComposeModel, name: str, problems: list[Problem]) -> list[str]:
-    """Return the service and the services that it reaches through ``volumes_from``, highest precedence first."""
-    owners = [name]
+def _volume_owners(model: ComposeModel, name: str) -> tuple[list[str], list[Problem]]:
+    """Return the service and the services that it reaches through ``volumes_from``, highest precedence first.
+
+    Also return a problem for each entry that names no service of the project.
+    """
+    owners, problems = [name], []
     for owner in owners:
         for entry in reversed(model.services.table(owner).scalars("volumes_from")):
             other = service_named(model, entry.value.removesuffix(":ro").removesuffix(":rw"))
@@ -62,7 +66,7 @@ def _volume_owners(model: ComposeModel, name: str, problems: list[Problem]) -> l
                 problems.append(entry.problem(message, "mount the broker's config files under `volumes`"))
             elif other not in owners:
                 owners.append(other)
-    return owners
+    return owners, problems
 
 
 def _volume(model: ComposeModel, target: Scalar, volume: Table) -> Mount:

@@ -81,7 +81,7 @@ def _is_on(network: Table, key: str) -> bool:
 
 def add_searched_names(service: Service, services: Sequence[Service], domains: Sequence[Scalar]) -> None:
     """Add the short names that a service's search domains complete to the names of other services."""
-    for domain in _known([*domains], "this search domain", service.problems):
+    for domain in _check_known([*domains], "this search domain", service.problems):
         suffix = f".{domain.strip('.')}"
         hosts = {host for other in services for network in service.networks for host in other.networks.get(network, ())}
         short_names = {
@@ -113,8 +113,10 @@ def _container_names(model: ComposeModel, name: str) -> list[str]:
     return [sign.join((model.name, name, str(number + 1))) for number in range(count) for sign in "-_"]
 
 
-def _known(values: list[Scalar], what: str, problems: list[Problem], aspect: Aspect = Aspect.NETWORK) -> list[str]:
-    """Return the known values in lower case. Each of the others is a gap in this aspect of the service."""
+def _check_known(
+    values: list[Scalar], what: str, problems: list[Problem], aspect: Aspect = Aspect.NETWORK
+) -> list[str]:
+    """Report each unknown value as a gap in this aspect of the service. Return the others in lower case."""
     problems.extend(limited_to(unset(value, what), aspect, value.value) for value in values if value.unset)
     return [value.value.lower() for value in values if value.value and not value.unset]
 
@@ -130,23 +132,26 @@ def _host_names(model: ComposeModel, name: str, problems: list[Problem]) -> set[
     if host := definition.scalar("hostname"):
         own_names = [host, *(at.with_value(f"{host.value}.{at.value}") for at in definition.scalars("domainname"))]
     what = "a host name of this service"
-    return {*_known(names, what, problems, Aspect.ALIAS), *_known(own_names, what, problems, Aspect.HOST_NAME)}
+    return {
+        *_check_known(names, what, problems, Aspect.ALIAS),
+        *_check_known(own_names, what, problems, Aspect.HOST_NAME),
+    }
 
 
 def _networks(model: ComposeModel, name: str, problems: list[Problem]) -> dict[str, frozenset[str]]:
     common = _host_names(model, name, problems)
     attached = model.services.table(name).table("networks")
-    _known(list(attached.at.values()), "a network of this service", problems)
+    _check_known(list(attached.at.values()), "a network of this service", problems)
     networks: dict[str, frozenset[str]] = {}
     for key in attached or ("default",):
         options = attached.table(key)
         network = _network_id(model, key)
         problems += unlisted_keys("compose", "networks", model.root.table("networks").get(key))
-        names = common.union(_known(options.scalars("aliases"), "this alias", problems, Aspect.ALIAS))
+        names = common.union(_check_known(options.scalars("aliases"), "this alias", problems, Aspect.ALIAS))
         # Docker's DNS server also answers for NAME.NETWORK.
         names |= {f"{host}.{network.rpartition('/')[2].lower()}" for host in names}
         for attribute in ("ipv4_address", "ipv6_address", "link_local_ips"):
-            names.update(_known(options.scalars(attribute), "this address", problems, Aspect.ALIAS))
+            names.update(_check_known(options.scalars(attribute), "this address", problems, Aspect.ALIAS))
         networks[network] = networks.get(network, frozenset()) | names
     return networks
 
@@ -164,13 +169,13 @@ def _network_id(model: ComposeModel, key: str) -> str:
 def _extra_hosts(definition: Table, problems: list[Problem]) -> dict[str, str]:
     hosts = {}
     links = definition.scalars("links") + definition.scalars("external_links")
-    _known(links, "this link", problems)
+    _check_known(links, "this link", problems)
     is_bridged = definition.string("network_mode") in ("bridge", "default")
     for link in links:
         target, _, alias = link.value.partition(":")
         if not link.unset and (alias or is_bridged):
             hosts[(alias or target).lower()] = target
-    for entry in reversed(_known(definition.scalars("extra_hosts"), "this host entry", problems)):
+    for entry in reversed(_check_known(definition.scalars("extra_hosts"), "this host entry", problems)):
         host, _, address = entry.partition("=" if "=" in entry else ":")
         hosts[host.strip()] = address.strip("[] ")
     return hosts

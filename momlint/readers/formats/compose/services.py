@@ -33,7 +33,7 @@ def read_services(model: ComposeModel, origins: dict[str, Origin]) -> list[Servi
     services, shared = [], shared_sources(model)
     for name, definition in definitions.items():
         builder = definition if definition.get("build") else builders.get(_tag(definition), definition)
-        services.append(_service(model, name, builder, origins, shared))
+        services.append(_read_service(model, name, builder, origins, shared))
     positions = {name: position for position, name in enumerate(definitions)}
     for service in services:
         add_searched_names(service, services, definitions[service.name].scalars("dns_search"))
@@ -67,14 +67,19 @@ def _tag(definition: Table) -> str:
     return definition.string("image").removesuffix(":latest")
 
 
-def _service(
+def _read_service(
     model: ComposeModel, name: str, builder: Table, origins: dict[str, Origin], shared: frozenset[str]
 ) -> Service:
-    """Return one service. `builder` builds or names its image. Several services mount the `shared` volumes."""
+    """Read one service, and add its embedded texts to `origins`.
+
+    `builder` builds or names its image. Several services mount the `shared` volumes.
+    """
     definition = model.services.table(name)
     image = build_image(builder, model.sources, model.scopes.get(name, model.variables))
     problems = [*image.problems, *model.shared_problems, *unlisted_keys("compose", "service", definition)]
-    mounts = [*mounts_of(model, name, problems), *reversed(image.copies)]
+    mounts, mount_problems = mounts_of(model, name)
+    mounts += reversed(image.copies)
+    problems += mount_problems
     for mount in mounts:
         if content := mount.content:
             from momlint.source.generated import embedded
@@ -82,7 +87,7 @@ def _service(
             origins[mount.name] = embedded(mount.name, content)[1]
     files = ContainerFiles(mounts, definition.string("working_dir") or image.working_dir, model.sources.access)
     env_problems: list[Problem] = []
-    environment = image.environment | _environment(model, name, env_problems)
+    environment = image.environment | _read_environment(model, name, env_problems)
     if hostname := definition.scalar("hostname"):
         environment.setdefault("HOSTNAME", hostname)
     env_files = definition.table("env_file")
@@ -149,8 +154,11 @@ def _is_optional(env_file: Table) -> bool:
     return env_file.string("required").lower() == "false"
 
 
-def _environment(model: ComposeModel, name: str, problems: list[Problem]) -> dict[str, Scalar]:
-    """Return a service's variables. Later env files override earlier ones, and ``environment`` overrides all."""
+def _read_environment(model: ComposeModel, name: str, problems: list[Problem]) -> dict[str, Scalar]:
+    """Read a service's variables, and report the problems of its env files.
+
+    Later env files override earlier ones, and ``environment`` overrides all.
+    """
     variables = model.scopes.get(name, model.variables)
     definition = model.services.table(name)
     table, files = definition.table("environment"), definition.table("env_file")

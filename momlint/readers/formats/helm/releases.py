@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
@@ -131,19 +131,19 @@ def with_files(release: HelmChartRelease, repository: ManifestRepository) -> Ite
         yield from with_files(_filled(release, variables), repository)
 
 
-def without_repeated_files(releases: Sequence[HelmChartRelease], used: set[str]) -> list[HelmChartRelease]:
+def without_repeated_files(releases: Sequence[HelmChartRelease], used: Collection[str]) -> list[HelmChartRelease]:
     """Return the results of `with_files` that have a new name, or a file that is not yet `used`.
 
-    The environments of a helmfile, or the elements of an ApplicationSet, share `used`, and this function adds to it.
-    The first of them keeps all its releases.
+    The environments of a helmfile, or the elements of an ApplicationSet, share `used`. The first of them keeps all
+    its releases.
     """
-    is_first, kept = not used, []
+    is_first, seen, kept = not used, set(used), []
     names: set[tuple[str, str, str]] = set()
     for release in releases:
         name = release.chart.value, release.name, release.namespace
-        if is_first or name not in names or not used.issuperset(release.texts):
+        if is_first or name not in names or not seen.issuperset(release.texts):
             names.add(name)
-            used.update(release.texts)
+            seen.update(release.texts)
             kept.append(release)
     return kept if len(kept) == len(releases) else [replace(release, omits_combinations=True) for release in kept]
 

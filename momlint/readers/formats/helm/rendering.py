@@ -101,7 +101,7 @@ class ChartRenderer:
             manifest = self._add_output(result, release, output)
             result.problems += () if is_guess else _unknown_switches(chart, release, output)
             is_read = not result.problems
-            missing += self._unknown_blocks(result, manifest, copy)
+            missing += self._record_unknown_blocks(result, manifest, copy)
             if not is_read:
                 result.resources = [replace(resource, has_unread_change=True) for resource in result.resources]
             result.guesses += self._guesses(release, copy, manifest, name)
@@ -169,8 +169,11 @@ class ChartRenderer:
         result.origins[manifest.file] = origin._replace(locate=values.locate, values=values)
         return manifest
 
-    def _unknown_blocks(self, result: InstalledObjects, manifest: Manifest, copy: PrivateCopy) -> list[Problem]:
-        """Return the gaps of the unknown blocks. A trial omits their objects, to show which faults depend on them."""
+    def _record_unknown_blocks(self, result: InstalledObjects, manifest: Manifest, copy: PrivateCopy) -> list[Problem]:
+        """Record the unknown blocks in `copy`, and return their gaps.
+
+        A trial also removes their objects from `result`, to show which faults depend on them.
+        """
         gaps = [*mark_unknown_blocks(manifest)]
         copy.unknown.update(fields_of(gap.message)["name"] for gap in gaps)
         if GuessKind.UNKNOWN_VALUES.trial(self._variables):

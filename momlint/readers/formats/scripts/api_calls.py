@@ -45,9 +45,11 @@ class Translation:
 def translate(shell: Shell, caller: str = "") -> Translation:
     """Translate the calls of a shell that runs in the service `caller`, or on the user's machine."""
     result, history = Translation(), History(shell)
-    found = [(call, setup) for call in shell.calls for setup in _setups(shell, history, call, result)]
+    found = [(call, setup) for call in shell.calls for setup in _translate_call(shell, history, call, result)]
     _remove_uncertain(found, shell.products.scripts.queries)
-    unlikely = [(call, setup) for call in shell.unlikely for setup in _setups(shell, history, call, Translation())]
+    unlikely = [
+        (call, setup) for call in shell.unlikely for setup in _translate_call(shell, history, call, Translation())
+    ]
     for call, setup in found + unlikely:
         _address(setup, call, caller)
     _report_moved_targets(found)
@@ -77,14 +79,14 @@ def link_calls(shell: Shell) -> list[ProgramCall]:
         for call in shell.calls
         if any(
             request.method != "DELETE" and setup.api.may_link(request)
-            for setup in _setups(shell, history, call, result)
+            for setup in _translate_call(shell, history, call, result)
             for request in setup.requests
         )
     ]
 
 
-def _setups(shell: Shell, history: History, call: ProgramCall, result: Translation) -> list[Setup]:
-    """Return the set-ups of one call, and record in `result` that the call was understood."""
+def _translate_call(shell: Shell, history: History, call: ProgramCall, result: Translation) -> list[Setup]:
+    """Translate one call to set-ups, and record in `result` that it was understood, and what it has read."""
     scripts, pattern = shell.products.scripts, re.compile(TOOL % shell.products.tool_pattern)
     # Find the first word that names a tool. A runner such as `docker run IMAGE` may precede it.
     tools = (pattern.fullmatch(posixpath.basename(word.value)) for word in call.words)

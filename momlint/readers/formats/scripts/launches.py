@@ -56,7 +56,7 @@ def launches(project: Project, calls: list[ProgramCall], disk: Disk) -> Iterator
             latest[call.state.target, call.line, call.state.folder, environment] = call
     names: set[str] = set()
     for call in latest.values():
-        start = _process if call.program in servers else _container
+        start = _process if call.program in servers else _launch_container
         if launch := start(project, call, disk, names):
             yield launch
 
@@ -127,8 +127,11 @@ def _process(project: Project, call: ProgramCall, disk: Disk, names: set[str]) -
     return BrokerLaunch(call, service, [*filter(None, written.values())], is_changed or _has_link_flag(call, products))
 
 
-def _container(project: Project, call: ProgramCall, disk: Disk, names: set[str]) -> BrokerLaunch | None:
-    """Return the broker that a ``docker run`` starts, or None if it runs another image or a client command."""
+def _launch_container(project: Project, call: ProgramCall, disk: Disk, names: set[str]) -> BrokerLaunch | None:
+    """Start the broker of a ``docker run``, and reserve its name in `names`.
+
+    Return None if the call runs another image or a client command.
+    """
     options = CommandOptions(docker_command(call.words)[1], switches=RUN_SWITCHES, mixed=False)
     products, scripts = disk.products, disk.products.scripts
     only_links = re.search(f"(?:{scripts.link_programs}) ", call.line)

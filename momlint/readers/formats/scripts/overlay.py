@@ -33,7 +33,7 @@ def overlay(
         service.container = service.container._replace(working_dir=folder)
     container = service.container
     written = {visible(path): content for path, content in written.items()}
-    mounts = [_mount(project, service, base, path, content) for path, content in written.items()]
+    mounts = [_register_written_file(project, service, base, path, content) for path, content in written.items()]
     mounts.sort(key=lambda mount: written[mount.target] is None)  # A removed folder does not hide a file written later.
     service.files = ContainerFiles([*mounts, *base.mounts], folder, base.access)
     if not written:
@@ -73,8 +73,10 @@ def files_in(contents: Iterable[Str]) -> Iterator[str]:
     return (piece.source.file for content in contents for piece in content.pieces if piece.text)
 
 
-def _mount(project: Project, service: Service, base: ContainerFiles, path: str, content: Str | None) -> Mount:
-    """Return a written file as a mount, and record where each part of its text comes from."""
+def _register_written_file(
+    project: Project, service: Service, base: ContainerFiles, path: str, content: Str | None
+) -> Mount:
+    """Record in `project` where each part of a written file comes from. Return the file as a mount."""
     owner = Scalar.of(service.container.service)
     if content is None:
         return Mount(path, owner)

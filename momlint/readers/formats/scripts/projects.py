@@ -42,7 +42,7 @@ from momlint.readers.formats.scripts.shell.state import ProgramCall, ShellState,
 from momlint.readers.formats.scripts.shell.strings import MAX_CHARACTERS, Str
 from momlint.readers.formats.scripts.starts import starts_of
 from momlint.readers.formats.setups import Setup
-from momlint.source.decoding import decode
+from momlint.source.decoding import Text, decode
 from momlint.source.values import Invalid, PackagingFile, Scalar, folder_of, join
 
 #: The number of other starts that are checked for one script.
@@ -158,7 +158,7 @@ def _evaluated(file: str, access: Access, variables: Mapping[str, str], products
     texts = (text.text, *(script.text for script in run.shell.scripts))
     may_link = any(concerns_brokers(code.encode("utf-8", "replace"), products) for code in texts)
     linked = _with_results(project, run, translation) if may_link or _has_links(translation.setups) else None
-    result = linked or _without_links(Project(file, texts={file: text}), run, translation.setups)
+    result = linked or _without_links(file, text, run, translation.setups)
     clients = [*other_containers(result or project, run.shell.calls, run.shell.disk)]
     if clients:
         result = result or Project(file, texts={file: text})
@@ -170,9 +170,9 @@ def _has_links(setups: Sequence[Setup]) -> bool:
     return any(setup.api.has_links for setup in setups)
 
 
-def _without_links(project: Project, run: ScriptRun, setups: Sequence[Setup]) -> Project | None:
+def _without_links(file: str, text: Text, run: ScriptRun, setups: Sequence[Setup]) -> Project | None:
     """Return the project of a script that only starts containers or describes stores, or None if it does neither."""
-    shell = run.shell
+    shell, project = run.shell, Project(file, texts={file: text})
     project.setups = [*setups]
     started = launches(project, shell.calls, shell.disk)
     _add_services(project, [launch for launch in started if not launch.service.container.is_process])

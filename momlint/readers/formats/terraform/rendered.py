@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any, NamedTuple
 
-from momlint.readers.formats.config_services import add_service, rendered_mount
+from momlint.readers.formats.config_services import add_service, register_rendered_text
 from momlint.readers.formats.filesystem import Mount, container_path, host_mount
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.strings import Encoded, LocatedString
@@ -44,7 +44,7 @@ def add_rendered(
         mains = [file for file in files if file.kind and not any(_includes(other, file) for other in files)]
         if not mains or all(_is_static(file.content) for file in files):
             continue  # Static files are checked on their own, where `fix` can edit them.
-        mounts = [rendered_mount(project, file.path, file.content, file.resource.block.at) for file in files]
+        mounts = [register_rendered_text(project, file.path, file.content, file.resource.block.at) for file in files]
         copied = [mount for owner in owners for mount in _copied(owner, run)]
         for main in mains:
             name = main.resource.block.at.with_value(_name(main, host))

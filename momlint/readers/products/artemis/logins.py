@@ -85,7 +85,7 @@ def _credentials(
 def _users(config: ArtemisConfig, core: XmlElement, cluster: Credentials) -> UserList:
     """Return the users of a secured broker. The broker checks its cluster user before it asks a login module."""
     has_other_domain = any("securityDomain" in options(acceptor) for acceptor in core.all("acceptor"))
-    listed = _module_users(config, core.at) if config.shows_defaults and not has_other_domain else None
+    listed = _read_module_users(config, core.at) if config.shows_defaults and not has_other_domain else None
     listed = listed or UserList(core.at, admits_anonymous=None, is_extensible=True, covers_all_ports=True)
     stated = core.value("cluster-password")
     if cluster.user is None:
@@ -96,8 +96,8 @@ def _users(config: ArtemisConfig, core: XmlElement, cluster: Credentials) -> Use
     return listed._replace(users={**listed.users, cluster.user: user})
 
 
-def _module_users(config: ArtemisConfig, at: At) -> UserList | None:
-    """Return the users of the JAAS domain, if one properties file or the image's variables hold all of them."""
+def _read_module_users(config: ArtemisConfig, at: At) -> UserList | None:
+    """Read the users of the JAAS domain, if one properties file or the image's variables hold all of them."""
     container = config.container
     bootstrap, login_config = (config.resource(Token(name, at)) for name in ("bootstrap.xml", "login.config"))
     domain = re.search(rb"<jaas-security\s+domain=[\"']([\w-]+)[\"']\s*/>", bootstrap.data) if bootstrap else None
@@ -117,7 +117,7 @@ def _module_users(config: ArtemisConfig, at: At) -> UserList | None:
         return users_in(file, at, _stored)
     # The stock image writes the file of users from its variables, unless `etc-override` replaces that file.
     if container is not None and is_created and name == _USER_FILE and lacks(container, f"{OVERRIDE}/{name}"):
-        return _created_user(config, container, at)
+        return _read_created_user(config, container, at)
     return None
 
 
@@ -129,8 +129,11 @@ def _creates_plain_login(container: Container) -> bool:
     return is_stock(container) and container.is_environment_known and is_new and not is_changed
 
 
-def _created_user(config: ArtemisConfig, container: Container, at: At) -> UserList | None:
-    """Return the one user that the stock image creates. An instance on a volume may have got further users."""
+def _read_created_user(config: ArtemisConfig, container: Container, at: At) -> UserList | None:
+    """Read the one user that the stock image creates, and give the server its role.
+
+    An instance on a volume may have got further users.
+    """
     stated = [container.environment.get(name) for name in ("ARTEMIS_USER", "ARTEMIS_PASSWORD")]
     name, password = ("artemis" if value is None else value.value for value in stated)
     if not name or not is_clear(name):

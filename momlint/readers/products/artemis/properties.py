@@ -124,7 +124,7 @@ class Properties:
         names, _, attribute = target.rstrip("*+").partition("@")
         *parents, name = names.split("/")
         for parent in parents:
-            element = _child(element, parent, first)
+            element = _ensure_child(element, parent, first)
         if target.endswith("*"):
             self._set_member(element, name, rest, value)
         elif target.endswith("+") or (value is None and not rest and name):
@@ -134,9 +134,9 @@ class Properties:
                 element.children.append(XmlElement(name, item.at, {}, closed=True))
                 _assign(element.children[-1], attribute, item)
         elif rest:
-            self._descend(_child(element, name, first), rest, value)
+            self._descend(_ensure_child(element, name, first), rest, value)
         elif value is not None and name != ".":
-            _assign(_child(element, name, first), attribute, value)
+            _assign(_ensure_child(element, name, first), attribute, value)
 
     def _set_member(self, parent: XmlElement, name: str, path: Sequence[Token], value: Token | None) -> None:
         """Set a property of one `name` element in a collection. The first segment of `path` names that member.
@@ -171,8 +171,8 @@ def _target(element: str, name: str) -> str:
     return element_targets.get(name, COMMON.get(name, re.sub(r"(?<=[a-z])(?=[A-Z])|[^\w-]", "-", name).lower()))
 
 
-def _child(parent: XmlElement, name: str, key: Token) -> XmlElement:
-    """Return a child element, which is created at `key` if it is missing."""
+def _ensure_child(parent: XmlElement, name: str, key: Token) -> XmlElement:
+    """Create a child element at `key`, unless the parent has one. Return the child."""
     child = parent if name in ("", ".") else parent.child(name)
     if child is None:
         child = XmlElement(name, key.at, {}, closed=True)

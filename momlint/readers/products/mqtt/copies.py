@@ -21,7 +21,7 @@ from momlint.source.gaps import Effect
 
 
 def split_copies(broker: BrokerBuilder, route: Route, remote: BrokerBuilder | None) -> list[Route]:
-    """Return one route for each copy that a message can have on `route`."""
+    """Split a route into one for each copy that a message can have. Report in `broker` if the copies are unknown."""
     duplicates = len(route.filters) > 1 and _duplicates(broker, route, remote)
     if duplicates is False or not may_overlap(entry.pattern for entry in route.filters):
         return [route]

@@ -19,7 +19,7 @@ from momlint.source.template_variables import unknown_names
 
 
 def read_seeds(broker: BrokerBuilder, root: Map, environment: Mapping[str, Sourced]) -> frozenset[str]:
-    """Return `Broker.seeds`, and record the static ones for linking. A variable overrides the configuration."""
+    """Record the static seeds for linking, and return `Broker.seeds`. A variable overrides the configuration."""
 
     def setting(*path: str) -> Token | None:
         if variable := environment.get("__".join(("EMQX_CLUSTER", *path)).upper()):

@@ -110,7 +110,10 @@ class _Linker(Linker):
     def _connect(
         self, broker: BrokerBuilder, route: Route, address: Address, remote: BrokerBuilder
     ) -> tuple[Route, BridgeTarget]:
-        """Return a route with the echo and the mount point of the remote broker, and the listener that it reaches."""
+        """Connect a route to a remote broker, and record the logins and problems of that connection.
+
+        Return the route with the echo and the mount point of the remote broker, and the listener that it reaches.
+        """
         server, port = server_of(remote), self.peers.port_at(broker, address)
         if has_websockets(remote, port):
             broker.connections[:] = [

@@ -367,7 +367,7 @@ class _Leaves:
     def covers_denied_import(self, remote: _Remote) -> bool:
         """Return whether a leaf node forwards a wildcard subscription that covers one of its denied imports."""
         denied = remote.incoming.deny
-        subscribed = self.subscriptions(remote, set()) if denied else ()
+        subscribed = self.subscriptions(remote) if denied else ()
         wildcards = (subject for subject in subscribed if is_wild(subject) and remote.forwards(subject))
         return any(covers(wildcard, denial.text) for wildcard in wildcards for denial in denied)
 
@@ -378,16 +378,21 @@ class _Leaves:
         if outward and not server_of(remote.broker).version.numbers and self.covers_denied_import(remote):
             yield "leaf-release"
 
-    def subscriptions(self, remote: _Remote, seen: set[tuple[str, str]]) -> list[str]:
-        """Return the subscriptions at a remote's server and at the leaf nodes below it, except at the `seen` ones."""
-        node = remote.broker.id, remote.leaf.account
-        if node in seen:
-            return []
-        seen.add(node)
-        subjects = list(self.linker.peers.subscribed(remote.broker, remote.leaf.account))
-        for below in self.downlinks.get(node, ()):
-            subjects += [subject for subject in self.subscriptions(below, seen) if below.forwards(subject)]
-        return subjects
+    def subscriptions(self, remote: _Remote) -> list[str]:
+        """Return the subscriptions at a remote's server and at the leaf nodes below it."""
+        seen: set[tuple[str, str]] = set()
+
+        def visit(start: _Remote) -> list[str]:
+            node = start.broker.id, start.leaf.account
+            if node in seen:
+                return []
+            seen.add(node)
+            subjects = list(self.linker.peers.subscribed(start.broker, start.leaf.account))
+            for below in self.downlinks.get(node, ()):
+                subjects += [subject for subject in visit(below) if below.forwards(subject)]
+            return subjects
+
+        return visit(remote)
 
     def refused(self, remote: _Remote, *, outward: bool) -> frozenset[str]:
         """Return the declared wildcard subscriptions that the receiver of a link does not pass on to its sender."""

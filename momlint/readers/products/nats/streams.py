@@ -130,8 +130,8 @@ def _stream(request: ApiRequest, problems: list[Problem]) -> Stream:
     stream.duplicate_window, stream.persist_mode = body.scalar("duplicate_window"), body.scalar("persist_mode")
     stream.cluster, stream.tags = _placement(body.get("placement"))
 
-    def known(*values: Value, gaps: list[Problem] = problems) -> bool:
-        """Return whether the values have no placeholder. Add the first one to `gaps`."""
+    def check_known(*values: Value, gaps: list[Problem] = problems) -> bool:
+        """Add the first placeholder in the values to `gaps`. Return whether they have none."""
         unknowns = [*_unknowns(values)]
         gaps += unknowns[:1]
         return not unknowns
@@ -147,7 +147,7 @@ def _stream(request: ApiRequest, problems: list[Problem]) -> Stream:
         if origin is None:
             raise Invalid(name, phrase("source-without-name"))
         parts = [table.get(key) for key in ("filter_subject", "subject_transforms")]
-        if known(origin, external, *parts, gaps=stream.doubts):
+        if check_known(origin, external, *parts, gaps=stream.doubts):
             api = (external.scalar("api") or origin.with_value("")) if external else None
             selected = table.scalar("filter_subject") if table.string("filter_subject") else None
             transforms = tuple(filter(None, map(transform, tables_of(table, "subject_transforms"))))
@@ -165,16 +165,16 @@ def _stream(request: ApiRequest, problems: list[Problem]) -> Stream:
     if not request.is_certain:
         help_ = "create the stream without a condition, and with all its settings"
         stream.doubts.append(request.at.problem(phrase("stream-uncertain", stream=name.value), help_))
-    known(name, domain, stream.retention, gaps=stream.doubts)
-    stream.subjects = [subject for subject in body.scalars("subjects") if known(subject, gaps=stream.doubts)]
+    check_known(name, domain, stream.retention, gaps=stream.doubts)
+    stream.subjects = [subject for subject in body.scalars("subjects") if check_known(subject, gaps=stream.doubts)]
     mirrors = [body.table("mirror")] if body.table("mirror") else []
     stream.sources += (parsed for table in mirrors for parsed in source(table, is_mirror=True))
     stream.sources += (parsed for table in tables_of(body, "sources") for parsed in source(table, is_mirror=False))
     if not (stream.doubts or stream.subjects or stream.sources):
         stream.subjects = [name]
-    if known(body.table("subject_transform"), gaps=stream.doubts):
+    if check_known(body.table("subject_transform"), gaps=stream.doubts):
         stream.transform = transform(body.table("subject_transform"))
-    if known(body.table("republish")) and body.table("republish").string("dest"):
+    if check_known(body.table("republish")) and body.table("republish").string("dest"):
         stream.republish = transform(body.table("republish"))
     return stream
 

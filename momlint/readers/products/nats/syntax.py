@@ -66,7 +66,7 @@ def read_conf(
     parser.unread = outside.unread
     parser.parse(root)
     used: set[str] = set()
-    _look_up(root, [], used, context.variables if context else {}, outside)
+    _replace_variables(root, [], used, context.variables if context else {}, outside)
     return root, used
 
 
@@ -149,7 +149,7 @@ class _Parser(Parser):
             self.at = later.end()
 
     def value(self) -> Value:
-        """Parse a map, a list or a string. A bare ``$NAME`` is marked as a variable for `_look_up` to resolve."""
+        """Parse a map, a list or a string. A bare ``$NAME`` is only marked, for `_replace_variables`."""
         start = self.at
         opener = self.source[start]
         if opener in "{[":
@@ -220,23 +220,25 @@ def _unescape(match: re.Match[str]) -> str:
     return chr(int(match[1], 16)) if match[1] else _ESCAPES.get(match[2], match[0])
 
 
-def _look_up(
+def _replace_variables(
     value: Value, scopes: list[Map], used: set[str], variables: Mapping[str, str], outside: References
 ) -> Value:
-    """Return `value` with its variables replaced, and add their names to `used`. Maps and lists change in place."""
+    """Replace the variables in `value`, and add their names to `used`. Maps and lists change in place."""
     if isinstance(value, Map):
         for entry in value.entries:
-            entry.value = _look_up(entry.value, [*scopes, value], used, variables, outside)
+            entry.value = _replace_variables(entry.value, [*scopes, value], used, variables, outside)
     elif isinstance(value, Items):
-        value.values = [_look_up(item, scopes, used, variables, outside) for item in value.values]
+        value.values = [_replace_variables(item, scopes, used, variables, outside) for item in value.values]
     elif value.variable:
         used.add(value.text)
-        return _variable(value, scopes, variables, outside)
+        return _resolve_variable(value, scopes, variables, outside)
     return value
 
 
-def _variable(reference: ConfigScalar, scopes: list[Map], variables: Mapping[str, str], outside: References) -> Value:
-    """Return the value of a variable, following references to other variables."""
+def _resolve_variable(
+    reference: ConfigScalar, scopes: list[Map], variables: Mapping[str, str], outside: References
+) -> Value:
+    """Resolve a variable, following its references. Record in `outside` a name that the files do not define."""
     name = reference.text
     seen = set()
     while name not in seen:

@@ -66,7 +66,9 @@ def read_router(
     containers: dict[str, Address] = {}
     for section in sections:
         if section.kind == "listener":
-            router.listeners.append(_listener(broker, section, _role(broker, section, router.mode), is_final=is_final))
+            router.listeners.append(
+                _read_listener(broker, section, _role(broker, section, router.mode), is_final=is_final)
+            )
         elif section.kind == "connector":
             connector = _connector(broker, section, _role(broker, section, router.mode), context)
             if connector.role == "route-container" and section.text("name"):
@@ -144,8 +146,10 @@ def _host(listener: RouterSection) -> str:
     return listener.text("host", "addr").lower().strip("[]")
 
 
-def _listener(broker: BrokerBuilder, section: RouterSection, role: str | None, *, is_final: bool) -> RouterListener:
-    """Return the listener that a section describes, and add it to `broker.listeners` if its port is known.
+def _read_listener(
+    broker: BrokerBuilder, section: RouterSection, role: str | None, *, is_final: bool
+) -> RouterListener:
+    """Read the listener that a section describes, and add it to `broker.listeners` if its port is known.
 
     Its bind address and security settings are recorded only if `is_final`. See `read_router`.
     """

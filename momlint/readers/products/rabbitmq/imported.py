@@ -142,7 +142,8 @@ class _Imports:
         address, name = self._key(section, entry), at.value
         fields: dict[str, ManagedField] = {}
         if section == "queues":
-            fields = self._queue_fields(entry, at)
+            self._set_queue_type(entry, at)
+            fields = _common_fields(entry)
         elif section == "exchanges":
             fields = _common_fields(entry)
             fields["type"] = field_of(entry.get("type"))
@@ -167,8 +168,8 @@ class _Imports:
             delete_command=shell_command(_delete_command(section, entry)),
         )
 
-    def _queue_fields(self, entry: Table, at: Scalar) -> dict[str, ManagedField]:
-        """Return the fields of a queue, and write its type into `entry`. A later default does not change the type."""
+    def _set_queue_type(self, entry: Table, at: Scalar) -> None:
+        """Write the type of a queue into its arguments. A later default does not change the type."""
         entry.pop("type", None)  # An import ignores this key.
         arguments = entry.get("arguments") or Table()
         if isinstance(arguments, Table) and "x-queue-type" not in arguments:
@@ -177,7 +178,6 @@ class _Imports:
             default = at.with_value(vhost_type or self._server.inputs.queue_type or "classic")
             typed = overlaid(arguments, Table([(at.with_value("x-queue-type"), default)]))
             entry.put(at.with_value("arguments"), typed)
-        return _common_fields(entry)
 
     def _data_of(self, section: str, entry: Table) -> BrokerData:
         """Return whether an object is still there at the next import."""

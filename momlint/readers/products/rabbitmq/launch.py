@@ -117,7 +117,7 @@ def launch(container: Container, context: ReaderContext) -> BrokerBuilder | None
             support_of("rabbitmq").check(broker, "rabbitmq.conf", key, broker.at(value))
     for value in erlang:
         broker.at(value)  # Lists the configuration files among the broker's inputs.
-    rabbit(broker).node = node = _node(broker, config, tuple(file.name for file in files))
+    rabbit(broker).node = node = _read_node(broker, config, tuple(file.name for file in files))
     user = startup.variable("RABBITMQ_DEFAULT_USER", "RABBITMQ_USERNAME") or settings.get("default_user")
     node.default_users = (user.value,) if user else ("guest", "user")  # The Bitnami image has `user`.
     node.facts = read_facts(config, loading, joins_nodes=bool(node.members))
@@ -216,8 +216,11 @@ def _erlang_text(file: File) -> Sourced:
     return Sourced(value, file.name, text, text.span(0, 0))
 
 
-def _node(broker: BrokerBuilder, config: NodeConfig, files: tuple[str, ...]) -> NodeSettings:
-    """Return the settings that decide which cluster the node joins and where its MQTT clients publish."""
+def _read_node(broker: BrokerBuilder, config: NodeConfig, files: tuple[str, ...]) -> NodeSettings:
+    """Read the settings that decide which cluster the node joins and where its MQTT clients publish.
+
+    Add the members to `broker.peers`, and report those with an unknown name.
+    """
     startup, settings, erlang = config.startup, config.settings, config.erlang
     node = NodeSettings(files, has_start_command=bool(startup.commands))
     formation = {key: value for key, value in settings.items() if key.startswith("cluster_formation.")}

@@ -36,7 +36,9 @@ class ReleaseCatalogue:
         used_files: dict[tuple[str, int, str], set[str]] = {}
         for unread in found:
             used = used_files.setdefault((unread.file, unread.chart.start, unread.chart.value), set())
-            releases += without_repeated_files([*with_files(unread, self.repository)], used)
+            kept = without_repeated_files([*with_files(unread, self.repository)], used)
+            used.update(file for release in kept for file in release.texts)
+            releases += kept
         return [
             replace(release, environment=release.environment or environment_of(release.words)) for release in releases
         ]

@@ -45,7 +45,7 @@ def assemble(
     """
     access, variables, products = repository.access, repository.variables, repository.products
     if access.kept:
-        resources = [_as_kept(resource, project, access) for resource in resources]
+        resources = [_restore_kept(resource, project, access) for resource in resources]
     cluster = KubernetesCluster(_unique(resources, project, products), project, access, variables, products)
     if any(may_be_derived(resource, products) for resource in cluster.resources):
         from momlint.readers.formats.kubernetes.charts.expansion import with_derived_charts
@@ -96,8 +96,8 @@ def _custom(resource: KubernetesObject) -> CustomResource:
     )
 
 
-def _as_kept(resource: KubernetesObject, project: Project, access: Access) -> KubernetesObject:
-    """Return an object as it stays after a refused edit, and add the files of its old values to the project."""
+def _restore_kept(resource: KubernetesObject, project: Project, access: Access) -> KubernetesObject:
+    """Restore an object as it stays after a refused edit, and add the files of its old values to the project."""
     body = access.kept.get(_custom(resource).key_in(project))
     if not isinstance(body, Table):
         return resource

@@ -206,11 +206,11 @@ def _chunks(shell: Shell, parts: Sequence[WordPart]) -> Iterator[_Chunk]:
             number = calculate(shell, expand(shell, content).value)
             yield _Chunk(at.unknown(OUTPUT) if number is None else at.with_value(str(number)), part.quoted)
         else:
-            yield _Chunk(_placed(_substitute(shell, content, at), at), part.quoted, not part.quoted)
+            yield _Chunk(_placed(_run_substitution(shell, content, at), at), part.quoted, not part.quoted)
 
 
-def _substitute(shell: Shell, body: ShellStatement, at: Str) -> Str:
-    """Return the output of ``$(...)``. For ``<(...)``, return the name of a file that holds the output."""
+def _run_substitution(shell: Shell, body: ShellStatement, at: Str) -> Str:
+    """Run ``$(...)`` and return its output. For ``<(...)``, write the output to a file and return its name."""
 
     def run() -> Status:
         if shell.get("BASH") and "inherit_errexit" not in shell.state.options:

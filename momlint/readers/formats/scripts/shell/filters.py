@@ -136,7 +136,7 @@ def _rev(shell: Shell, words: Sequence[Str]) -> Str | None:
 
 
 def _grep(shell: Shell, words: Sequence[Str]) -> Str | None:
-    """Return the selected lines, and set the status to whether there are any.
+    """Run ``grep``: set the status to whether it selects any line, and return those lines.
 
     Return None if the pattern or the input is unknown, or if the call has several patterns or files.
     """

@@ -64,7 +64,7 @@ def _merge_files(shell: Shell, states: Sequence[ShellState], guard: BranchGuard)
     """Merge the versions of each file that any branch has written or removed."""
     first, at = states[0], guard.at
     files: dict[str, Str | None] = {}
-    switched = _switched_fragment(shell, states, guard)
+    switched = _register_switch(shell, states, guard)
     instances = tuple(f"{folder}/" for folder in shell.instances if is_first_start(guard, first, folder))
     for path in dict.fromkeys(path for state in states for path in state.files):
         versions = [state.files[path] if path in state.files else shell.disk.read(path) for state in states]
@@ -87,8 +87,8 @@ def _definitions(name: str, states: Sequence[ShellState]) -> tuple[tuple[ShellSt
     return tuple({id(pair[0]): pair for state in states for pair in state.functions.get(name, ())}.values())
 
 
-def _switched_fragment(shell: Shell, states: Sequence[ShellState], guard: BranchGuard) -> str | None:
-    """Return the one file that a condition either writes to a ``.d`` folder or removes.
+def _register_switch(shell: Shell, states: Sequence[ShellState], guard: BranchGuard) -> str | None:
+    """Register a condition that either writes one file to a ``.d`` folder or removes it. Return that file.
 
     All such fragments are checked together, which covers every combination. Switches must not share an input.
     """

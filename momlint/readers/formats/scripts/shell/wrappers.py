@@ -38,7 +38,7 @@ def docker_command(words: Sequence[Str]) -> tuple[str, list[Str]]:
 
 
 def unwrap(shell: Shell, words: Sequence[Str]) -> Sequence[Str] | None:
-    """Return the command that a wrapper runs, and prepare the shell's state for it. Return None for other programs."""
+    """Prepare the shell's state for the command that a wrapper runs. Return that command, or None for no wrapper."""
     program, values = posixpath.basename(words[0].value), [word.value for word in words]
     if unknown := MARKER.fullmatch(program):
         tool = next((tool for pattern, tool in _TOOL_VARIABLES if re.search(pattern, unknown[1].upper())), None)

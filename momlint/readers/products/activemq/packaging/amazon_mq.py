@@ -8,7 +8,12 @@ from typing import NamedTuple
 
 from momlint.base.access import Access
 from momlint.base.phrasing import phrase
-from momlint.readers.formats.config_services import AMAZON_MQ_DOMAIN, add_service, rendered_mount, with_symbolic_hosts
+from momlint.readers.formats.config_services import (
+    AMAZON_MQ_DOMAIN,
+    add_service,
+    register_rendered_text,
+    with_symbolic_hosts,
+)
 from momlint.readers.formats.model import Project
 from momlint.readers.formats.strings import LocatedString, concatenate, inserted, unknown_value
 from momlint.source.values import Scalar
@@ -48,7 +53,7 @@ def add_brokers(
             project.problems.append(unknown_value(config.pieces[0], "the broker configuration", config.unknown))
             config = None
         config = _named(config or inserted("<broker/>", broker.name), broker.name)
-        mount = rendered_mount(project, "/activemq.xml", config, broker.name)
+        mount = register_rendered_text(project, "/activemq.xml", config, broker.name)
         add_service(
             project,
             broker.name,

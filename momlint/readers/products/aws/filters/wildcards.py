@@ -49,8 +49,9 @@ class Automaton:
             most = max(most, advanced + sum(self._reads[position] is None for position in state))
         return most
 
-    def _closed(self, positions: list[int]) -> State:
-        """Return the positions together with those that follow a wildcard, which may match no text."""
+    def _closed(self, starts: list[int]) -> State:
+        """Return some positions together with those that follow a wildcard, which may match no text."""
+        positions = [*starts]
         for position in positions:
             if self._reads[position] is None:
                 positions.append(position + 1)

@@ -204,7 +204,7 @@ class _Rereader:
         return self._declared[number, original.address]
 
     def _adopt(self, number: int, entity: Entity) -> Entity:
-        """Return the shared object for an entity that the member `number` has just created."""
+        """Register an entity that the member `number` has just created. Return the object that the members share."""
         entity.member = number
         if not entity.is_external:
             shared = self._declared.setdefault((number, entity.address), entity)

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from momlint.base.phrasing import phrase
+from momlint.findings import Problem
 from momlint.model.network.locations import Token
 from momlint.readers.formats.containers import ApiRequest
 from momlint.readers.products.builder import BrokerBuilder
@@ -27,17 +28,16 @@ class ConnectConnector(NamedTuple):
     running: bool = True
 
 
-def connectors_in(broker: BrokerBuilder, file: str, text: Text) -> list[ConnectConnector]:
-    """Return the connectors in a JSON or properties file. Report a syntax error in `broker`."""
+def connectors_in(file: str, text: Text) -> tuple[list[ConnectConnector], list[Problem]]:
+    """Return the connectors in a JSON or properties file, and its syntax error, if it has one."""
     source = PackagingFile(file, text, folder_of(file))
     if not text.text.lstrip().startswith(("{", "[")):
-        return list(_search(properties_table(source)))
+        return list(_search(properties_table(source))), []
     try:
-        return list(_search(parse_json(source.whole())))
+        return list(_search(parse_json(source.whole()))), []
     except Invalid as error:
         is_template = unknown_names(text.text) or "{%" in text.text
-        broker.problems.append(error.problem if is_template else as_fault(error.problem, "MOM101"))
-        return []
+        return [], [error.problem if is_template else as_fault(error.problem, "MOM101")]
 
 
 def properties_table(source: PackagingFile) -> Table:

@@ -70,7 +70,9 @@ def read(file: File, context: ReaderContext) -> BrokerBuilder:
     text, problems, is_text = read_text(file.data, file.name, latin1=True)
     broker = BrokerBuilder("mm2", [(file.name, text)], problems=problems, id=context.id, shares_nodes=True)
     if is_text and is_connector(text.text.encode("utf-8", "replace")):
-        add_connectors(broker, connectors_in(broker, file.name, text), context)
+        connectors, errors = connectors_in(file.name, text)
+        broker.problems += errors
+        add_connectors(broker, connectors, context)
     elif is_text:
         _Reader(broker, context).run()
     if not broker.nodes:

@@ -130,7 +130,10 @@ class _Node:
         self._file = self._read_file(broker, context)
 
     def _read_file(self, broker: BrokerBuilder, context: ReaderContext) -> Table | None:
-        """Return the section ``redpanda``. It is empty for the image's own file, and None if it is unknown."""
+        """Read the section ``redpanda``, and report a syntax error in `broker`.
+
+        The section is empty for the image's own file, and None if it is unknown.
+        """
         container = self._container
         named = [*self._flags["--config"], *self._flags["--redpanda-cfg"]]
         path = named[-1].value if named else _CONFIG_FILE

@@ -109,14 +109,21 @@ def _mirror(mirror: Table, pod: Pod, cluster: KubernetesCluster) -> Iterator[Api
     if mirror.get("sourceConnector") is None:
         return
     at, spec = mirror.at["sourceConnector"], pod.owner.spec
-    source = mirror.table("source") or _listed(mirror.scalar("sourceCluster"), at, pod)
-    target = spec.table("target") or _listed(mirror.scalar("targetCluster") or spec.scalar("connectCluster"), at, pod)
+    source = mirror.table("source") or _resolve_alias(mirror.scalar("sourceCluster"), at, pod)
+    target = spec.table("target") or _resolve_alias(
+        mirror.scalar("targetCluster") or spec.scalar("connectCluster"), at, pod
+    )
     if source is None or target is None:
         return
     connector = mirror.table("sourceConnector")
     fields = {key: value for field, key in _PATTERNS.items() if (value := mirror.scalar(field))}
     fields["connector.class"] = at.with_value("MirrorSourceConnector")
-    ends = overlaid(_end("source", source, pod, cluster), _end("target", target, pod, cluster))
+    settings = []
+    for end, client in (("source", source), ("target", target)):
+        wrong = certificate_problems(cluster, pod.owner, client)
+        pod.problems += [problem for problem in wrong if problem not in pod.problems]
+        settings.append(_end(end, client, pod, cluster))
+    ends = overlaid(*settings)
     config = overlaid(ends, connector.table("config"), table_of(**fields))
     connect_alias = spec.string("connectCluster") or spec.table("target").string("alias")
     workers = [
@@ -177,8 +184,8 @@ def _add_limits(
     config.put(at.with_value(WORKER_LIMIT), next(filter(None, stated), at.with_value("")))
 
 
-def _listed(alias: Scalar | None, mirror: Scalar, pod: Pod) -> Table | None:
-    """Return the entry of `clusters` that has an alias, as API versions before v1 need. Report a missing one."""
+def _resolve_alias(alias: Scalar | None, mirror: Scalar, pod: Pod) -> Table | None:
+    """Resolve an alias to its entry of `clusters`, as API versions before v1 need. Report a missing entry."""
     if alias is None:
         raise Invalid(mirror, phrase("mirror-without-clusters"))
     clusters = {entry.string("alias"): entry for entry in tables(pod.owner.spec, "clusters")}
@@ -192,10 +199,7 @@ def _listed(alias: Scalar | None, mirror: Scalar, pod: Pod) -> Table | None:
 
 
 def _end(end: str, client: Table, pod: Pod, cluster: KubernetesCluster) -> Table:
-    """Return the connector settings for the ``source`` or ``target`` cluster, and report its wrong certificates."""
-    pod.problems += [
-        problem for problem in certificate_problems(cluster, pod.owner, client) if problem not in pod.problems
-    ]
+    """Return the connector settings for the ``source`` or ``target`` cluster."""
     settings = {"alias": client.scalar("alias"), **client_settings(cluster, pod.owner, client)}
     return table_of(**{f"{end}.cluster.{key}": value for key, value in settings.items() if value})
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import posixpath
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from momlint.model.facts.stores import DataFolder, StoreSetting
@@ -104,30 +104,44 @@ def _changing_name(
         return None
     flag = next((value for key, value in reversed(flags) if key in ("n", "name", "server_name")), None)
     if flag is not None:
-        is_changing = _refers_to_host_name(flag, container, set())
+        is_changing = _has_shell_host_name(flag, container) or _has_host_name(_references(flag, container), container)
     else:
         variables = (variable.text for variable in outside.variables if variable.at == name.at)
-        is_changing = any(_is_host_name(variable, container, set()) for variable in variables)
+        is_changing = _has_host_name(variables, container)
     return StoreSetting(location_of(broker, name.at), _NAME_ADVICE, _NAME_MIGRATION) if is_changing else None
 
 
-def _is_host_name(variable: str, container: Container, seen: set[str]) -> bool:
-    """Return whether a variable contains the name of the host or of the pod. `seen` ends cyclic references."""
-    value = container.environment.get(variable)
-    if value is None or variable in seen:
-        return value is None and variable == "HOSTNAME"
-    seen.add(variable)
+def _has_host_name(variables: Iterable[str], container: Container) -> bool:
+    """Return whether a variable, or one that it refers to, contains the name of the host or of the pod."""
+    names = [*variables]
+    for name in names:
+        value = container.environment.get(name)
+        if value is None:
+            if name == "HOSTNAME":
+                return True
+        elif _is_pod_name(name, value, container) or _has_shell_host_name(value, container):
+            return True
+        else:
+            names += [other for other in _references(value, container) if other not in names]
+    return False
+
+
+def _is_pod_name(variable: str, value: Sourced, container: Container) -> bool:
     # A value from the downward API has the location of the variable's name.
-    is_pod_name = value.value == container.service.value and _written(value).strip("\"'") == variable
-    return (container.platform == "kubernetes" and is_pod_name) or _refers_to_host_name(value, container, seen)
+    is_named = container.platform == "kubernetes" and value.value == container.service.value
+    return is_named and _written(value).strip("\"'") == variable
 
 
-def _refers_to_host_name(value: Sourced, container: Container, seen: set[str]) -> bool:
+def _has_shell_host_name(value: Sourced, container: Container) -> bool:
+    is_expanded = container.platform != "kubernetes" and "$" in value.value
+    return is_expanded and _SHELL_HOST_NAME.search(_written(value)) is not None
+
+
+def _references(value: Sourced, container: Container) -> list[str]:
+    """Return the variables that Kubernetes replaces in a value. It replaces only those that the pod declares."""
     if container.platform != "kubernetes":
-        return "$" in value.value and _SHELL_HOST_NAME.search(_written(value)) is not None
-    # Kubernetes replaces only the variables that the pod declares.
-    declared = (name for name in _KUBERNETES_REFERENCE.findall(_written(value)) if name in container.environment)
-    return any(_is_host_name(name, container, seen) for name in declared)
+        return []
+    return [name for name in _KUBERNETES_REFERENCE.findall(_written(value)) if name in container.environment]
 
 
 def _written(value: Sourced) -> str:

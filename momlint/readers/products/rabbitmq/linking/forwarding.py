@@ -104,7 +104,7 @@ class Forwarding:
         routes = {(pull.broker.id, pull.route.id): self.pull_routes(pull, feeds) for pull, feeds in self.pulls}
         returns: dict[str, list[Route]] = {}
         for move, feed in self.shovels:
-            routes[move.broker.id, move.shovel.route.id], return_filters = self.shovel_routes(move, feed)
+            routes[move.broker.id, move.shovel.route.id], return_filters = self.link_shovel(move, feed)
             returns.setdefault(move.broker.id, []).extend(return_filters)
         self.note_queue_uses(routes)
         for broker in self.wiring.brokers:
@@ -292,8 +292,8 @@ class Forwarding:
         """Return whether messages wait for the consumer of `end`. For an exchange, the consumer's queue is unknown."""
         return queue_durability(self.wiring.vhost(spot), end.name.text) if end.what == "queue" else UNSTATED
 
-    def shovel_routes(self, move: ResolvedShovel, feed: LinkFeed) -> tuple[list[Route], list[Route]]:
-        """Return the routes of a shovel that leave its source, and the one that returns to it, if any.
+    def link_shovel(self, move: ResolvedShovel, feed: LinkFeed) -> tuple[list[Route], list[Route]]:
+        """Record a shovel's arrivals. Return the routes that leave its source, and the one that returns, if any.
 
         A route needs two different ends, so a shovel within one virtual host becomes a node with a route in and out.
         """

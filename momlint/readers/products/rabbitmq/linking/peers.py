@@ -330,7 +330,7 @@ class Wiring:
 
     def add_shovel(self, broker: BrokerBuilder, shovel: ShovelLink) -> None:
         """Resolve a shovel, or report why it carries nothing."""
-        source, target = (self._shovel_end(broker, shovel, end) for end in (shovel.source, shovel.target))
+        source, target = (self._resolve_shovel_end(broker, shovel, end) for end in (shovel.source, shovel.target))
         if source is None or target is None:
             return
         if source.foreign or target.foreign:
@@ -344,8 +344,8 @@ class Wiring:
             help_ = "add the definitions of either broker, and list its `hosts` in a topology file"
             broker.incomplete(shovel.route.at, phrase("external-shovel"), help_)
 
-    def _shovel_end(self, broker: BrokerBuilder, shovel: ShovelLink, end: RabbitTerminus) -> VhostId | None:
-        """Return the virtual host at one end of a shovel. Report a missing one or a missing exchange."""
+    def _resolve_shovel_end(self, broker: BrokerBuilder, shovel: ShovelLink, end: RabbitTerminus) -> VhostId | None:
+        """Resolve one end of a shovel to its virtual host. Report a missing one or a missing exchange."""
         if foreign := self._foreign(broker, end):
             return VhostId(None, end.written, foreign=foreign)
         spot = self.spot(broker, end.address, end.vhost)

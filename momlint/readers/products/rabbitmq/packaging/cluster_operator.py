@@ -75,7 +75,7 @@ def read(cluster: KubernetesCluster) -> None:
         elif resource.kind in KINDS:
             with cluster.reading(resource):
                 setup = setup_of(resource, cluster)
-                owners[resource] = _broker_of(setup, brokers, cluster)
+                owners[resource] = _register_setup(setup, brokers, cluster)
                 members[setup.host, setup.port].append(resource)
     _apply_all(owners, cluster)
     _add_users(brokers, cluster)
@@ -86,8 +86,8 @@ def read(cluster: KubernetesCluster) -> None:
         _report_stray(resource, brokers, cluster)
 
 
-def _broker_of(setup: Setup, brokers: _Brokers, cluster: KubernetesCluster) -> Pod | Setup:
-    """Return the known broker at the address of an empty set-up, or else add the set-up to the project."""
+def _register_setup(setup: Setup, brokers: _Brokers, cluster: KubernetesCluster) -> Pod | Setup:
+    """Add an empty set-up to the project, unless its address has a known broker. Return the broker there."""
     broker = brokers.get((setup.host, None)) or brokers.setdefault((setup.host, setup.port), setup)
     if broker is setup:
         cluster.project.setups.append(setup)
@@ -144,7 +144,7 @@ def _report_stray(resource: KubernetesObject, brokers: _Brokers, cluster: Kubern
     """Report an object without a reference at any broker. If the repository shows none, the object is a gap."""
     broker = next(iter(brokers.values()), None)
     if broker is None and (setup := setup_elsewhere(resource, cluster)):
-        broker = _broker_of(setup, brokers, cluster)
+        broker = _register_setup(setup, brokers, cluster)
     if broker is not None:
         broker.problems.append(missing_reference(resource))
     elif resource.kind in KINDS:

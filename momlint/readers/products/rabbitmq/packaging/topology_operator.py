@@ -75,7 +75,9 @@ def requests_of(resource: KubernetesObject, cluster: KubernetesCluster) -> list[
     if resource.kind in _URIS:
         for key in _URIS[resource.kind]:
             secrets += _split_uris(_literal(resource, cluster, "uriSecret", key))
-            body.put(resource.name.with_value(_api_key(key)), _uris(resource, cluster, key, causes))
+            uris, reasons = _uris(resource, cluster, key)
+            body.put(resource.name.with_value(_api_key(key)), uris)
+            causes |= reasons
         parameter, body = body, Table()
         body.put(resource.name.with_value("value"), parameter)
     method = "POST" if resource.kind == "Binding" else "PUT"
@@ -135,10 +137,10 @@ def _segment(part: str, resource: KubernetesObject, cluster: KubernetesCluster) 
     raise Invalid(resource.name, phrase("no-spec-field", field=field))
 
 
-def _uris(resource: KubernetesObject, cluster: KubernetesCluster, key: str, causes: dict[str, str]) -> list[Value]:
+def _uris(resource: KubernetesObject, cluster: KubernetesCluster, key: str) -> tuple[list[Value], dict[str, str]]:
     """Return the comma-separated URIs in a Secret. They are located at the reference, or at their template.
 
-    A missing value becomes a variable, and `causes` gets the reason.
+    A missing value becomes a variable, and the second result maps that variable to the reason.
     """
     name = resource.spec.table("uriSecret").scalar("name")
     if name is None:
@@ -148,10 +150,10 @@ def _uris(resource: KubernetesObject, cluster: KubernetesCluster, key: str, caus
     variable = unknown(name, f"{name.value}_{key}")
     is_templated = secret is not None and secret.is_templated
     if is_templated and variable.unset in cluster.variables:
-        return [variable]
+        return [variable], {}
     if value and ("://" in value.value or value.unset):
         at = value if is_templated else name
-        return [at.with_value(uri) for uri in _split_uris(value.value)]
+        return [at.with_value(uri) for uri in _split_uris(value.value)], {}
     if refusal := next(misspelt_uri_keys(resource, cluster), None):
         raise Invalid(name, refusal.why)
     if secret is None or (is_templated and value is None):
@@ -160,8 +162,7 @@ def _uris(resource: KubernetesObject, cluster: KubernetesCluster, key: str, caus
         state = "is encrypted or is not a URI"
     else:
         state = "is missing" if value is None else "is empty"
-    causes[variable.value] = phrase("secret-key-unusable", key=key, secret=name.value, state=state)
-    return [variable]
+    return [variable], {variable.value: phrase("secret-key-unusable", key=key, secret=name.value, state=state)}
 
 
 def misspelt_uri_keys(resource: KubernetesObject, cluster: KubernetesCluster) -> Iterator[Refusal]:

@@ -260,17 +260,17 @@ class _Definitions:
         )
 
     def policy(self, vhost: Vhost, entry: JsonObject) -> None:
-        if policy := self.policy_of(entry.text("name"), entry):
+        if policy := self.read_policy(entry.text("name"), entry):
             vhost.policies.append(policy)
             self.can_widen &= "alternate-exchange" not in policy.definition
 
     def operator_policy(self, vhost: Vhost, entry: JsonObject) -> None:
-        if policy := self.policy_of(entry.text("name"), entry.child("value") or entry):
+        if policy := self.read_policy(entry.text("name"), entry.child("value") or entry):
             check_operator_policy(policy.definition)
             vhost.operator_policies.append(policy)
 
-    def policy_of(self, name: Token | None, entry: JsonObject) -> RabbitPolicy | None:
-        """Return a policy or an operator policy. Return None if it is unknown or invalid."""
+    def read_policy(self, name: Token | None, entry: JsonObject) -> RabbitPolicy | None:
+        """Read a policy or an operator policy, and report its mistakes. Return None if it is unknown or invalid."""
         pattern, definition = entry.any_text("pattern"), entry.child("definition")
         if name is None:
             return None

@@ -17,7 +17,7 @@ from momlint.readers.products.rabbitmq.objects.declarations import RabbitPolicy,
 from momlint.readers.products.rabbitmq.reading.definitions import limit_of
 from momlint.readers.products.rabbitmq.reading.durability import ack_durability, cleanup_durability, limits_durability
 from momlint.readers.products.rabbitmq.reading.guarantees import link_guarantees, policy_guarantees
-from momlint.readers.products.rabbitmq.reading.uris import check_vhost_path, first_address, user_of
+from momlint.readers.products.rabbitmq.reading.uris import check_vhost_path, register_uris, user_of
 from momlint.readers.products.rabbitmq.syntax.json_objects import JsonObject
 from momlint.readers.products.rabbitmq.syntax.patterns import compile_pattern, example_names
 from momlint.source.template_variables import unknown_names
@@ -47,7 +47,7 @@ def federate(broker: BrokerBuilder, vhost: Vhost) -> None:
     used = {upstream.name for _, upstream in links}
     for name, upstream in vhost.upstreams.items():
         if name not in used and rabbit(broker).definitions.open:
-            first_address(broker, upstream.uris)  # Another node of the cluster may have the policy.
+            register_uris(broker, upstream.uris)  # Another node of the cluster may have the policy.
 
 
 def federable_objects(vhost: Vhost) -> list[tuple[str, str]]:
@@ -100,7 +100,7 @@ def _link(
 
     `first` is the first policy that selects the upstream.
     """
-    address = first_address(broker, upstream.uris)
+    address = register_uris(broker, upstream.uris)
     if address is None:
         return None
     check_vhost_path(broker, address)

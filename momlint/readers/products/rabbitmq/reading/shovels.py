@@ -18,7 +18,7 @@ from momlint.readers.products.rabbitmq.objects.settings import assumption
 from momlint.readers.products.rabbitmq.reading.definitions import queue_of, replication_of
 from momlint.readers.products.rabbitmq.reading.durability import ack_durability, limits_durability, source_durability
 from momlint.readers.products.rabbitmq.reading.guarantees import link_guarantees
-from momlint.readers.products.rabbitmq.reading.uris import check_vhost_path, first_address, user_of
+from momlint.readers.products.rabbitmq.reading.uris import check_vhost_path, register_uris, user_of
 
 #: RabbitMQ's AMQP 1.0 addresses, such as ``/queue/q``, ``/exchanges/x/key`` and ``/topic/key``.
 _ADDRESS: Final = re.compile(r"/(queue|amq/queue|exchange|topic)s?/([^/]*)(?:/(.*))?")
@@ -103,7 +103,7 @@ def _end(broker: BrokerBuilder, shovel: Shovel, side: str, source: RabbitTerminu
     if not uris:
         _refuse(broker, shovel, phrase("no-shovel-uri", side=side), f'add `"{side}-uri": "amqp://<host>"`')
         return None
-    first = first_address(broker, uris)
+    first = register_uris(broker, uris)
     keys = ("protocol", "address", "queue", "exchange", "exchange-key")
     if first is None or any(value.is_unknown(f"{side}-{key}") for key in keys):
         return None

@@ -21,10 +21,10 @@ _PORTS: Final = {"amqp": 5672, "amqps": 5671}
 _VHOST_QUERY: Final = re.compile(r"[?&]hostname=vhost(?::|%3[Aa])([^&]+)")
 
 
-def first_address(broker: BrokerBuilder, uris: Sequence[Token]) -> Address | None:
-    """Return the first of alternative URIs as an address, or None if it is invalid or has an unknown path.
+def register_uris(broker: BrokerBuilder, uris: Sequence[Token]) -> Address | None:
+    """Add the addresses of alternative URIs to `broker.peers`, and return the first.
 
-    An address without a host means the local broker. The addresses are added to `broker.peers`.
+    That is None if it is invalid or has an unknown path. An address without a host means the local broker.
     """
     addresses = [_address(broker, uri) for uri in uris]
     remote = [address for address in addresses if address is not None and address.host]

@@ -67,8 +67,8 @@ class NatsRelease(NamedTuple):
         return layouts.current(values, name, namespace, at)
 
 
-def pods_of(release: NatsRelease, owner: KubernetesObject, problems: list[Problem]) -> list[Pod]:
-    """Return one pod for each replica, and add the values that are not read to `problems`."""
+def read_pods(release: NatsRelease, owner: KubernetesObject, problems: list[Problem]) -> list[Pod]:
+    """Read a release as one pod for each replica, and report the values that are not read in `problems`."""
     at, values = owner.name, release.values
     servers = release.servers(at)
     owner = replace(owner, namespace=values.string("namespaceOverride") or release.namespace)

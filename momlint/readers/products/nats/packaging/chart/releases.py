@@ -10,7 +10,7 @@ from momlint.readers.formats.kubernetes.discovery.repository import ManifestRepo
 from momlint.readers.formats.kubernetes.model.cluster import KubernetesCluster
 from momlint.readers.formats.kubernetes.model.objects import KubernetesObject
 from momlint.readers.formats.kubernetes.model.pod_sets import doubt_about
-from momlint.readers.products.nats.packaging.chart.pods import NatsRelease, pods_of
+from momlint.readers.products.nats.packaging.chart.pods import NatsRelease, read_pods
 from momlint.source.values import walk
 
 
@@ -31,7 +31,7 @@ def read(cluster: KubernetesCluster) -> None:
                         version=source.version,
                         has_all_values=bool(source.version) and _has_all_values(cluster, owner),
                     )
-                    cluster.pods += pods_of(release, owner, cluster.project.problems)
+                    cluster.pods += read_pods(release, owner, cluster.project.problems)
 
 
 def _has_all_values(cluster: KubernetesCluster, release: KubernetesObject) -> bool:
