@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 import json
 import re
 import subprocess
@@ -114,6 +115,14 @@ def test_every_exported_name_exists() -> None:
         assert name in dir(momlint)
     with pytest.raises(AttributeError, match="no attribute 'chek'"):
         momlint.chek  # noqa: B018
+
+
+def test_every_documented_name_exists() -> None:
+    section = (CHECKOUT / "docs/python.md").read_text(encoding="utf-8").partition("## Public names")[2]
+    rows = [re.findall(r"`([\w.]+)`", row) for row in section.splitlines() if row.startswith("| `")]
+    assert [module for module, *_ in rows] == ["momlint", "momlint.cli", "momlint.report"]
+    for module, *names in rows:
+        assert [name for name in names if not hasattr(importlib.import_module(module), name)] == []
 
 
 @pytest.mark.slow
